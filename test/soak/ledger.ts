@@ -87,8 +87,8 @@ export class Ledger {
     return this.#sent.filter(({ state }) => state === "acknowledged").map(({ n }) => String(n));
   }
 
-  /** `received`: by the consumers, in the order of arrival. `logged`: how many messages the broker's log has, where it tells. */
-  account(received: readonly Received[], logged = 0): Account {
+  /** `received`: by the consumers, in the order of arrival. */
+  account(received: readonly Received[]): Account {
     const times = new Map<number, number>();
     const wrong: string[] = [];
     const failed = { "not-sent": 0, unknown: 0, rejected: 0 };
@@ -128,7 +128,6 @@ export class Ledger {
       wrong.push(`${duplicates} duplicates, and ${this.#resent} sends of unknown outcome were made again`);
     }
     wrong.push(...this.#disorder(received));
-    const undelivered = Math.max(0, Math.min(lost.length, logged - received.length));
     return {
       sent: this.#sent.length,
       acknowledged,
@@ -136,7 +135,7 @@ export class Ledger {
       duplicates,
       resent: this.#resent,
       lost,
-      undelivered,
+      undelivered: 0,
       wrong,
     };
   }

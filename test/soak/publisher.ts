@@ -129,8 +129,8 @@ export async function startPublisher(
         wrong.push(`not settled after ${settledMs} ms`);
       }
       const limit = Date.now() + limitMs;
-      let logged: number | undefined;
-      const account = () => ledger.account(watching?.received() ?? [], logged);
+      const received = () => watching?.received() ?? [];
+      const account = () => ledger.account(received());
       // What was acknowledged may still be on its way to the consumer.
       for (let waits = 1; account().lost.length > 0 && Date.now() < limit; waits++) {
         await sleep(100);
@@ -138,11 +138,16 @@ export async function startPublisher(
           void send();
         }
       }
-      if (account().lost.length > 0) {
-        logged = await watching?.logged?.(() => void send()).catch(() => undefined);
+      if (world.stalls) {
         await producer.flush();
       }
-      const result = account();
+      // Before the log is counted, which takes further messages.
+      const [result, came] = [account(), received().length];
+      if (result.lost.length > 0) {
+        const logged = (await watching?.logged?.(() => void send()).catch(() => 0)) ?? 0;
+        result.undelivered = Math.max(0, Math.min(result.lost.length, logged - came));
+        await producer.flush();
+      }
       return { ...result, wrong: [...wrong, ...result.wrong] };
     },
     async close() {

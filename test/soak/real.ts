@@ -156,7 +156,7 @@ async function countLogged(urls: readonly string[], topics: readonly string[], p
       }
     })();
     await Promise.allSettled([first, publishing]);
-    return (await first).flat().reduce((sum, { offset }) => sum + Number(offset) + 1, 0);
+    return (await first).flat().reduce((sum, { offset }) => sum + Number(offset), 0);
   } finally {
     for (const reader of readers) {
       reader.close();
