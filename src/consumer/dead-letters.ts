@@ -95,9 +95,6 @@ export function createDeadLetters<T>(
 
 /** Payloads as they are, with the mark that they have. */
 function asWritten({ schemaId, schemaVersion = 0 }: DeliveredMessage): Codec<Uint8Array> {
-  return {
-    subject: undefined,
-    encode: (payload) => payload,
-    ...(schemaId !== undefined && { mark: { schemaId, version: schemaVersion } }),
-  };
+  const marked = schemaId !== undefined && { mark: { schemaId, version: schemaVersion } };
+  return { subject: undefined, encode: (payload) => payload, ...marked };
 }

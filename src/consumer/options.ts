@@ -11,6 +11,7 @@ import {
   describe,
 } from "../lib/check.ts";
 import { type Dispatch, dispatchOfIntent, type Intent } from "../producer/dispatch.ts";
+import { checkDecoder } from "../schema/payload-decoder.ts";
 import type { PayloadDecoder } from "../schema/schema.ts";
 import { checkPosition, type Position } from "../topic-admin/seek.ts";
 import type { Message } from "./message.ts";
@@ -119,7 +120,7 @@ export function resolveSubscribeOptions<T>(
   checkPartitions(partitions);
   checkPosition("from", from);
   checkBoolean("temporary", temporary);
-  if (deadLetter !== undefined) {
+  if (deadLetter !== undefined && typeof deadLetter !== "function") {
     checkDeadLetter(deadLetter, topic);
   }
   checkAdmin(admin, sharedStorage);
@@ -154,16 +155,6 @@ function checkKeys(keys: readonly string[], type: SubscriptionType): void {
   }
 }
 
-export function checkDecoder(schema: unknown, name: string = "schema"): void {
-  const { decode, prepare } = (typeof schema === "object" && schema !== null ? schema : {}) as PayloadDecoder<unknown>;
-  if (typeof decode !== "function") {
-    throw new TypeError(`"${name}" must have a function "decode" to read messages`);
-  }
-  if (prepare !== undefined && typeof prepare !== "function") {
-    throw new TypeError(`"${name}.prepare" must be a function`);
-  }
-}
-
 export function checkAdmin(admin: Admin | undefined, sharedStorage: boolean = false): void {
   if (admin !== undefined && typeof admin?.subscriptions?.unsubscribe !== "function") {
     throw new TypeError(`"admin" must be what connectAdmin() gives, not ${describe(admin)}`);
@@ -175,9 +166,6 @@ export function checkAdmin(admin: Admin | undefined, sharedStorage: boolean = fa
 }
 
 function checkDeadLetter(deadLetter: unknown, topic: string): void {
-  if (typeof deadLetter === "function") {
-    return;
-  }
   if (typeof deadLetter !== "string") {
     throw new TypeError(`"deadLetter" must be the name of a topic or a function, not ${describe(deadLetter)}`);
   }
@@ -188,9 +176,6 @@ function checkDeadLetter(deadLetter: unknown, topic: string): void {
 }
 
 function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
-  if (partitions === undefined) {
-    return;
-  }
   if (Array.isArray(partitions)) {
     if (partitions.length === 0) {
       throw new TypeError('"partitions" must name a partition, or be left out');
@@ -198,10 +183,10 @@ function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
     for (const [i, one] of partitions.entries()) {
       checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1);
     }
-    return;
+  } else if (partitions !== undefined) {
+    checkOptions('"partitions"', partitions, ["share", "of"]);
+    const { share, of } = partitions as PartitionShare;
+    checkInteger("partitions.of", of, 1, maxPartitions);
+    checkInteger("partitions.share", share, 0, of - 1);
   }
-  checkOptions('"partitions"', partitions, ["share", "of"]);
-  const { share, of } = partitions as PartitionShare;
-  checkInteger("partitions.of", of, 1, maxPartitions);
-  checkInteger("partitions.share", share, 0, of - 1);
 }

@@ -33,3 +33,13 @@ export function createPayloadDecoder<T>(
     }
   };
 }
+
+export function checkDecoder(schema: unknown, name: string = "schema"): void {
+  const { decode, prepare } = (typeof schema === "object" && schema !== null ? schema : {}) as PayloadDecoder<unknown>;
+  if (typeof decode !== "function") {
+    throw new TypeError(`"${name}" must have a function "decode" to read messages`);
+  }
+  if (prepare !== undefined && typeof prepare !== "function") {
+    throw new TypeError(`"${name}.prepare" must be a function`);
+  }
+}

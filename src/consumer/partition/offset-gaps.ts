@@ -1,55 +1,38 @@
 import { delay } from "../../lib/sleep.ts";
 
-/** Sees by the offsets whether a consumer that gets all messages has got them. */
-export interface OffsetGaps {
-  came(offset: number): void;
-  /** The offset after the newest message, where there was one. */
-  next(): number | undefined;
-  /** Another consumer gets the messages, also those that are late. The next one may have any offset. */
-  forget(): void;
-}
-
-export interface OffsetGapsOptions {
-  /** At first a consumer may get what another one left open, of which the next ones were acknowledged: so many messages. */
-  window(): number;
-  /** Told of messages that have not come. */
-  onMissed(count: number, first: number, last: number): void;
-}
-
 /** Messages that are published at the same time may come in another order. */
 const lateMs = 1_000;
 
-type Gap = { readonly first: number; readonly last: number; late: number };
+/** Sees by the offsets whether a consumer that gets all messages has got them. */
+export class OffsetGaps {
+  /** The offset after the newest message, where there was one. */
+  next: number | undefined;
+  readonly #open = new Set<{ first: number; last: number; missed: number }>();
+  readonly #onMissed: (count: number, first: number, last: number) => void;
+  #counted = 0;
 
-export function createOffsetGaps({ window, onMissed }: OffsetGapsOptions): OffsetGaps {
-  const open = new Set<Gap>();
-  // What `next()` gives, and how many messages came since there was no such.
-  let expected: number | undefined;
-  let counted = 0;
+  constructor(onMissed: (count: number, first: number, last: number) => void) {
+    this.#onMissed = onMissed;
+  }
 
-  return {
-    came(offset) {
-      for (const gap of open) {
-        gap.late += offset >= gap.first && offset <= gap.last ? 1 : 0;
-      }
-      if (++counted > window() && expected !== undefined && offset > expected) {
-        const gap: Gap = { first: expected, last: offset - 1, late: 0 };
-        open.add(gap);
-        delay(() => {
-          const missed = gap.last - gap.first + 1 - gap.late;
-          if (open.delete(gap) && missed > 0) {
-            onMissed(missed, gap.first, gap.last);
-          }
-        }, lateMs);
-      }
-      // Offsets begin anew when the broker was lost.
-      expected = Math.max(offset + 1, offset === 0 ? 0 : (expected ?? 0));
-    },
-    next: () => expected,
-    forget() {
-      open.clear();
-      expected = undefined;
-      counted = 0;
-    },
-  };
+  /** The first `window` messages may be those that another consumer left open, with acknowledged ones between them. */
+  came(offset: number, window: number): void {
+    for (const gap of this.#open) {
+      gap.missed -= offset >= gap.first && offset <= gap.last ? 1 : 0;
+    }
+    if (++this.#counted > window && this.next !== undefined && offset > this.next) {
+      const gap = { first: this.next, last: offset - 1, missed: offset - this.next };
+      this.#open.add(gap);
+      delay(() => this.#open.delete(gap) && gap.missed > 0 && this.#onMissed(gap.missed, gap.first, gap.last), lateMs);
+    }
+    // Offsets begin anew when the broker was lost.
+    this.next = Math.max(offset + 1, offset === 0 ? 0 : (this.next ?? 0));
+  }
+
+  /** Another consumer gets the messages, also those that are late. The next one may have any offset. */
+  forget(): void {
+    this.#open.clear();
+    this.next = undefined;
+    this.#counted = 0;
+  }
 }

@@ -3,6 +3,7 @@
 import type { Owner } from "../../cluster/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
+import type { EndSignal } from "../../lib/end-signal.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
 import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
 import type { Telemetry } from "../../telemetry.ts";
@@ -63,7 +64,7 @@ export type PartitionEvent =
 /** The two calls by which a consumer gets a stream. */
 export interface JoinCalls {
   subscribe(owner: Owner, name: string, signal?: AbortSignal): Promise<ConsumerRef>;
-  receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream>;
+  receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal?: AbortSignal): Promise<ConsumerStream>;
 }
 
 /** All I/O of a session. Questions reject where no broker answers them. */
@@ -78,11 +79,11 @@ export interface Driver extends JoinCalls {
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Whether the broker says OK of the consumer (HealthCheck). */
-  isAlive(consumer: ConsumerRef, signal: AbortSignal): Promise<boolean>;
+  isAlive(consumer: ConsumerRef, signal?: AbortSignal): Promise<boolean>;
   /** Whether any consumer of the subscription has a stream; `undefined` where the broker does not tell this client. */
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   /** Whether the broker has the call: Nack came with 0.10, ExtendVisibility with 0.17. */
-  knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
+  knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal?: AbortSignal): Promise<boolean>;
   extend(
     owner: Owner,
     message: DeliveredMessage,
@@ -103,6 +104,7 @@ export interface Driver extends JoinCalls {
 export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   readonly options: PartitionOptions;
   readonly driver: Driver;
+  readonly closing: EndSignal;
   /** The stream that was opened last. */
   readonly stream: ConsumerStream | undefined;
   /** Made for the first message: programs may have thousands of sessions that get none for hours. */

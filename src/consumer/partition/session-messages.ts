@@ -1,18 +1,17 @@
-import type { EndSignal } from "../../lib/end-signal.ts";
 import { offsetOf } from "../delivery.ts";
 import { getsAll } from "../subscription-type.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
 import { createLeases } from "./leases.ts";
 import { Ledger } from "./ledger.ts";
-import { createOffsetGaps } from "./offset-gaps.ts";
+import { OffsetGaps } from "./offset-gaps.ts";
 import type { SessionView } from "./ports.ts";
 import type { Rule } from "./rules/rule.ts";
 
 type Messages = NonNullable<SessionView["messages"]>;
 
 /** Connects the ledger of a session with its leases, its rules and its driver. */
-export function createMessages(session: SessionView, rules: readonly Rule[], closing: EndSignal): Messages {
-  const { options, driver } = session;
+export function createMessages(session: SessionView, rules: readonly Rule[]): Messages {
+  const { options, driver, closing } = session;
   const { topicName, type, listener, ackTimeoutMs = 30_000 } = options;
   const stream = () => session.stream as ConsumerStream;
 
@@ -24,7 +23,7 @@ export function createMessages(session: SessionView, rules: readonly Rule[], clo
     listener.onEvent?.({ type: "missed", count });
   }
 
-  const gaps = getsAll(type) ? createOffsetGaps({ window: () => ledger.window(), onMissed }) : undefined;
+  const gaps = getsAll(type) ? new OffsetGaps(onMissed) : undefined;
   const leases = createLeases({
     ackTimeoutMs,
     extend: ({ message }, ms, timeoutMs) =>
@@ -38,7 +37,7 @@ export function createMessages(session: SessionView, rules: readonly Rule[], clo
   });
   const ledger: Ledger = new Ledger(options, {
     onDelivery(delivery) {
-      gaps?.came(offsetOf(delivery.message));
+      gaps?.came(offsetOf(delivery.message), ledger.window());
       if (ledger.isBehind() && ledger.isReliable()) {
         const words = `${topicName}: 64 MiB of messages wait to be handled, and no more are read until then`;
         driver.events.warn("SUBSCRIPTION_BEHIND", `${words}; producers of the topic will have to wait`);

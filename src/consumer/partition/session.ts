@@ -112,13 +112,10 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   onMessage(message: DeliveredMessage, bytes: number): void {
-    this.messages ??= createMessages(this, this.#rules, this.closing);
-    for (const rule of this.#rules) {
-      if (rule.onMessage?.(this, message) === "skip") {
-        return;
-      }
+    this.messages ??= createMessages(this, this.#rules);
+    if (this.#rules.every((rule) => rule.onMessage?.(this, message) !== "skip")) {
+      this.messages.ledger.receive(message, bytes);
     }
-    this.messages.ledger.receive(message, bytes);
   }
 
   onOver(stream: ConsumerStream, end: StreamEnd): void {
@@ -149,7 +146,7 @@ export class Session implements PartitionConsumer, SessionView {
     const isAlive = await this.isAlive(kept);
     if (isAlive === false) {
       kept.end({ why: "moved" });
-    } else if (isAlive && kept === this.#kept && kept.call?.isLeftBehind()) {
+    } else if (isAlive && !kept.result && kept.call?.isLeftBehind()) {
       this.renew();
     }
   }
@@ -212,6 +209,7 @@ export class Session implements PartitionConsumer, SessionView {
   #onRetry(error: DanubeError): void {
     this.#trouble = { error, since: this.#trouble?.since ?? now() };
     this.#state = this.#state === "standby" ? "standby" : "recovering";
+    this.#rules.forEach((rule) => void rule.onRetry?.(this, error));
     this.options.listener.onEvent?.({ type: "retry", error });
   }
 

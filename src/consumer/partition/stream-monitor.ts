@@ -8,61 +8,48 @@ interface Monitored {
   check(): Promise<void>;
 }
 
-/**
- * Looks after the subscriptions of a client: one timer for all, and so many calls a second, however many there are. With up to fifty consumers
- * each is checked once a second, so that a topic that moved is found within two.
- */
-export interface StreamMonitor {
-  add(one: Monitored): void;
-  delete(one: Monitored): void;
-}
-
-const tickMs = 250;
-const checkEveryMs = 1_000;
-const maxChecksPerSecond = 50;
-
+const [tickMs, checkEveryMs, maxChecksPerSecond] = [250, 1_000, 50];
 const monitors = new WeakMap<object, StreamMonitor>();
 
 export function monitorOf(client: object): StreamMonitor {
-  const monitor = monitors.get(client) ?? createStreamMonitor();
+  const monitor = monitors.get(client) ?? new StreamMonitor();
   monitors.set(client, monitor);
   return monitor;
 }
 
-function createStreamMonitor(): StreamMonitor {
-  const all = new Map<Monitored, { checkedAt: number; isChecking: boolean }>();
-  let timer: ReturnType<typeof setInterval> | undefined;
+/**
+ * Looks after the subscriptions of a client: one timer for all, and so many calls a second, however many there are. With up to fifty consumers
+ * each is checked once a second, so that a topic that moved is found within two.
+ */
+class StreamMonitor {
+  readonly #all = new Map<Monitored, { dueAt: number }>();
+  #timer: ReturnType<typeof setInterval> | undefined;
 
-  function tick(): void {
-    const at = now();
-    let checks = Math.ceil((maxChecksPerSecond * tickMs) / 1_000);
-    // Those that have waited the longest come first: each goes to the end when it was checked.
-    for (const [one, state] of [...all]) {
-      one.tick();
-      if (checks > 0 && !state.isChecking && at - state.checkedAt >= checkEveryMs && all.has(one)) {
-        checks--;
-        state.checkedAt = at;
-        state.isChecking = true;
-        all.delete(one);
-        all.set(one, state);
-        void one.check().finally(() => (state.isChecking = false));
-      }
+  add(one: Monitored): void {
+    this.#all.set(one, { dueAt: now() + checkEveryMs });
+    this.#timer ??= setInterval(() => this.#tick(now()), tickMs);
+    // The open streams keep the process, and so does a session that waits for one.
+    (this.#timer as { unref?: () => void }).unref?.();
+  }
+
+  delete(one: Monitored): void {
+    if (this.#all.delete(one) && this.#all.size === 0) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
     }
   }
 
-  return {
-    add(one) {
-      all.set(one, { checkedAt: now(), isChecking: false });
-      timer ??= setInterval(tick, tickMs);
-      // The open streams keep the process, and so does a session that waits for one.
-      (timer as { unref?: () => void }).unref?.();
-    },
-    delete(one) {
-      all.delete(one);
-      if (all.size === 0) {
-        clearInterval(timer);
-        timer = undefined;
+  #tick(at: number): void {
+    let checks = Math.ceil((maxChecksPerSecond * tickMs) / 1_000);
+    // Those that have waited the longest come first: each goes to the end when it was checked.
+    for (const [one, next] of [...this.#all]) {
+      one.tick();
+      if (checks > 0 && at >= next.dueAt && this.#all.delete(one)) {
+        checks--;
+        next.dueAt = Number.POSITIVE_INFINITY;
+        this.#all.set(one, next);
+        void one.check().finally(() => (next.dueAt = at + checkEveryMs));
       }
-    },
-  };
+    }
+  }
 }

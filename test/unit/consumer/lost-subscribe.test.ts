@@ -1,6 +1,8 @@
-import { expect, test } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Interceptor } from "@connectrpc/connect";
+import { describe, expect, test } from "vitest";
 import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
 import { startRelay } from "../../soak/relay.ts";
 
 // Subscribe takes the stream from a consumer that was there. If its answer is lost, the topic soon takes no more messages, and the broker answers no
@@ -55,4 +57,48 @@ test("a Subscribe that the program gives up is not broken off: the broker would 
   for (let i = 0; i < 100; i++) {
     await broker.publish(topic, String(i));
   }
+});
+
+describe("a Subscribe that arrives after its consumer has closed", () => {
+  const topic = "/default/late-subscribe";
+
+  /** The first Subscribe gets no answer in time, the second one does, the consumer closes, and then the broker gets the first one. */
+  async function subscribeLate(broker: EmbeddedBroker, type: "shared" | "key-shared" | "exclusive") {
+    let arrive = async (): Promise<unknown> => undefined;
+    const keep: Interceptor = (next) => (request) => {
+      if (request.method.name === "Subscribe") {
+        arrive = () => next({ ...request, signal: new AbortController().signal });
+      }
+      return next(request);
+    };
+    await broker.createTopic(topic);
+    const danube = connect({ brokers: broker.urls, attemptTimeoutMs: 500, interceptors: [keep], onEvent() {} });
+    broker.fault({ rpc: "Subscribe", delayMs: 600_000 });
+    await (await danube.subscribe({ topic, subscription: "s", type })).close();
+    await sleep(100);
+    await arrive();
+    return danube;
+  }
+
+  test.each(["shared", "key-shared"] as const)("takes no messages from the other consumers: %s", async (type) => {
+    await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
+    await using danube = await subscribeLate(broker, type);
+    const other = await danube.subscribe({ topic, subscription: "s", type });
+    const running = other.run(() => {}, { limit: 30, forMs: 20_000 });
+    for (let i = 0; i < 30; i++) {
+      await broker.publish(topic, String(i), { key: `key-${i}` });
+    }
+    expect(await running).toMatchObject({ handled: 30 });
+  });
+
+  test.each([
+    ["on a broker that goes by streams", "0.17", "key-shared"],
+    ["if another process may have the name", "0.15", "exclusive"],
+  ] as const)("is left alone %s", async (_, generation, type) => {
+    await using broker = await startBroker({ generation });
+    await using _danube = await subscribeLate(broker, type);
+    const streams = broker.calls("ReceiveMessages");
+    await sleep(1_500);
+    expect(broker.calls("ReceiveMessages")).toBe(streams);
+  });
 });

@@ -5,12 +5,12 @@ import { KeySharedNameExpires } from "./key-shared-name-expires.ts";
 import { RedeliveryWaitsForPublish } from "./redelivery-waits-for-publish.ts";
 import { ReplayGoesToFirstStream } from "./replay-goes-to-first-stream.ts";
 import type { Rule } from "./rule.ts";
-import { subscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
+import { SubscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
 import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
 
 /** No other file imports a rule: to drop one, delete its file and its place here. */
 export function rulesFor(type: SubscriptionType): Rule[] {
-  const common: Rule[] = [new UnreadStreamBlocksTopic(), subscribeCountsAsConnected];
+  const common: Rule[] = [new UnreadStreamBlocksTopic(), new SubscribeCountsAsConnected()];
   return type === "key-shared"
     ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages())
     : common.concat(

@@ -17,7 +17,7 @@ export class ReplayGoesToFirstStream implements Rule {
   onOpen({ messages }: SessionView): void {
     const open = [...(messages?.ledger.open.values() ?? [])].filter(({ isLost }) => !isLost);
     const expected = open.map(({ message }) => offsetOf(message)).filter((offset) => offset >= this.#givenUpBefore);
-    const next = messages?.gaps?.next();
+    const next = messages?.gaps?.next;
     this.#latest = next === undefined ? undefined : Math.min(next, ...expected);
   }
 

@@ -1,3 +1,4 @@
+import type { DanubeError } from "../../../errors.ts";
 import type { DeliveredMessage } from "../../../wire/consumer.ts";
 import type { Delivery } from "../../delivery.ts";
 import type { ConsumerStream } from "../consumer-stream.ts";
@@ -15,6 +16,7 @@ export interface Rule {
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
   /** Resolves with whether it has stood by in place of the session. For one rule only. */
   standBy?(session: SessionView, contest: Contest): Promise<boolean>;
+  onRetry?(session: SessionView, error: DanubeError): void;
   onOpen?(session: SessionView): void;
   /** The broker had the consumer at that time. */
   onAlive?(at: number): void;

@@ -1,16 +1,27 @@
+import { type DanubeError, isDanubeError } from "../../../errors.ts";
+import { delay } from "../../../lib/sleep.ts";
 import { now } from "../../../lib/time.ts";
-import { borrowedMs, watch } from "../standby.ts";
+import { CallFailure } from "../../../transport/call-failure.ts";
+import type { ConsumerRef } from "../consumer-stream.ts";
+import type { SessionView } from "../ports.ts";
+import { borrowedMs, type Contest, watch } from "../standby.ts";
 import type { Rule } from "./rule.ts";
 
 /** When the session takes the stream after it has lost it; and as a standby, after a time in which no consumer had it. */
 const [takeAfterMs, takeAgainMs] = [3_000, 10_000];
+/** For how long a Subscribe without an answer may still arrive, and how often the session looks whether it has. */
+const [lateMs, lookMs] = [60_000, 1_000];
 
 /**
  * Danube up to 0.16 tells by HealthCheck whether a stream is open, but also says OK, and for good, of a client that has subscribed and then died. So
- * the session takes the stream for a moment, and sees whether another consumer comes back for it.
+ * the session takes the stream for a moment, and sees whether another consumer comes back for it. A Subscribe that arrives after its
+ * consumer has left brings that back, too: the session opens and ends its stream, if no other consumer can have the name.
  */
-export const subscribeCountsAsConnected: Rule = {
-  async standBy(session, contest) {
+export class SubscribeCountsAsConnected implements Rule {
+  /** The consumers that a late Subscribe may be for, by their ids. */
+  #late: { until: number; consumers: Map<bigint, ConsumerRef> } | undefined;
+
+  async standBy(session: SessionView, contest: Contest): Promise<boolean> {
     const { consumer, isStandby, signal } = contest;
     const isOpen = () => session.isAlive(consumer);
     // Both at once: standbys take a consumer that is slow to come back for one that has gone.
@@ -30,5 +41,40 @@ export const subscribeCountsAsConnected: Rule = {
       });
     }
     return !isNewer;
-  },
-};
+  }
+
+  onRetry(session: SessionView, { cause }: DanubeError): void {
+    if (session.options.isNameUnique && cause instanceof CallFailure && ["deadline", "lost"].includes(cause.kind)) {
+      if (!this.#late) {
+        delay(() => this.#look(session), lookMs);
+      }
+      this.#late = { until: now() + lateMs, consumers: this.#late?.consumers ?? new Map() };
+      this.onOpen(session);
+    }
+  }
+
+  onOpen({ stream }: SessionView): void {
+    if (stream) {
+      this.#late?.consumers.set(stream.consumerId, stream);
+    }
+  }
+
+  async #look(session: SessionView): Promise<void> {
+    const { driver, closing } = session;
+    for (const [id, consumer] of this.#late?.consumers ?? []) {
+      try {
+        const isBack = (closing.isOver || id !== session.stream?.consumerId) && (await driver.isAlive(consumer));
+        if (isBack && !(await driver.knows(consumer.owner, "ExtendVisibility"))) {
+          (await driver.receive(consumer, {})).end({ why: "ended" });
+        }
+      } catch (error) {
+        this.#late = isDanubeError(error) && error.code === "CLOSED" ? undefined : this.#late;
+      }
+    }
+    if (this.#late && now() < this.#late.until) {
+      delay(() => this.#look(session), lookMs);
+    } else {
+      this.#late = undefined;
+    }
+  }
+}

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { createOffsetGaps } from "../../../../src/consumer/partition/offset-gaps.ts";
+import { OffsetGaps } from "../../../../src/consumer/partition/offset-gaps.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -7,7 +7,8 @@ afterEach(() => void vi.useRealTimers());
 /** What is told of messages that come with these offsets, after three that may have any. */
 function missedOf(...offsets: number[]): number[][] {
   const missed: number[][] = [];
-  const { came } = createOffsetGaps({ window: () => 3, onMissed: (...hole) => missed.push(hole) });
+  const gaps = new OffsetGaps((...hole) => missed.push(hole));
+  const came = (offset: number) => gaps.came(offset, 3);
   offsets.forEach(came);
   vi.advanceTimersByTime(1_000);
   return missed;
@@ -33,9 +34,10 @@ test.each<[what: string, offsets: number[], missed: number[][]]>([
 
 test("what is late when another consumer takes over is not missed", () => {
   const onMissed = vi.fn();
-  const { came, forget } = createOffsetGaps({ window: () => 3, onMissed });
+  const gaps = new OffsetGaps(onMissed);
+  const came = (offset: number) => gaps.came(offset, 3);
   [0, 1, 2, 5].forEach(came);
-  forget();
+  gaps.forget();
   vi.advanceTimersByTime(1_000);
   expect(onMissed).not.toHaveBeenCalled();
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CallFailure } from "../../../../src/index.ts";
+import { CallFailure, DanubeError } from "../../../../src/index.ts";
 import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
 import { newSession, openSession } from "./sessions.ts";
 
@@ -67,6 +67,39 @@ describe("replay-goes-to-first-stream", () => {
       return session.stream?.result !== undefined;
     };
     expect([8, 8, 8, 9].map(isEnded)).toEqual([true, false, false, true]);
+  });
+});
+
+describe("subscribe-counts-as-connected: after a lost connection", () => {
+  /** The consumer comes back under a new name, and so with the id 2. */
+  async function renamed(isAlive: () => Promise<boolean>) {
+    let consumerId = 0n;
+    const trial = await openSession("key-shared", {
+      subscribe: async (owner) => ({ owner, consumerId: ++consumerId }),
+      knows: async () => false,
+      isAlive,
+    });
+    await time.advance(2_100);
+    trial.session.stream?.end({ why: "failed", reason: new CallFailure("lost", "cut") });
+    await time.advance(100);
+    expect(trial.calls.splice(0).at(-1)).toBe("receive 2");
+    return trial;
+  }
+
+  test("the former consumer is ended when the broker has it again, for a minute", async () => {
+    const isAlive = vi.fn(async () => false);
+    const { calls } = await renamed(isAlive);
+    await time.advance(30_000);
+    expect(calls).toEqual([]);
+    isAlive.mockResolvedValueOnce(true);
+    await time.advance(32_000);
+    expect([calls, time.timers()]).toEqual([["receive 1"], 0]);
+  });
+
+  test("a client that is closed looks no more", async () => {
+    await renamed(() => Promise.reject(new DanubeError("CLOSED", "the client is closed")));
+    await time.advance(1_000);
+    expect(time.timers()).toBe(0);
   });
 });
 

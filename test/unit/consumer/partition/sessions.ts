@@ -112,7 +112,11 @@ export function newSession(
     onEvent: (event: PartitionEvent) => out.events.push(event.type),
   };
   const names = { topic: "/default/t", partition: undefined, topicName: "/default/t", subscription: "s", name: "c" };
-  const session = new Session({ ...names, type, lock: createKeyedLock(), listener }, driver, rules);
+  const session = new Session(
+    { ...names, type, isNameUnique: type === "key-shared", lock: createKeyedLock(), listener },
+    driver,
+    rules,
+  );
   return {
     ...out,
     session,
