@@ -144,11 +144,6 @@ const remainder: readonly Row[] = [
   { kind: "status", code: "PROTOCOL" },
 ];
 
-/** The whole table, with the rows of other calls. */
-function errorTable<C extends string = never>(others: readonly Row<C>[]): readonly Row<CallName | C>[] {
-  return [...rows, ...others, ...remainder];
-}
-
 /** A failure, understood. */
 export interface Verdict {
   error: DanubeError;
@@ -161,9 +156,12 @@ export interface Verdict {
  */
 export type Judge<C extends string> = (call: C, reason: unknown, topic: string) => Verdict;
 
-/** A judge of other calls, too, by their rows. */
-export function judgeWith<C extends string = never>(others: readonly Row<C>[]): Judge<CallName | C> {
-  const table = errorTable(others);
+/** A judge of other calls, too, by their rows. `first`: rows that go before those of any call. */
+export function judgeWith<C extends string = never>(
+  others: readonly Row<C>[],
+  ...first: Row<C>[]
+): Judge<CallName | C> {
+  const table: Row<CallName | C>[] = [...first, ...rows, ...others, ...remainder];
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
       // Already understood: that of a token function that failed may pass.

@@ -1,9 +1,7 @@
 import { type CallName, type Judge, judgeWith, type Row } from "../cluster/error-table.ts";
-import { DanubeError } from "../errors.ts";
 import { InvalidArgument, NotFound, PermissionDenied, ResourceExhausted } from "../wire/code.ts";
 
-// What failures of a consumer's calls mean: their rows of the error table. Those of Ack mean nothing: the message comes again.
-
+/** The calls whose failures have rows in the error table. Those of Ack mean nothing: the message comes again. */
 export type ConsumerCall = "Subscribe" | "ReceiveMessages";
 
 const subscribe: readonly ConsumerCall[] = ["Subscribe"];
@@ -25,15 +23,8 @@ const consumerRows: readonly Row<ConsumerCall>[] = [
   { calls: ["ReceiveMessages"], status: NotFound, code: "UNAVAILABLE", action: "locate" },
 ];
 
-const judgeByRows = judgeWith(consumerRows);
-
-export const judgeConsumer: Judge<CallName | ConsumerCall> = (call, reason, topic) => {
-  const verdict = judgeByRows(call, reason, topic);
-  const { code, message, cause } = verdict.error;
-  if (code !== "PERMISSION_DENIED" || !/no binding grants Consume on Cluster/i.test(message)) {
-    return verdict;
-  }
-  const right =
-    "subscribers need the permission Consume on the whole cluster: one on the topic or its namespace is enough from Danube 0.17 on";
-  return { ...verdict, error: new DanubeError(code, `${message}; ${right}`, { cause }) };
-};
+export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith(consumerRows, {
+  text: /no binding grants Consume on Cluster/i,
+  code: "PERMISSION_DENIED",
+  hint: "subscribers need the permission Consume on the whole cluster: one on the topic or its namespace is enough from Danube 0.17 on",
+});

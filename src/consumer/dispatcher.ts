@@ -147,10 +147,8 @@ export class Dispatcher<T> implements InFlightListener<T> {
   tellFailed(delivery: Delivery, cause: unknown, type: "handler-failed" | "dead-lettered" = "handler-failed"): void {
     const id = publicId(delivery);
     const error = new DanubeError("HANDLER_FAILED", `message ${id}: ${errorText(cause)}`, { cause });
-    const event = { topic: delivery.source.topic, id, error };
-    this.host.events.emit(
-      type === "dead-lettered" ? { type, ...event } : { type, ...event, attempt: delivery.attempts },
-    );
+    const kind = type === "dead-lettered" ? { type } : { type, attempt: delivery.attempts };
+    this.host.events.emit({ ...kind, topic: delivery.source.topic, id, error });
   }
 
   /** Tells its requester of the error, and gives the message to the dead letters, as it came. Resolves with whether it is over by that. */

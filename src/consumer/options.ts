@@ -150,9 +150,7 @@ function checkKeys(keys: readonly string[], type: SubscriptionType): void {
   if (!Array.isArray(keys) || keys.length === 0) {
     throw new TypeError('"keys" must be an array of keys or patterns, or be left out');
   }
-  for (const [i, key] of keys.entries()) {
-    checkNonEmptyString(`keys[${i}]`, key);
-  }
+  [...keys].forEach((key, i) => void checkNonEmptyString(`keys[${i}]`, key));
 }
 
 export function checkAdmin(admin: Admin | undefined, sharedStorage: boolean = false): void {
@@ -180,9 +178,7 @@ function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
     if (partitions.length === 0) {
       throw new TypeError('"partitions" must name a partition, or be left out');
     }
-    for (const [i, one] of partitions.entries()) {
-      checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1);
-    }
+    [...partitions].forEach((one, i) => void checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1));
   } else if (partitions !== undefined) {
     checkOptions('"partitions"', partitions, ["share", "of"]);
     const { share, of } = partitions as PartitionShare;

@@ -57,9 +57,7 @@ export class ReceiveQueue {
 
   /** Resolves when there may be something new, or by `wake()`. For the one reader. */
   changed(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve;
-    });
+    return new Promise((resolve) => (this.#wake = resolve));
   }
 
   wake(): void {

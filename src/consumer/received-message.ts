@@ -30,10 +30,7 @@ export class ReceivedMessage<T> implements Message<T> {
   static {
     // `console.log` of Node, Bun and Deno shows the text instead of bytes.
     for (const name of ["nodejs.util.inspect.custom", "Deno.customInspect"]) {
-      const value = function (this: ReceivedMessage<unknown>) {
-        return this.toJSON();
-      };
-      Object.defineProperty(ReceivedMessage.prototype, Symbol.for(name), { value });
+      Object.defineProperty(ReceivedMessage.prototype, Symbol.for(name), { value: ReceivedMessage.prototype.toJSON });
     }
   }
 

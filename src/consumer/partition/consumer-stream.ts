@@ -54,9 +54,7 @@ export function openConsumerStream(
     const stream = new OpenStream(owner, consumerId, listener, { resolve, reject });
     const request = { target: owner.target, rpc: receiveMessages, request: { consumerId }, timeoutMs };
     return {
-      begin() {
-        stream.call = openBrokerStream(brokers, request, stream);
-      },
+      begin: () => (stream.call = openBrokerStream(brokers, request, stream)),
       cancel: () => stream.end({ why: "ended" }),
     };
   });

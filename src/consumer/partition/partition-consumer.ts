@@ -43,7 +43,7 @@ class BrokerDriver implements Driver {
     this.session = new Session(options, this, rulesFor(options.type));
   }
 
-  atOwner<T>(work: (owner: Owner) => Promise<T>, onRetry: (error: DanubeError) => void, signal: AbortSignal) {
+  atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal) {
     const { topicName: topic, type } = this.session.options;
     const { brokers, outages } = this.#cluster;
     const call = async (owner: Owner) => {
@@ -59,6 +59,7 @@ class BrokerDriver implements Driver {
       return work(owner);
     };
     const judge = (reason: unknown, owner?: Owner) => judgeConsumer(owner ? this.#call : "TopicLookup", reason, topic);
+    const onRetry = (error: DanubeError) => this.session.onRetry(error);
     return atOwner(this.#cluster, { topic, signal, call, judge, onRetry }).finally(outages.trying(0));
   }
 
@@ -102,14 +103,14 @@ class BrokerDriver implements Driver {
       : knowsExtendVisibility(brokers, target, this.#limits(signal));
   }
 
-  extend({ target }: Owner, message: DeliveredMessage, ms: number, signal: AbortSignal, timeoutMs?: number) {
+  extend({ target }: Owner, message: DeliveredMessage, ms: number, { signal, timeoutMs }: Partial<CallOptions>) {
     const { subscription } = this.session.options;
     return extendLease(this.#cluster.brokers, target, message, subscription, ms, this.#limits(signal, timeoutMs));
   }
 
-  nack({ target }: Owner, { requestId, msgId }: DeliveredMessage) {
-    const request = { requestId, msgId, subscriptionName: this.session.options.subscription, reason: "stop()" };
-    return this.#cluster.brokers.unary(target, nack, request, this.#limits());
+  nack({ target }: Owner, { requestId, msgId }: DeliveredMessage, delayMs: number) {
+    const request = { requestId, msgId, subscriptionName: this.session.options.subscription, delayMs };
+    return this.#cluster.brokers.unary(target, nack, { ...request, reason: "stop()" }, this.#limits());
   }
 
   acknowledge({ target }: Owner, message: DeliveredMessage) {

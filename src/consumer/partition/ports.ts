@@ -1,5 +1,6 @@
 // The three sides of a session: the subscription above it, the driver that makes its calls, and the rules for brokers' faults.
 
+import type { CallOptions } from "../../cluster/broker-client.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
@@ -70,12 +71,8 @@ export interface JoinCalls {
 /** All I/O of a session. Questions reject where no broker answers them. */
 export interface Driver extends JoinCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
-  /** Does `work` at the topic's owner, and again until it succeeds or its failure is final. */
-  atOwner<T>(
-    work: (owner: Owner) => Promise<T>,
-    onRetry: (error: DanubeError) => void,
-    signal: AbortSignal,
-  ): Promise<T>;
+  /** Does `work` at the topic's owner, and again until it succeeds or its failure is final. Calls `onRetry` of the session. */
+  atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Whether the broker says OK of the consumer (HealthCheck). */
@@ -84,14 +81,8 @@ export interface Driver extends JoinCalls {
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   /** Whether the broker has the call: Nack came with 0.10, ExtendVisibility with 0.17. */
   knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal?: AbortSignal): Promise<boolean>;
-  extend(
-    owner: Owner,
-    message: DeliveredMessage,
-    ms: number,
-    signal: AbortSignal,
-    timeoutMs?: number,
-  ): Promise<LeaseAnswer>;
-  nack(owner: Owner, message: DeliveredMessage): Promise<unknown>;
+  extend(owner: Owner, message: DeliveredMessage, ms: number, limits: Partial<CallOptions>): Promise<LeaseAnswer>;
+  nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;
   acknowledge(owner: Owner, message: DeliveredMessage): void;
   /** Resolves when the broker has answered the acknowledgements so far. */
   flush(): Promise<void>;

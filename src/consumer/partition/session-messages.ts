@@ -27,7 +27,7 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
   const leases = createLeases({
     ackTimeoutMs,
     extend: ({ message }, ms, timeoutMs) =>
-      closing.during((signal) => driver.extend(stream().owner, message, ms, signal, timeoutMs)),
+      closing.during((signal) => driver.extend(stream().owner, message, ms, { signal, timeoutMs })),
     onGone(delivery) {
       // A consumer that gets all messages gets the copy, if there is one. Of a non-reliable topic the answer means nothing.
       if (!getsAll(type) && ledger.hasOffsets() && !delivery.isHandled) {

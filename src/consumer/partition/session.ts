@@ -23,7 +23,7 @@ const copiesMs = 500;
 
 /**
  * Keeps a stream of one partition open until it is closed, from one owner to the next. It makes no calls: it hears what happened (`onOpen`,
- * `onMessage`, `onOver`, `tick`, `check`), and tells its driver what to do. `#after` has what follows the end of a stream.
+ * `onMessage`, `onOver`, `onRetry`, `tick`, `check`), and tells its driver what to do. `#after` has what follows the end of a stream.
  */
 export class Session implements PartitionConsumer, SessionView {
   readonly options: PartitionOptions;
@@ -40,6 +40,7 @@ export class Session implements PartitionConsumer, SessionView {
   #losses = 0;
   #trouble: { error: DanubeError; since: number } | undefined;
   #overlapping: Promise<ConsumerStream | undefined> | undefined;
+  #giveBackRest: (() => Promise<unknown>) | undefined;
   #next: Promise<void> | undefined;
   #closed: Promise<unknown> | undefined;
 
@@ -71,7 +72,7 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   async flush(): Promise<void> {
-    await this.driver.flush();
+    await Promise.all([this.driver.flush(), this.#giveBackRest?.()]);
     // Between two streams acknowledgements do not count. The ledger repeats them with the copies that come on the next one.
     while (this.messages && this.#state === "attached" && !this.closing.isOver && this.#awaitsCopies()) {
       await sleep(endedMs);
@@ -80,9 +81,7 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   async leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void> {
-    if (this.options.type === "shared") {
-      void giveBack(this, resumed, isBusy);
-    }
+    this.#giveBackRest = this.options.type === "shared" ? giveBack(this, resumed, isBusy) : undefined;
     await Promise.all(this.#rules.map((rule) => rule.leave?.(this)));
   }
 
@@ -194,7 +193,7 @@ export class Session implements PartitionConsumer, SessionView {
     const attach = (calls: JoinCalls, signal: AbortSignal) => {
       const join = (owner: Owner) =>
         this.#named(signal, async (name) => calls.receive(await calls.subscribe(owner, name, signal), this, signal));
-      return this.driver.atOwner(join, (error) => this.#onRetry(error), signal);
+      return this.driver.atOwner(join, signal);
     };
     return this.#rules.find((rule) => rule.attach)?.attach?.(this, attach, signal) ?? attach(this.driver, signal);
   }
@@ -206,7 +205,7 @@ export class Session implements PartitionConsumer, SessionView {
     return lock(`${topicName} ${subscription} ${name}`, signal, () => work(name));
   }
 
-  #onRetry(error: DanubeError): void {
+  onRetry(error: DanubeError): void {
     this.#trouble = { error, since: this.#trouble?.since ?? now() };
     this.#state = this.#state === "standby" ? "standby" : "recovering";
     this.#rules.forEach((rule) => void rule.onRetry?.(this, error));
@@ -244,7 +243,7 @@ export class Session implements PartitionConsumer, SessionView {
       const moved = new CallFailure("refused", `${before.owner.target.url} does not serve it`);
       const reason = end.why === "failed" ? end.reason : moved;
       const { error } = judgeConsumer("ReceiveMessages", reason, this.options.topicName);
-      this.#onRetry(error);
+      this.onRetry(error);
       this.driver.forgetOwner(before.owner, error);
     }
     return typeof next === "string" ? this.#attach(signal) : next;

@@ -124,7 +124,7 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
     }
     askAt = now() + about(askEveryMs);
     const long = now() - askedAt < askPatientlyMs && seen;
-    if (long && (await driver.extend(consumer.owner, long, 0, signal).catch(() => {})) === "extended") {
+    if (long && (await driver.extend(consumer.owner, long, 0, { signal }).catch(() => {})) === "extended") {
       continue;
     }
     const came: DeliveredMessage[] = [];

@@ -68,21 +68,25 @@ describe("a shared consumer that stops", () => {
     return { ...trial, begun, resumed, pass, again: (...offsets: number[]) => waiting.push(...come(...offsets)) };
   }
 
+  const nacks = (...offsets: number[]) => offsets.map((offset) => `nack ${offset}`);
+
   test("and is alone refuses each waiting message once", async () => {
     const { pass, again } = await stopped();
-    expect(await pass(1_000)).toEqual([2, 3, 4, 5, 6, 7, 8, 9].map((offset) => `nack ${offset}`));
-    again(2, 3, 4, 5, 6, 7, 8, 9);
+    expect(await pass(1_250)).toEqual(nacks(2, 3, 4, 5, 6, 7));
+    again(2, 3, 4, 5, 6, 7);
+    expect(await pass(1_100)).toEqual(nacks(8, 9));
+    again(8, 9);
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("refuses its share again while others take theirs, three times at most", async () => {
+  test("refuses its share again, three times at most, and keeps the newest message while it has an older one", async () => {
     const { pass, again } = await stopped();
-    await pass(1_000);
-    again(3, 5, 7, 9);
-    expect(await pass(2_000)).toHaveLength(4);
-    again(5, 9);
-    expect(await pass(2_000)).toEqual(["nack 5", "nack 9"]);
-    again(9);
+    await pass(1_250);
+    again(2, 4, 6);
+    expect(await pass(2_100)).toEqual(nacks(2, 4, 6, 8));
+    again(2, 6);
+    expect(await pass(4_100)).toEqual(nacks(2, 6));
+    again(2);
     expect(await pass(10_000)).toEqual([]);
   });
 

@@ -70,7 +70,7 @@ export function newSession(
   const call = { taken: (bytes: number) => (taken += bytes), isLeftBehind: () => false } as never;
   const driver: Driver = {
     events: { emit() {}, warn: (code) => out.warnings.push(code) },
-    async atOwner(work, _, signal) {
+    async atOwner(work, signal) {
       for (;;) {
         signal.throwIfAborted();
         try {
