@@ -161,7 +161,10 @@ export function judgeWith<C extends string = never>(
   others: readonly Row<C>[],
   ...first: Row<C>[]
 ): Judge<CallName | C> {
-  const table: Row<CallName | C>[] = [...first, ...rows, ...others, ...remainder];
+  return judgeBy<CallName | C>([...first, ...rows, ...others, ...remainder]);
+}
+
+function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
       // Already understood: that of a token function that failed may pass.
@@ -174,7 +177,7 @@ export function judgeWith<C extends string = never>(
       };
     }
     const words = withoutName(reason.message, topic);
-    const row = table.find((candidate) => fits(candidate, call, reason, words)) as Row<CallName | C>;
+    const row = table.find((candidate) => fits(candidate, call, reason, words)) as Row<C>;
     const { action = "fail" } = row;
     const outcome =
       call === "SendMessage" ? (row.outcome ?? (reason.kind === "status" ? "rejected" : "unknown")) : undefined;
@@ -188,7 +191,7 @@ export function judgeWith<C extends string = never>(
   };
 }
 
-export const judge: Judge<CallName> = judgeWith([]);
+export const judge: Judge<CallName> = judgeBy([...rows, ...remainder]);
 
 function fits<C extends string>(row: Row<C>, call: C, failure: CallFailure, words: string): boolean {
   return (
