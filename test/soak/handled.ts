@@ -54,6 +54,7 @@ export class HandledLedger {
   readonly #strand: Strand;
   readonly #elapsed: () => number;
   readonly #isMarked: boolean;
+  readonly #beforeRenewal = new Set<Logged>();
   readonly #messages = new Map<string, Logged>();
   readonly #newest = new Map<string, Logged>();
   readonly #wrong: string[] = [];
@@ -121,6 +122,15 @@ export class HandledLedger {
     return texts.filter((text) => !handled.has(text));
   }
 
+  /** The subscription of this topic or partition was deleted and made anew: the messages that it had open do not come again. */
+  renewed(topic: string): void {
+    for (const message of this.#messages.values()) {
+      if (message.topic === topic) {
+        this.#beforeRenewal.add(message);
+      }
+    }
+  }
+
   /** The account where the broker's log is not known: what has come must have been handled. */
   accountOf(accepted: readonly string[]): HandledAccount {
     const wrong = [...this.#wrong];
@@ -132,7 +142,7 @@ export class HandledLedger {
       const last = message?.handlings.at(-1);
       // Brokers give it to nobody else, which the client tells.
       const isLeft = last?.consumer.isKeyShared && last.consumer.closedAt !== undefined;
-      if (message && !isLeft) {
+      if (message && !isLeft && !this.#beforeRenewal.has(message)) {
         wrong.push(`${nameOf(message)} came, and was not handled: ${historyOf(message)}`);
       } else {
         missed++;

@@ -83,9 +83,9 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
   };
 }
 
-/** What is told of calls to a topic that is blocked. */
+/** What is told of calls to a topic that is blocked, or that its broker never finishes unloading. */
 const blocked =
-  /no broker serves|the broker gave the call up|did not answer in time|the broker has not answered|others are before it/;
+  /no broker serves|the broker gave the call up|did not answer in time|the broker has not answered|others are before it|is draining or closed/;
 /** Each Subscribe may be the one that blocks a topic. */
 const silenceMs = 10_000;
 

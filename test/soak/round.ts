@@ -58,8 +58,8 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
   const all = (work: (publisher: Publisher) => Promise<void>) => Promise.all([...publishers.values()].map(work));
   const ofAll = <T>(work: (subscriber: Subscriber) => T) => Promise.all([...subscribers.values()].map(work));
   listen((event) => {
-    for (const publisher of publishers.values()) {
-      publisher.note(event);
+    for (const one of [...publishers.values(), ...subscribers.values()]) {
+      one.note(event);
     }
   });
 

@@ -1,4 +1,4 @@
-import type { Danube, DanubeError, Message, Subscription } from "@danube-messaging/client";
+import type { Danube, DanubeError, DanubeEvent, Message, Subscription } from "@danube-messaging/client";
 import { sleep } from "../../src/lib/sleep.ts";
 import { type Random, seeded } from "../unit/support/random.ts";
 import { type Consumer, type HandledAccount, HandledLedger, type Strand } from "./handled.ts";
@@ -24,6 +24,7 @@ export interface SubscriberOptions {
 /** One subscription, whose consumers come and go, and the account of what they have handled. */
 export interface Subscriber {
   readonly topic: string;
+  note(event: DanubeEvent): void;
   /** How many messages were handled, each counted once. */
   handled(): number;
   /** Resolves with `true` when everything is handled and acknowledged, and with `false` after `limitMs`, or when something was wrong before. */
@@ -151,6 +152,14 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
 
   return {
     topic,
+    note(event) {
+      if (event.type === "subscription-repaired" && event.subscription === way.name) {
+        note(`${event.topic}: ${way.name} is repaired (${event.how})`);
+        if (event.how === "renewed") {
+          ledger.renewed(event.topic);
+        }
+      }
+    },
     handled: () => ledger.count(),
     async settled(limitMs) {
       if (wrong.length === 0) {
