@@ -67,5 +67,7 @@ export async function must(name: string, args: string[], options?: RunOptions): 
 /** The environment of the project's commands: its own packages on the path, no settings of an outer runner. */
 export function environment(): Record<string, string> {
   const { PATH = "", ...rest } = process.env as Record<string, string>;
-  return { ...rest, PATH: `${process.cwd()}/node_modules/.bin:${PATH}`, NO_COLOR: "1" };
+  const modules = `${process.cwd()}/node_modules`;
+  // Hundreds of processes load the same code.
+  return { ...rest, PATH: `${modules}/.bin:${PATH}`, NODE_COMPILE_CACHE: `${modules}/.cache/node`, NO_COLOR: "1" };
 }

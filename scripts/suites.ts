@@ -80,9 +80,9 @@ const choices: { readonly [option in keyof Choices]: readonly string[] } = {
   host: hostNames,
 };
 
-/** Nothing runs beside them, and they work for half of the time: by itself vitest would leave most of it idle. */
+/** Nothing runs beside them, and they work for a third of the time: by itself vitest would leave most of it idle. */
 function unitParts({ words }: Asked): Part[] {
-  const env = { VITEST_MAX_WORKERS: String(2 * availableParallelism()) };
+  const env = { VITEST_MAX_WORKERS: String(3 * availableParallelism()) };
   return [async () => [await suite("unit tests", () => runVitest("node", "unit", { env, words }))]];
 }
 

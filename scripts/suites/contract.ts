@@ -68,11 +68,10 @@ export const contractParts = ({ runtime: chosen = runtimes, generation: generati
   }
   return [...usual, ...others]
     .filter(({ generation }) => generations?.includes(generation) ?? true)
-    .map((plan) => {
+    .flatMap((plan) => {
       // A generation that was asked for runs on all runtimes that were.
       const from = chosen.filter((runtime) => generations !== undefined || plan.runtimes.includes(runtime));
-      const onThese: OnBrokers = (what, env) => onBrokers(from, plan.generation, what, env);
-      return async () => (from.length > 0 ? onEmbedded(plan, onThese) : []);
+      return from.map((one) => () => onEmbedded(plan, (what, env) => onBrokers([one], plan.generation, what, env)));
     });
 };
 

@@ -8,7 +8,8 @@ export const faultParts = ({ runtime = runtimes, words }: Asked): Part[] =>
     ["socket", "node"].map((transport) => async () => {
       // The rest is the same over both.
       const project = transport === "node" ? "faults-of-the-way" : "faults";
-      const env = { DANUBE_TRANSPORT: transport };
+      // The longer run has two files under way, so that both end together.
+      const env = { DANUBE_TRANSPORT: transport, VITEST_MAX_WORKERS: transport === "node" ? "1" : "2" };
       return [
         await suite(`faults on ${runtime}, over ${transport}`, () => runVitest(runtime, project, { env, words })),
       ];

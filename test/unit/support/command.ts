@@ -1,11 +1,8 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const main = fileURLToPath(new URL("../../../src/cli/main.ts", import.meta.url));
-// There are more than a hundred starts, most of whose time would be to compile the same again.
-const compiled = {
-  NODE_COMPILE_CACHE: fileURLToPath(new URL("../../../node_modules/.cache/danube-cli", import.meta.url)),
-};
+// The built command, as users have it. There are hundreds of starts, and each of the sources takes twice as long.
+const main = fileURLToPath(new URL("../../../dist/src/cli/main.js", import.meta.url));
 
 export interface Ended {
   /** The exit code, or the signal that ended it. */
@@ -19,7 +16,7 @@ export interface Running {
   readonly ended: Promise<Ended>;
 }
 
-/** Starts the command as a user's shell does. Whoever starts it ends its input. */
+/** Starts the command as a user's shell does. The caller ends its input. */
 export function start(args: readonly string[], environment: Record<string, string> = {}): Running {
   return startProgram(process.execPath, [main, ...args], environment);
 }
@@ -38,7 +35,7 @@ export function shell(line: string, environment: Record<string, string> = {}): P
 function startProgram(program: string, args: readonly string[], environment: Record<string, string>): Running {
   // What runs the tests is no setting of the command: npx, say, by which it would believe to be called itself.
   const { DANUBE_URL: _, DANUBE_TOKEN: __, NODE_OPTIONS: ___, npm_lifecycle_event: ____, ...inherited } = process.env;
-  const child = spawn(program, args, { env: { ...inherited, ...compiled, ...environment } });
+  const child = spawn(program, args, { env: { ...inherited, ...environment } });
   const output = { stdout: "", stderr: "" };
   child.stdout.setEncoding("utf8").on("data", (text: string) => (output.stdout += text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => (output.stderr += text));
