@@ -49,14 +49,14 @@ const usual: readonly Plan[] = [
 ];
 
 // Runtimes differ in how they carry calls, which no generation changes much: the oldest and the newest are tried from all.
-// Old brokers are always clusters.
+// Old brokers are always clusters. Their runs are short and come last, so that all lanes end together.
 const others: readonly Plan[] = [
+  { generation: "0.19", brokers: 3, runtimes },
+  { generation: "0.17", brokers: 1, runtimes: ["node"] },
   { generation: "0.4", brokers: 3, runtimes },
   { generation: "0.5", brokers: 3, runtimes: ["node"] },
   { generation: "0.6", brokers: 3, runtimes: ["node"] },
   { generation: "0.7", brokers: 3, runtimes: ["node"] },
-  { generation: "0.17", brokers: 1, runtimes: ["node"] },
-  { generation: "0.19", brokers: 3, runtimes },
 ];
 
 /** The contract suite from each runtime, on the brokers of DANUBE_URL or on embedded ones of every generation. */

@@ -37,7 +37,7 @@ import type { StopSubscriptionOptions, Subscription, SubscriptionStatus } from "
 import { TopicConsumers } from "./topic-consumers.ts";
 
 /** The parts that the subscriptions of a client share. */
-export interface SubscriptionContext extends Pick<PartitionOptions, "lock" | "telemetry"> {
+export interface SubscriptionContext extends Pick<PartitionOptions, "lock" | "clientClosing" | "telemetry"> {
   cluster: Cluster;
   tasks: Tasks;
   danube: Pick<Danube, "createProducer" | "subscribe">;
@@ -85,9 +85,9 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.#writers = createWriterSchemas(context.cluster, options.schema);
   }
 
-  /** Resolves when the streams of all partitions are open. `closing`: the client is closed. */
-  async open(closing: AbortSignal): Promise<Subscription<T>> {
-    const { cluster, tidy, open } = this.context;
+  /** Resolves when the streams of all partitions are open. */
+  async open(): Promise<Subscription<T>> {
+    const { cluster, tidy, open, clientClosing: closing } = this.context;
     const { topic, schema, deadLetter, ack, create, createTimeoutMs: timeoutMs, signal } = this.options;
     try {
       await withinTime(cluster, { name: `subscribe to ${topic}`, timeoutMs, closing, signal }, async (signal) => {
@@ -146,12 +146,12 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   }
 
   consumerOf(partition: number | undefined): PartitionConsumer {
-    const { cluster, lock, telemetry, repaired } = this.context;
+    const { cluster, lock, clientClosing, telemetry, repaired } = this.context;
     const { topic, subscription, isNameUnique, type, keys, admin, sharedStorage } = this.options;
     const topicName = nameAtBroker(topic, partition);
     const name = partition === undefined ? this.options.name : `${this.options.name}-${partition}`;
     const names = { topic, partition, topicName, subscription, name };
-    const options = { isNameUnique, type, keys, lock, telemetry, listener: this, ...names };
+    const options = { isNameUnique, type, keys, lock, clientClosing, telemetry, listener: this, ...names };
     if (admin && !repaired) {
       this.events.warn("ADMIN_FAILED", `${topic}: "admin" repairs subscriptions on Node, Deno and Bun only`);
     }

@@ -23,7 +23,8 @@ export function withConsumers(
   const underWay = new Set<Promise<unknown>>();
   const closing = new AbortController();
   const opening = new Set<{ topic: string }>();
-  const context = { ...parts, cluster, lock: createKeyedLock(), danube: { ...danube, subscribe }, open, tidy };
+  const [lock, clientClosing] = [createKeyedLock(), closing.signal];
+  const context = { ...parts, cluster, lock, clientClosing, danube: { ...danube, subscribe }, open, tidy };
 
   function tidy(work: Promise<unknown>): void {
     const settled: Promise<unknown> = work.catch(() => {}).then(() => underWay.delete(settled));
@@ -41,7 +42,7 @@ export function withConsumers(
     if (closing.signal.aborted) {
       throw closedError("the client");
     }
-    const subscribing = new OpenSubscription<T>(context, wanted).open(closing.signal);
+    const subscribing = new OpenSubscription<T>(context, wanted).open();
     tidy(subscribing);
     opening.add(wanted);
     return subscribing.finally(() => opening.delete(wanted));

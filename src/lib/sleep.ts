@@ -1,4 +1,4 @@
-import { onAbort } from "./on-abort.ts";
+import { onAbort, untilAborted } from "./on-abort.ts";
 import { clearTimeout, setTimeout } from "./time.ts";
 /** The longest time that a timer can be set to, in milliseconds (25 days); a longer one would be over at once. */
 export const maxTimerMs = 0x7fff_ffff;
@@ -25,4 +25,12 @@ export function delay(work: () => void, ms: number): () => void {
   const timer = setTimeout(work, ms);
   (timer as { unref?: () => void }).unref?.();
   return () => clearTimeout(timer);
+}
+
+/** As {@link sleep}, by a timer for which no process is kept. */
+export async function sleepUnref(ms: number, signal: AbortSignal): Promise<void> {
+  const over = new AbortController();
+  const stop = delay(() => over.abort(), ms);
+  await untilAborted(over.signal, signal);
+  stop();
 }

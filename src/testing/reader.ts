@@ -74,6 +74,7 @@ export async function openReaderOver(
     name: consumer,
     type: "exclusive",
     lock: createKeyedLock(),
+    clientClosing: new AbortController().signal,
     listener: {
       onDelivery(delivery) {
         // What comes later is for the next reader.

@@ -48,7 +48,7 @@ export function openConsumerStream(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   { owner, consumerId }: ConsumerRef,
   listener: ConsumerStreamListener,
-  signal: AbortSignal | undefined,
+  signal: AbortSignal,
 ): Promise<ConsumerStream> {
   return abortable(signal, (resolve, reject) => {
     const stream = new OpenStream(owner, consumerId, listener, { resolve, reject });

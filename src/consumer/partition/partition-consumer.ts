@@ -71,7 +71,7 @@ class BrokerDriver implements Driver {
     return { owner, consumerId };
   }
 
-  receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal?: AbortSignal) {
+  receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal) {
     this.#call = "ReceiveMessages";
     return openConsumerStream(this.#cluster, consumer, listener, signal);
   }
@@ -85,7 +85,7 @@ class BrokerDriver implements Driver {
     this.#cluster.ownership.forget(owner, error);
   }
 
-  async isAlive({ owner, consumerId: id, call }: ConsumerRef, signal?: AbortSignal) {
+  async isAlive({ owner, consumerId: id, call }: ConsumerRef, signal: AbortSignal) {
     const [target, request] = [call?.probe ?? owner.target, { client: ClientConsumer, id }];
     return (await this.#cluster.brokers.unary(target, healthCheck, request, this.#limits(signal))).status === StatusOk;
   }
@@ -95,7 +95,7 @@ class BrokerDriver implements Driver {
     return hasConnectedConsumer(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
   }
 
-  async knows({ target }: Owner, call: "Nack" | "ExtendVisibility", signal?: AbortSignal) {
+  async knows({ target }: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
     const { topicName, subscription } = this.session.options;
     const { brokers } = this.#cluster;
     return call === "Nack"

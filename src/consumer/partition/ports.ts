@@ -43,6 +43,7 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   keys?: readonly string[] | undefined;
   /** Has the consumers of one name in a client open their streams one after the other. */
   lock: KeyedLock;
+  clientClosing: AbortSignal;
   /** How long the broker waits for an acknowledgement, where that is known. */
   ackTimeoutMs?: number | undefined;
   telemetry?: Telemetry | undefined;
@@ -65,7 +66,7 @@ export type PartitionEvent =
 /** The two calls by which a consumer gets a stream. */
 export interface JoinCalls {
   subscribe(owner: Owner, name: string, signal?: AbortSignal): Promise<ConsumerRef>;
-  receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal?: AbortSignal): Promise<ConsumerStream>;
+  receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream>;
 }
 
 /** All I/O of a session. Questions reject where no broker answers them. */
@@ -76,11 +77,11 @@ export interface Driver extends JoinCalls {
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Whether the broker says OK of the consumer (HealthCheck). */
-  isAlive(consumer: ConsumerRef, signal?: AbortSignal): Promise<boolean>;
+  isAlive(consumer: ConsumerRef, signal: AbortSignal): Promise<boolean>;
   /** Whether any consumer of the subscription has a stream; `undefined` where the broker does not tell this client. */
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   /** Whether the broker has the call: Nack came with 0.10, ExtendVisibility with 0.17. */
-  knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal?: AbortSignal): Promise<boolean>;
+  knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
   extend(owner: Owner, message: DeliveredMessage, ms: number, limits: Partial<CallOptions>): Promise<LeaseAnswer>;
   nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;
   acknowledge(owner: Owner, message: DeliveredMessage): void;

@@ -31,7 +31,7 @@ const [deleteTries, deleteWaitMs] = [20, 100];
 /** Reads the topic by a second subscription, until that has shown whether the first one works. */
 export async function probe(context: RepairContext, probed: Probed, signal: AbortSignal): Promise<void> {
   const { cluster, options, admin, failed } = context;
-  const { topic, partition, topicName, lock } = options;
+  const { topic, partition, topicName, lock, clientClosing } = options;
   const prefix = `${options.subscription}-witness-`;
   const name = `${prefix}${crypto.randomUUID()}`;
   let unseen: Delivery[] = [];
@@ -61,7 +61,7 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
   // The program has not asked for this subscription, and hears nothing of it.
   const unheard: Cluster = { ...cluster, events: { ...cluster.events, emit() {}, warn() {} } };
   const own = { subscription: name, name, type: "exclusive", isNameUnique: true, listener: { onDelivery } } as const;
-  const consumer = createPartitionConsumer(unheard, { topic, partition, topicName, lock, ...own });
+  const consumer = createPartitionConsumer(unheard, { topic, partition, topicName, lock, clientClosing, ...own });
   try {
     await consumer.open(signal);
     while (!signal.aborted && seen < enough) {

@@ -144,6 +144,10 @@ export async function run(
     brokers.silence(false);
     await again();
     await tidied();
+    if (scenario.again && time.timers() > 2) {
+      // Each partition looks for a minute whether a Subscribe without an answer has arrived.
+      await time.advance(61_000);
+    }
     // Of deadlines and of what is idle, as long as the client is open.
     expect(time.timers()).toBeLessThanOrEqual(2);
     expect(danube.status()).toMatchObject({ producers: [], subscriptions: [] });

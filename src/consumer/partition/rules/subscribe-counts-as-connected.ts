@@ -1,5 +1,5 @@
-import { type DanubeError, isDanubeError } from "../../../errors.ts";
-import { delay } from "../../../lib/sleep.ts";
+import type { DanubeError } from "../../../errors.ts";
+import { sleepUnref } from "../../../lib/sleep.ts";
 import { now } from "../../../lib/time.ts";
 import { CallFailure } from "../../../transport/call-failure.ts";
 import type { ConsumerRef } from "../consumer-stream.ts";
@@ -46,7 +46,7 @@ export class SubscribeCountsAsConnected implements Rule {
   onRetry(session: SessionView, { cause }: DanubeError): void {
     if (session.options.isNameUnique && cause instanceof CallFailure && ["deadline", "lost"].includes(cause.kind)) {
       if (!this.#late) {
-        delay(() => this.#look(session), lookMs);
+        void this.#endLateConsumers(session);
       }
       this.#late = { until: now() + lateMs, consumers: this.#late?.consumers ?? new Map() };
       this.onOpen(session);
@@ -59,22 +59,20 @@ export class SubscribeCountsAsConnected implements Rule {
     }
   }
 
-  async #look(session: SessionView): Promise<void> {
-    const { driver, closing } = session;
-    for (const [id, consumer] of this.#late?.consumers ?? []) {
-      try {
-        const isBack = (closing.isOver || id !== session.stream?.consumerId) && (await driver.isAlive(consumer));
-        if (isBack && !(await driver.knows(consumer.owner, "ExtendVisibility"))) {
-          (await driver.receive(consumer, {})).end({ why: "ended" });
-        }
-      } catch (error) {
-        this.#late = isDanubeError(error) && error.code === "CLOSED" ? undefined : this.#late;
+  async #endLateConsumers(session: SessionView): Promise<void> {
+    const { driver, closing, options } = session;
+    const signal = options.clientClosing;
+    async function end(consumer: ConsumerRef): Promise<void> {
+      const hasLeft = closing.isOver || consumer.consumerId !== session.stream?.consumerId;
+      const isBack = hasLeft && (await driver.isAlive(consumer, signal));
+      if (isBack && !(await driver.knows(consumer.owner, "ExtendVisibility", signal))) {
+        (await driver.receive(consumer, {}, signal)).end({ why: "ended" });
       }
     }
-    if (this.#late && now() < this.#late.until) {
-      delay(() => this.#look(session), lookMs);
-    } else {
-      this.#late = undefined;
-    }
+    do {
+      await sleepUnref(lookMs, signal);
+      await Promise.allSettled([...(this.#late?.consumers.values() ?? [])].map(end));
+    } while (!signal.aborted && this.#late && now() < this.#late.until);
+    this.#late = undefined;
   }
 }

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CallFailure, DanubeError } from "../../../../src/index.ts";
+import { CallFailure } from "../../../../src/index.ts";
 import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
 import { newSession, openSession } from "./sessions.ts";
 
@@ -97,8 +97,8 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
   });
 
   test("a client that is closed looks no more", async () => {
-    await renamed(() => Promise.reject(new DanubeError("CLOSED", "the client is closed")));
-    await time.advance(1_000);
+    (await renamed(async () => false)).closeClient();
+    await time.advance(0);
     expect(time.timers()).toBe(0);
   });
 });

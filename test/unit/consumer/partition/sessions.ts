@@ -21,6 +21,7 @@ import { delivered } from "../messages.ts";
 /** What goes into a session, and what comes out. */
 export interface SessionTrial {
   session: Session;
+  closeClient(): void;
   /** The calls of its driver that change something: "subscribe c", "receive 1", "extend 5", "nack 5", "forget". */
   calls: string[];
   acknowledged: number[];
@@ -111,15 +112,24 @@ export function newSession(
     onDelivery: (delivery: Delivery) => (latest = delivery),
     onEvent: (event: PartitionEvent) => out.events.push(event.type),
   };
+  const client = new AbortController();
   const names = { topic: "/default/t", partition: undefined, topicName: "/default/t", subscription: "s", name: "c" };
   const session = new Session(
-    { ...names, type, isNameUnique: type === "key-shared", lock: createKeyedLock(), listener },
+    {
+      ...names,
+      type,
+      isNameUnique: type === "key-shared",
+      lock: createKeyedLock(),
+      clientClosing: client.signal,
+      listener,
+    },
     driver,
     rules,
   );
   return {
     ...out,
     session,
+    closeClient: () => client.abort(),
     receive(offset, more, bytes = 10) {
       latest = undefined;
       session.onMessage(delivered(offset, more), bytes);
