@@ -24,6 +24,7 @@ const consumerRows: readonly Row<ConsumerCall>[] = [
 ];
 
 export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith(consumerRows, {
+  status: PermissionDenied,
   text: /no binding grants Consume on Cluster/i,
   code: "PERMISSION_DENIED",
   hint: "subscribers need the permission Consume on the whole cluster: one on the topic or its namespace is enough from Danube 0.17 on",
