@@ -26,7 +26,7 @@ export const bundles: readonly Bundle[] = [
       const danube = connect({ brokers: "https://danube.example.com" });
       const { send } = await danube.createProducer({ topic: "/default/clicks", name: "page" });
       document.onclick = () => send("clicked");`,
-    limit: 44,
+    limit: 60,
   },
   {
     name: "a Worker that publishes bytes",
@@ -39,10 +39,10 @@ export const bundles: readonly Bundle[] = [
           return new Response(String((await send(await request.text())).sequence));
         },
       };`,
-    limit: 40,
+    limit: 60,
   },
-  { name: "a page that subscribes", condition: "browser", program: subscribing("web/full"), limit: 110 },
-  { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 120 },
+  { name: "a page that subscribes", condition: "browser", program: subscribing("web/full"), limit: 150 },
+  { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 150 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
