@@ -1,5 +1,7 @@
 import { onAbort, untilAborted } from "./on-abort.ts";
 import { clearTimeout, setTimeout } from "./time.ts";
+import { unrefTimer } from "./unref-timer.ts";
+
 /** The longest time that a timer can be set to, in milliseconds (25 days); a longer one would be over at once. */
 export const maxTimerMs = 0x7fff_ffff;
 
@@ -17,13 +19,10 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/**
- * Runs a function after `ms` milliseconds, by a timer for which no process is kept; where timers are numbers, one is for so long. Gives a
- * function that prevents it.
- */
+/** Runs a function after `ms` milliseconds, without keeping the process alive. Returns a function that cancels it. */
 export function delay(work: () => void, ms: number): () => void {
   const timer = setTimeout(work, ms);
-  (timer as { unref?: () => void }).unref?.();
+  unrefTimer(timer);
   return () => clearTimeout(timer);
 }
 

@@ -1,4 +1,6 @@
 import { clearInterval, setInterval } from "./time.ts";
+import { unrefTimer } from "./unref-timer.ts";
+
 /** Visits things from time to time, until they need no more visits. One timer for all, which keeps no process alive. */
 export interface Sweeper {
   /** `visit`, which must not throw, is called again and again until it gives `true`. Adding it again changes nothing. */
@@ -36,8 +38,7 @@ export function createSweeper(everyMs: number): Sweeper {
       visits.add(visit);
       if (timer === undefined) {
         timer = setInterval(sweep, everyMs);
-        // Where timers hold a process, this one does not.
-        (timer as { unref?: () => void }).unref?.();
+        unrefTimer(timer);
       }
     },
     close() {

@@ -1,4 +1,5 @@
 import { clearInterval, setInterval } from "../lib/time.ts";
+import { unrefTimer } from "../lib/unref-timer.ts";
 
 const everyMs = 500;
 let told = false;
@@ -21,6 +22,6 @@ export function watchTimers(): () => void {
     }
   }, everyMs);
   // Tests that forget to close their broker end all the same.
-  (timer as { unref?: () => void }).unref?.();
+  unrefTimer(timer);
   return () => clearInterval(timer);
 }

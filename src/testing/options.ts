@@ -5,6 +5,7 @@ import { resolveFaults } from "./broker-faults.ts";
 import { createRedelivery } from "./consumers/redelivery.ts";
 import type { Dispatch } from "./consumers/subscription.ts";
 import { hasAdminPort, versionOf } from "./generations.ts";
+import { createTimers } from "./timers.ts";
 import type { BrokerOptions } from "./types.ts";
 
 // biome-ignore format: a list of words
@@ -80,6 +81,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
       maxUnacked: maxUnackedMessages,
       redelivery: createRedelivery(redeliveryMs),
       faults: resolveFaults(options.faults, version),
+      timers: createTimers(),
     },
   };
 }

@@ -1,4 +1,4 @@
-import { createServer } from "node:net";
+import { createServer, type Server } from "node:net";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 
@@ -11,36 +11,69 @@ const tries = 20;
  */
 const range = { first: 20_000, parts: 60, partSize: 200 };
 
-let own: Promise<() => number> | undefined;
+/** The part of the range that this process has claimed. */
+interface Claim {
+  next(): number;
+  release(): Promise<void>;
+}
+
+let claim: Promise<Claim> | undefined;
+let holders = 0;
 
 /** Another port of this process, which may be in use. */
 export async function nextPort(): Promise<number> {
-  own ??= takePart();
-  return (await own)();
+  claim ??= claimPart();
+  return (await claim).next();
 }
 
-async function takePart(): Promise<() => number> {
+/**
+ * Keeps this process's ports claimed until the returned function is called. The claim ends with its last holder,
+ * because Deno's test sanitizers report its listener as a leak.
+ */
+export function retainPorts(): () => Promise<void> {
+  let isHeld = true;
+  holders++;
+  return async () => {
+    if (!isHeld) {
+      return;
+    }
+    isHeld = false;
+    if (--holders === 0) {
+      const ending = claim;
+      claim = undefined;
+      await (await ending)?.release();
+    }
+  };
+}
+
+async function claimPart(): Promise<Claim> {
   const { first, parts, partSize } = range;
-  const any = Math.floor(parts * Math.random());
+  const any = randomBelow(parts);
   for (let i = 0; i < parts; i++) {
     const start = first + partSize * ((any + i) % parts);
-    if (await keep(start)) {
-      let count = 0;
-      return () => start + 1 + (count++ % (partSize - 1));
+    const marker = await listenAsMarker(start);
+    if (marker) {
+      // A random start avoids the ports that clients of the part's previous owner may still dial.
+      let count = randomBelow(partSize);
+      return {
+        next: () => start + 1 + (count++ % (partSize - 1)),
+        release: () => new Promise((resolve) => marker.close(() => resolve())),
+      };
     }
   }
-  return () => first + Math.floor(parts * partSize * Math.random());
+  return { next: () => first + randomBelow(parts * partSize), release: async () => {} };
 }
 
-/** Listens at the port until the process ends, which it does not hold up. */
-function keep(port: number): Promise<boolean> {
+function randomBelow(limit: number): number {
+  return Math.floor(limit * Math.random());
+}
+
+/** Listens on the port without keeping the process alive. Resolves to `undefined` if the port is taken. */
+function listenAsMarker(port: number): Promise<Server | undefined> {
   const server = createServer((socket) => void socket.destroy());
   return new Promise((resolve) => {
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => {
-      server.unref();
-      resolve(true);
-    });
+    server.once("error", () => resolve(undefined));
+    server.listen(port, "127.0.0.1", () => resolve(server.unref()));
   });
 }
 

@@ -36,12 +36,15 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
   function serve(socket: Socket): void {
     sockets.add(socket);
     socket.setNoDelay(true);
+    let cancelLinger: (() => void) | undefined;
     const connection = createServerConnection({
       write: (bytes) => !socket.writable || socket.write(bytes),
       isTaken: () => socket.writableLength === 0,
       end() {
         socket.end();
-        delay(() => socket.destroy(), lingerMs);
+        if (!socket.destroyed) {
+          cancelLinger ??= delay(() => socket.destroy(), lingerMs);
+        }
       },
       cut: () => socket.destroy(),
       handler,
@@ -54,6 +57,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
     socket.on("drain", connection.drained);
     socket.on("close", () => {
       sockets.delete(socket);
+      cancelLinger?.();
       connection.ended();
     });
     // A client that goes away in the middle of something is nothing to report.

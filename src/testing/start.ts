@@ -1,6 +1,5 @@
 import type { ConnectRouter } from "@connectrpc/connect";
 import { sleep } from "../lib/sleep.ts";
-import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { has } from "../protocol/features.ts";
 import { createAcknowledged } from "./acknowledged.ts";
 import type { AccessRecords } from "./admin/access.ts";
@@ -23,6 +22,7 @@ import { messageInJson } from "./message-in-json.ts";
 import { createMetadata, type TopicRecord } from "./metadata.ts";
 import { removeMissing } from "./missing-calls.ts";
 import { resolveBrokerOptions } from "./options.ts";
+import { retainPorts } from "./ports.ts";
 import { createProxy } from "./proxy.ts";
 import { createPublish } from "./publish.ts";
 import { registerSchemaService } from "./schema/service.ts";
@@ -45,7 +45,7 @@ interface Node {
   readonly admin: Server | undefined;
   readonly handler: RequestHandler;
   deaths: number;
-  reassign: ReturnType<typeof setTimeout> | undefined;
+  cancelFailover: (() => void) | undefined;
 }
 
 /**
@@ -71,12 +71,13 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
   const faults = createFaults();
   const drained = new Set<number>();
   const access: AccessRecords = { roles: new Map(), bindings: new Map() };
-  const timers = new Set<ReturnType<typeof setTimeout>>();
+  const releasePorts = retainPorts();
   const stopWatching = watchTimers();
   const nodes: Node[] = [];
   const failures = createFailures(version);
   const credentials = createAcceptedCredentials(options, version, failures);
   const { dispatch } = cluster;
+  const { timers } = dispatch;
   const servesAgain = standalone && has(version, "restartsServe");
   const shared: Shared = {
     metadata,
@@ -119,15 +120,6 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     return node?.handler;
   }
 
-  function later(ms: number, work: () => void): ReturnType<typeof setTimeout> {
-    const timer = setTimeout(() => {
-      timers.delete(timer);
-      work();
-    }, ms);
-    timers.add(timer);
-    return timer;
-  }
-
   /** The broker that runs and has the fewest topics. */
   function leastLoaded(except?: number): number | undefined {
     const loads = nodes.map(({ broker, server }) => ({
@@ -140,7 +132,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
 
   function assign(record: TopicRecord, index: number | undefined): void {
     record.owner = index;
-    later(loadMs, () => {
+    timers.after(loadMs, () => {
       const node = record.owner === undefined ? undefined : nodes[record.owner];
       if (node?.server.listening()) {
         node.broker.load(record);
@@ -230,7 +222,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
             tls: options.tls && { cert: options.tls.cert, key: options.tls.key },
             handler: answering(administered),
           });
-    nodes.push({ broker, server, admin, handler, deaths: 0, reassign: undefined });
+    nodes.push({ broker, server, admin, handler, deaths: 0, cancelFailover: undefined });
   }
   try {
     for (const { server, admin } of nodes) {
@@ -257,8 +249,8 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
       }
     }
     if (!standalone) {
-      clearTimeout(node.reassign);
-      node.reassign = later(failoverMs, () => {
+      node.cancelFailover?.();
+      node.cancelFailover = timers.after(failoverMs, () => {
         for (const record of metadata.topics.values()) {
           if (record.owner === i) {
             assign(record, leastLoaded(i) ?? i);
@@ -273,7 +265,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     if (node.server.listening()) {
       await kill(i);
     }
-    clearTimeout(node.reassign);
+    node.cancelFailover?.();
     await Promise.all([node.server.start(), node.admin?.start()]);
     for (const record of metadata.topics.values()) {
       if (record.owner === i || servesAgain) {
@@ -284,11 +276,10 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
 
   async function close(): Promise<void> {
     stopWatching();
-    for (const timer of timers) {
-      clearTimeout(timer);
-    }
+    timers.close();
     faults.end();
     await Promise.all([...nodes.flatMap(({ server, admin }) => [server.stop(), admin?.stop()]), proxy?.server.stop()]);
+    await releasePorts();
   }
 
   return {

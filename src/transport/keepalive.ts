@@ -1,4 +1,5 @@
 import { clearInterval, setInterval } from "../lib/time.ts";
+import { unrefTimer } from "../lib/unref-timer.ts";
 import type { Http2Connection } from "./http2/connection.ts";
 
 /** How often is looked. */
@@ -119,8 +120,7 @@ export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
     if (timer === undefined) {
       slow = false;
       timer = setInterval(look, tickMs);
-      // Where timers are numbers, it ends with the connection.
-      (timer as { unref?: () => void }).unref?.();
+      unrefTimer(timer);
     }
   }
 

@@ -1,4 +1,5 @@
 import { clearInterval, now, setInterval } from "../../lib/time.ts";
+import { unrefTimer } from "../../lib/unref-timer.ts";
 
 /** A consumer with an open stream, which has to be looked after. */
 interface Monitored {
@@ -29,7 +30,7 @@ class StreamMonitor {
     this.#all.set(one, { dueAt: now() + checkEveryMs });
     this.#timer ??= setInterval(() => this.#tick(now()), tickMs);
     // The open streams keep the process, and so does a session that waits for one.
-    (this.#timer as { unref?: () => void }).unref?.();
+    unrefTimer(this.#timer);
   }
 
   delete(one: Monitored): void {

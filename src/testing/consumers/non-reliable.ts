@@ -8,7 +8,7 @@ import type { Dispatch, Subscription } from "./subscription.ts";
 export function nonReliableSubscription(
   name: string,
   type: SubscriptionType,
-  { redelivery, faults }: Dispatch,
+  { redelivery, faults, timers }: Dispatch,
 ): Subscription {
   const consumers: Consumer[] = [];
   const assign = assignment(type, redelivery.keepKeysMs, faults);
@@ -21,7 +21,7 @@ export function nonReliableSubscription(
     publish(stored) {
       const consumer = assign(stored.message.routingKey ?? stored.message.producerName, consumers);
       if (consumer !== undefined && consumer !== "nobody") {
-        const capacity = capacities.get(consumer) ?? watchReading(consumer);
+        const capacity = capacities.get(consumer) ?? watchReading(consumer, timers);
         capacities.set(consumer, capacity);
         consumer.offer(stored, capacity());
       }

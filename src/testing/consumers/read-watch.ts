@@ -1,4 +1,4 @@
-import { delay } from "../../lib/sleep.ts";
+import type { Timers } from "../timers.ts";
 import type { Consumer } from "./consumer.ts";
 
 /**
@@ -13,14 +13,14 @@ const checks = 5;
 const checkMs = 20;
 
 /** Watches whether a consumer reads. Gives how many messages may wait for it. */
-export function watchReading(consumer: Consumer): () => number {
+export function watchReading(consumer: Consumer, timers: Timers): () => number {
   let stoppedAt: number | undefined;
   let checking = false;
 
   function check(count: number, left: number): void {
     checking = left > 0 && consumer.unread() > capacity.stopped && consumer.readCount() === count;
     if (checking) {
-      delay(() => check(count, left - 1), checkMs);
+      timers.after(checkMs, () => check(count, left - 1));
     } else if (left === 0 && consumer.readCount() === count) {
       stoppedAt = count;
       consumer.keep(capacity.stopped);

@@ -1,6 +1,6 @@
 import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
 import { toBase64 } from "../../lib/base64.ts";
-import { delay, sleep } from "../../lib/sleep.ts";
+import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
@@ -42,7 +42,7 @@ export interface ReliableOptions extends Dispatch {
 /** Delivers each message of a reliable topic until it is acknowledged. */
 export function reliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
-  const { checkpoints, skipped } = options;
+  const { checkpoints, skipped, timers } = options;
   const keyShared = type === SubscriptionType.KeyShared;
   // Consumers that come or go: only what they have themselves is delivered again.
   const several =
@@ -169,14 +169,14 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
 
   function checkLater(): void {
     if (open.count() > 0) {
-      stopTimer ??= delay(() => {
+      stopTimer ??= timers.after(redelivery.checkMs, () => {
         stopTimer = undefined;
         if (work.isIdle()) {
           void work.add(check);
         } else {
           checkLater();
         }
-      }, redelivery.checkMs);
+      });
     }
   }
 

@@ -1,4 +1,5 @@
 import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
+import type { Timers } from "../timers.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 import type { Redelivery } from "./redelivery.ts";
@@ -6,6 +7,7 @@ import type { Stored } from "./stored.ts";
 
 /** How a broker dispatches messages. */
 export interface Dispatch {
+  readonly timers: Timers;
   /** Messages have deadlines, and belong to tasks that can be cancelled. */
   readonly hasTasks: boolean;
   readonly maxUnacked: number;

@@ -1,0 +1,18 @@
+const { Deno, Bun } = globalThis as { Deno?: { version?: { deno?: string } }; Bun?: { version?: string } };
+
+/** The version of Deno or Bun, if the application runs on it. */
+export const runtimeVersion: { readonly Deno: string | undefined; readonly Bun: string | undefined } = {
+  Deno: Deno?.version?.deno,
+  Bun: Bun?.version,
+};
+
+/** Whether the application runs on this runtime, in an older version than the given one. For workarounds only. */
+export function isRuntimeBefore(runtime: keyof typeof runtimeVersion, version: string): boolean {
+  const actual = runtimeVersion[runtime];
+  return actual !== undefined && rank(actual) < rank(version);
+}
+
+function rank(version: string): number {
+  const [major = 0, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
+  return major * 1_000_000 + minor * 1_000 + patch;
+}
