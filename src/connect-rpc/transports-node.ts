@@ -1,16 +1,21 @@
+import { isRuntimeBefore, runtimeVersion } from "../lib/runtime-version.ts";
 import { dialNode } from "../transport/dial-node.ts";
 import { lazily } from "../transport/lazy-transport.ts";
 import { checkDialOptions as dials } from "../transport/node-socket.ts";
+import { dialOldDeno, isOldDeno } from "../transport/old-deno.ts";
 import type { BuiltInTransport, TransportTable } from "../transport/select-transport.ts";
 import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect.ts";
 
 const node = lazily(async () => (await import("./node.ts")).createNodeTransport);
-const socket: BuiltInTransport = socketWithConnect({ dials }, dialNode);
+const socket: BuiltInTransport = socketWithConnect({ dials }, isOldDeno ? dialOldDeno : dialNode);
 
 /** What Node, Deno and Bun have. */
 export const nodeTransports: TransportTable = {
   auto: socket,
-  node: { create: node, intercepted: node, dials },
+  // Older versions of Deno throw uncaught exceptions from node:http2, or never connect.
+  node: isRuntimeBefore("Deno", "2.7.14")
+    ? `it requires Deno 2.7.14 or later, and this is Deno ${runtimeVersion.Deno}; use the default transport`
+    : { create: node, intercepted: node, dials },
   socket,
   fetch: fetchWithConnect,
   adapt: adaptLazily,

@@ -23,7 +23,7 @@ export type FailureKind =
   | "untrusted"
   /** The program is not allowed to connect there, by the runtime that it runs in (Deno's `--allow-net`) or a proxy. Nothing was sent. */
   | "forbidden"
-  /** What answered does not speak gRPC. */
+  /** The peer does not speak gRPC, or the runtime cannot make the connection. Retrying does not help. */
   | "garbled";
 
 /** Options of {@link CallFailure}. */

@@ -1,10 +1,11 @@
 import type { OnReadOpts, Socket } from "node:net";
 import { createBufferPool } from "../lib/buffer-pool.ts";
 import type { Dial } from "./byte-stream.ts";
-import { CallFailure } from "./call-failure.ts";
-import { plainWords } from "./error-words.ts";
+import type { CallFailure } from "./call-failure.ts";
+import { dialFailure, lostConnection } from "./dial-failure.ts";
 import { http1Failure } from "./http1-answer.ts";
-import { dialFailure, openSocket } from "./node-socket.ts";
+import { openSocket } from "./node-socket.ts";
+import { deferFullReads } from "./old-bun.ts";
 
 const readBytes = 65_536;
 /** What comes in pieces of up to so many bytes lies side by side. */
@@ -13,7 +14,8 @@ const smallBytes = 1_024;
 const pool = createBufferPool(8_192, 0);
 
 /** Dials by node:net and node:tls: Node, Deno and Bun. */
-export const dialNode: Dial = (url, options = {}, listener) => {
+export const dialNode: Dial = (url, options = {}, givenListener) => {
+  const listener = deferFullReads(url, givenListener);
   const abandoned = new AbortController();
   /** What was written before there was a socket. */
   let early: Uint8Array[] = [];
@@ -61,12 +63,7 @@ export const dialNode: Dial = (url, options = {}, listener) => {
     taken.setNoDelay(true);
     taken.on("drain", () => listener.onDrain());
     taken.on("error", (reason) => {
-      // With TLS 1.3 a client certificate is refused when the handshake is over on our side.
-      const refused = !spoke && /alert|certificate/i.test(plainWords(reason));
-      failure ??=
-        open && !refused
-          ? new CallFailure("lost", `the connection to ${url} was lost: ${reason.message}`, { cause: reason })
-          : dialFailure(url, reason);
+      failure ??= open ? lostConnection(url, reason, spoke) : dialFailure(url, reason);
     });
     // The peer has nothing more to say: nor have we, and what it has not taken it may never take.
     taken.once("end", () => taken.destroy());

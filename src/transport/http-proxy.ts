@@ -1,9 +1,7 @@
 import { Buffer } from "node:buffer";
-import { connect, type Socket } from "node:net";
 import { kindOf } from "../lib/check.ts";
-import { delay } from "../lib/sleep.ts";
 import { CallFailure } from "./call-failure.ts";
-import { isForbidden } from "./error-causes.ts";
+import { permissionDenial } from "./dial-failure.ts";
 import { plainWords } from "./error-words.ts";
 
 /** An HTTP proxy that connects to others (CONNECT, RFC 9110 §9.3.6). */
@@ -66,88 +64,63 @@ function decoded(text: string): string {
 /** More than any proxy says before the tunnel begins. */
 const longestHead = 65_536;
 
-export interface TunnelOptions {
-  /** Milliseconds that the proxy has for its answer. */
-  patienceMs: number;
-  /** The caller has given it up. */
-  signal: AbortSignal;
-  /** Gets the socket as soon as there is one. */
-  onSocket(socket: Socket): void;
+/** A CONNECT request and its response, independent of the socket that carries them. */
+export interface TunnelHandshake {
+  readonly request: Uint8Array;
+  /**
+   * Consumes a chunk of the response. Once the tunnel is open, returns the bytes that followed the response.
+   * Throws a {@link CallFailure} if the proxy rejects the request.
+   */
+  receive(chunk: Uint8Array): Uint8Array | undefined;
+  /** The failure to report when the proxy has not responded after `ms` milliseconds. */
+  timedOut(ms: number): CallFailure;
+  /** The failure to report when the proxy closes the connection without a response. */
+  closed(): CallFailure;
+  /** The failure to report for a socket error. */
+  failed(reason: unknown): CallFailure;
 }
 
-/**
- * A connection through `proxy` to `target` (`host:port`), which is a name to the proxy alone. What the other side has said already can
- * be read from it. Rejects with a {@link CallFailure}.
- */
-export function openTunnel(
-  { name, host, port, authorization }: HttpProxy,
-  target: string,
-  { patienceMs, signal, onSocket }: TunnelOptions,
-): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const through = `cannot connect to ${target}: the proxy ${name}`;
-    const socket = connect({ host, port });
-    onSocket(socket);
-    let head = Buffer.alloc(0);
-    const stopWaiting = delay(
-      () => fail(new CallFailure("unreachable", `${through} did not answer within ${patienceMs} ms`)),
-      patienceMs,
-    );
+/** Starts a handshake for a tunnel to `target` (`host:port`), which only the proxy resolves. */
+export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelHandshake {
+  const through = `cannot connect to ${target}: the proxy ${proxy.name}`;
+  const credentials = proxy.authorization === undefined ? "" : `Proxy-Authorization: ${proxy.authorization}\r\n`;
+  let head = Buffer.alloc(0);
 
-    function over(): void {
-      stopWaiting();
-      signal.removeEventListener("abort", abort);
-      socket.off("data", read).off("close", closed);
+  function receive(chunk: Uint8Array): Uint8Array | undefined {
+    head = Buffer.concat([head, chunk]);
+    const text = head.toString("latin1");
+    const end = text.indexOf("\r\n\r\n");
+    const isHttp = text.startsWith("HTTP/1.".slice(0, text.length));
+    if (!isHttp || (end < 0 && head.length > longestHead)) {
+      throw new CallFailure("garbled", `${through} answered with what is no HTTP`);
     }
-    function fail(failure: CallFailure): void {
-      over();
-      socket.destroy();
-      reject(failure);
+    if (end < 0) {
+      return undefined;
     }
-    const abort = () => fail(new CallFailure("aborted", `the connection to ${target} was given up`));
-    const closed = () => fail(new CallFailure("unreachable", `${through} closed the connection without an answer`));
+    const status = Number(/^HTTP\/1\.\d (\d{3})/.exec(text)?.[1]);
+    const rest = head.subarray(end + 4);
+    if (status >= 100 && status < 200) {
+      // An interim response: the final one follows.
+      head = Buffer.alloc(0);
+      return receive(rest);
+    }
+    if (status >= 200 && status < 300) {
+      return rest;
+    }
+    throw refusal(through, status);
+  }
 
-    function read(chunk: Buffer): void {
-      head = Buffer.concat([head, chunk]);
-      const text = head.toString("latin1");
-      const end = text.indexOf("\r\n\r\n");
-      const isHttp = text.startsWith("HTTP/1.".slice(0, text.length));
-      if (!isHttp || (end < 0 && head.length > longestHead)) {
-        fail(new CallFailure("garbled", `${through} answered with what is no HTTP`));
-      } else if (end >= 0) {
-        const status = Number(/^HTTP\/1\.\d (\d{3})/.exec(text)?.[1]);
-        const rest = head.subarray(end + 4);
-        if (status >= 100 && status < 200) {
-          // Word that the answer is still to come.
-          head = Buffer.alloc(0);
-          if (rest.length > 0) {
-            read(rest);
-          }
-        } else if (status >= 200 && status < 300) {
-          over();
-          socket.pause();
-          if (rest.length > 0) {
-            socket.unshift(rest);
-          }
-          resolve(socket);
-        } else {
-          fail(refusal(through, status));
-        }
-      }
-    }
-
-    // For as long as it lives: an error without a listener ends the process.
-    socket.on("error", (reason) => {
-      const text = plainWords(reason);
-      const kind = isForbidden(text) ? "forbidden" : "unreachable";
-      fail(new CallFailure(kind, `${through} cannot be reached: ${text}`, { cause: reason }));
-    });
-    socket.on("data", read);
-    socket.once("close", closed);
-    signal.addEventListener("abort", abort, { once: true });
-    const credentials = authorization === undefined ? "" : `Proxy-Authorization: ${authorization}\r\n`;
-    socket.write(`CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${credentials}\r\n`);
-  });
+  return {
+    request: Buffer.from(`CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${credentials}\r\n`),
+    receive,
+    timedOut: (ms) => new CallFailure("unreachable", `${through} did not answer within ${ms} ms`),
+    closed: () => new CallFailure("unreachable", `${through} closed the connection without an answer`),
+    failed(reason) {
+      const denial = permissionDenial(reason, `${proxy.host}:${proxy.port}`);
+      const message = `${through} cannot be reached: ${denial ?? plainWords(reason)}`;
+      return new CallFailure(denial ? "forbidden" : "unreachable", message, { cause: reason });
+    },
+  };
 }
 
 function refusal(through: string, status: number): CallFailure {

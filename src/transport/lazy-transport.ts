@@ -22,10 +22,7 @@ export function lazily(
     async function make(): Promise<StreamingTransport> {
       try {
         const create = await load(url, options).catch((cause: unknown) => {
-          // Code may be on a network, too.
-          throw cause instanceof CallFailure
-            ? cause
-            : new CallFailure("unreachable", `cannot load what connects to ${url}: ${String(cause)}`, { cause });
+          throw loadFailure(url, cause);
         });
         made = create(url, options);
       } catch (reason) {
@@ -81,6 +78,16 @@ export function lazily(
       },
     };
   };
+}
+
+/** Browsers load code over the network, which may recover. A module that is missing or throws will do so again. */
+function loadFailure(url: string, cause: unknown): CallFailure {
+  if (cause instanceof CallFailure) {
+    return cause;
+  }
+  const isTransient = /fetch|network|loading (chunk|dynamically)|module script|sending request/i.test(String(cause));
+  const message = `cannot load the transport for ${url}: ${String(cause)}`;
+  return new CallFailure(isTransient ? "unreachable" : "garbled", message, { cause });
 }
 
 /** After its end there is no caller to be told how that went. */

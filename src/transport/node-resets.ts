@@ -38,7 +38,8 @@ export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2St
     stream.once("close", () => ended++);
     return () => {
       // They leave in turn, as many as the peer takes at once. One that has not is not to leave any more.
-      const left = place <= ended + (session.remoteSettings.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
+      // Bun before 1.4 has no remoteSettings until the peer has sent them.
+      const left = place <= ended + (session.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
       if (!left || stream.closed || stream.writableLength > mostUnsentBytes) {
         reset();
         return;

@@ -1,10 +1,12 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
+import { unlessAborted } from "../lib/single-flight.ts";
 import { CallFailure } from "./call-failure.ts";
+import { dialFailure } from "./dial-failure.ts";
 import { notHttp2Hint } from "./error-causes.ts";
 import { plainWords } from "./error-words.ts";
 import { spaceResets } from "./node-resets.ts";
-import { dialFailure, openSocket } from "./node-socket.ts";
+import { openSocket } from "./node-socket.ts";
 import type { DialOptions } from "./transport-options.ts";
 
 /** A request that was sent, or waits for its turn. */
@@ -32,6 +34,8 @@ interface Dialled {
   session: ClientHttp2Session | undefined;
   /** The server takes no more calls on it, or there never was one; those that run go on. */
   leaving: boolean;
+  /** Keeps the process alive until the returned function is called. Idle connections and handshakes do not. */
+  retain(): () => void;
   /** Ends it at once. */
   destroy(): void;
 }
@@ -39,8 +43,6 @@ interface Dialled {
 interface Connected {
   readonly session: ClientHttp2Session;
   readonly spaceReset: ReturnType<typeof spaceResets>;
-  /** Those whose callers wait. */
-  streams: number;
 }
 
 export function createNodeSession(url: string, options: DialOptions = {}): NodeSession {
@@ -58,20 +60,53 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     const ready = new Promise<Connected>((...both) => {
       [resolve, reject] = both;
     });
-    const dialled: Dialled = { ready, session: undefined, leaving: false, destroy: () => abandoned.abort() };
+    const sockets: Socket[] = [];
+    let retained = 0;
+    const dialled: Dialled = { ready, session: undefined, leaving: false, retain, destroy: () => abandoned.abort() };
     const end = () => {
       all.delete(dialled);
       dialled.leaving = true;
     };
 
+    function updateRef(): void {
+      // Once the session is connected, some runtimes no longer go by its socket.
+      const { session } = dialled;
+      for (const handle of session && !session.connecting ? [session, ...sockets] : sockets) {
+        if (!handle.destroyed) {
+          retained > 0 ? handle.ref() : handle.unref();
+        }
+      }
+    }
+
+    function retain(): () => void {
+      let isHeld = true;
+      if (++retained === 1) {
+        updateRef();
+      }
+      return () => {
+        if (isHeld && --retained === 0) {
+          updateRef();
+        }
+        isHeld = false;
+      };
+    }
+
+    function onSocket(socket: Socket): void {
+      sockets.push(socket);
+      updateRef();
+    }
+
     function take(socket: Socket): void {
       // In MB. With the usual 10, Node itself refuses large messages that are sent at the same time.
       const session = connect(url, { createConnection: () => socket, maxSessionMemory: 1_000 });
-      const connected: Connected = { session, spaceReset: spaceResets(session), streams: 0 };
+      const connected: Connected = { session, spaceReset: spaceResets(session) };
       let failure: unknown;
       dialled.session = session;
       socket.on("error", () => {});
-      session.once("connect", () => resolve(connected));
+      session.once("connect", () => {
+        updateRef();
+        resolve(connected);
+      });
       // For as long as the session lives: an error without a listener ends the process.
       session.on("error", (error) => {
         failure ??= error;
@@ -96,7 +131,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     }
 
     all.add(dialled);
-    openSocket(url, options, { signal, take }).catch(reject);
+    openSocket(url, options, { signal, onSocket, take }).catch(reject);
     ready.catch(end);
     return dialled;
   }
@@ -105,19 +140,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     return !leaving && !session?.closed && !session?.destroyed;
   }
 
-  /** Idle connections keep no process alive; those with calls do. */
-  function hold(connected: Connected, stream: ClientHttp2Stream): NodeRequest {
-    const { session, spaceReset } = connected;
-    if (++connected.streams === 1) {
-      session.ref();
-    }
-    let held = true;
-    const release = () => {
-      if (held && --connected.streams === 0 && !session.destroyed) {
-        session.unref();
-      }
-      held = false;
-    };
+  function track(stream: ClientHttp2Stream, { spaceReset }: Connected, release: () => void): NodeRequest {
     const reset = spaceReset(stream);
     stream.once("response", () => {
       spoke = true;
@@ -142,15 +165,17 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
           current = dial();
         }
         const dialled = current;
-        const connected = await dialled.ready;
-        if (signal?.aborted) {
-          throw new CallFailure("aborted", "the call was given up before it began");
-        }
+        const release = dialled.retain();
+        const connected = await unlessAborted(dialled.ready, signal).catch((reason) => {
+          release();
+          throw signal?.aborted ? new CallFailure("aborted", "the call was given up before it began") : reason;
+        });
         try {
           // Left to itself, Node (24) leaves out the brackets of IPv6.
           const own = { ":authority": host, ":method": "POST", ":path": path };
-          return hold(connected, connected.session.request({ ...header, ...own }));
+          return track(connected.session.request({ ...header, ...own }), connected, release);
         } catch (reason) {
+          release();
           // The session ended between two turns of the event loop; nothing was sent on it.
           if (usable(dialled) || attempt === 3) {
             const kind = spoke ? "refused" : "silent";

@@ -3,9 +3,10 @@ import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { CallFailure } from "./call-failure.ts";
 import { checkTls } from "./check-tls.ts";
 import { currentTls, defaultPatienceMs, tlsFailure } from "./current-tls.ts";
-import { isForbidden } from "./error-causes.ts";
-import { plainWords } from "./error-words.ts";
-import { openTunnel, readProxy } from "./http-proxy.ts";
+import { thrownByRuntime } from "./dial-failure.ts";
+import { endpointOf } from "./endpoint.ts";
+import { readProxy } from "./http-proxy.ts";
+import { openTunnel } from "./node-tunnel.ts";
 import { readPems } from "./pem.ts";
 import type { DialOptions, TlsOptions } from "./transport-options.ts";
 
@@ -46,37 +47,32 @@ export interface Opening {
  * {@link CallFailure} where it comes to none; what becomes of one is told by its events.
  */
 export async function openSocket(url: string, options: DialOptions, opening: Opening): Promise<void> {
-  const { protocol, hostname, port } = new URL(url);
+  const { host, port, authority, secure } = endpointOf(url);
   const { onread, signal, take, onSocket = () => {} } = opening;
   const { proxy, patienceMs = defaultPatienceMs } = options;
-  const host = hostname.replace(/^\[|\]$/g, "");
-  const secure = protocol === "https:";
-  const to = { host, port: Number(port || (secure ? 443 : 80)) };
   const tls = secure ? tlsOptions(url, host, await currentTls(url, options, signal)) : undefined;
-  const socket =
-    proxy === undefined
-      ? undefined
-      : await openTunnel(readProxy(proxy), `${hostname}:${to.port}`, { patienceMs, signal, onSocket });
+  const tunnel =
+    proxy === undefined ? undefined : await openTunnel(readProxy(proxy), authority, { patienceMs, signal, onSocket });
   if (signal.aborted) {
-    socket?.destroy();
+    tunnel?.destroy();
     throw new CallFailure("aborted", `the connection to ${url} was given up`);
   }
-  let opened: Socket;
+  let socket: Socket | undefined;
   try {
-    const way = socket ? { socket } : onread ? { onread } : {};
-    opened = tls ? connectTls({ ...to, ...way, ...tls }) : (socket ?? connectTcp({ ...to, ...way }));
+    const target = { host, port, ...(tunnel ? { socket: tunnel } : onread && { onread }) };
+    socket = tls ? connectTls({ ...target, ...tls }) : (tunnel ?? connectTcp(target));
+    if (!tunnel) {
+      refuseItself(socket);
+    } else if (tls) {
+      socket.once("close", () => tunnel.destroy());
+    }
+    onSocket(socket);
+    take(socket);
   } catch (reason) {
     socket?.destroy();
-    throw dialFailure(url, reason);
+    tunnel?.destroy();
+    throw thrownByRuntime(url, reason);
   }
-  if (!socket) {
-    refuseItself(opened);
-  }
-  if (socket && tls) {
-    opened.once("close", () => socket.destroy());
-  }
-  onSocket(opened);
-  take(opened);
 }
 
 function tlsOptions(url: string, host: string, tls: TlsOptions = {}): ConnectionOptions {
@@ -93,29 +89,6 @@ function tlsOptions(url: string, host: string, tls: TlsOptions = {}): Connection
   } catch (reason) {
     throw tlsFailure(url, reason);
   }
-}
-
-/** The runtimes' words for a host that cannot be reached; anything else that ends a TLS dial is TLS itself. */
-const networkTrouble =
-  /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|socket (hang|was closed|disconnected)|was closed|aborted/i;
-
-/** The runtimes' words for a certificate of an authority that they do not know. */
-const unknownAuthority = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|unable to (get|verify)/i;
-
-/** Why there is no connection. */
-export function dialFailure(url: string, reason: unknown): CallFailure {
-  const text = plainWords(reason);
-  if (isForbidden(text)) {
-    return new CallFailure("forbidden", `cannot connect to ${url}: ${text}`, { cause: reason });
-  }
-  const hint = /wrong.version.number|InvalidContentType/i.test(text)
-    ? "; a broker without TLS has a URL that begins with http://"
-    : unknownAuthority.test(text)
-      ? '; is its authority in "tls.ca"?'
-      : "";
-  return url.startsWith("https:") && !networkTrouble.test(text)
-    ? new CallFailure("untrusted", `TLS with ${url} failed: ${text}${hint}`, { cause: reason })
-    : new CallFailure("unreachable", `cannot connect to ${url}: ${text}`, { cause: reason });
 }
 
 /**

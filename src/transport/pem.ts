@@ -1,4 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { isRuntimeBefore } from "../lib/runtime-version.ts";
 import { plainWords } from "./error-words.ts";
 import type { TlsOptions } from "./transport-options.ts";
 
@@ -8,6 +9,9 @@ export interface Pems {
   cert?: string;
   key?: string;
 }
+
+/** Older versions of Deno throw from `X509Certificate.checkPrivateKey`. There the handshake reports a wrong key. */
+const canMatchKeys = !isRuntimeBefore("Deno", "2.8");
 
 type Name = "ca" | "cert" | "key";
 
@@ -19,7 +23,7 @@ export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, Name | 
   const chain = cert === undefined ? [] : certificates("cert", cert);
   const { secret, pem } = key === undefined ? { secret: undefined, pem: undefined } : privateKey(key, passphrase);
   const [own, ...others] = chain.map(({ certificate }) => certificate);
-  if (own && secret && !own.checkPrivateKey(secret)) {
+  if (canMatchKeys && own && secret && !own.checkPrivateKey(secret)) {
     throw new TypeError(
       others.some((other) => other.checkPrivateKey(secret))
         ? `"tls.cert" must begin with the certificate of "tls.key"; those of authorities come behind it`

@@ -78,11 +78,17 @@ test("a call that is given up meanwhile is not made, and one that is under way i
   expect(told).toEqual(["loaded", "made http://b", "call 2", "call 3", "canceled 3"]);
 });
 
-test("what cannot be loaded, each call is told, and the next one tries again", async () => {
-  const failure = new Error("no such module");
+test.each([
+  ["unreachable", "Failed to fetch dynamically imported module: https://page.test/chunk.js"],
+  ["unreachable", "error loading dynamically imported module: https://page.test/chunk.js"],
+  ["unreachable", "Importing a module script failed."],
+  ["garbled", "Cannot find module './node.js'"],
+  ["garbled", "Not implemented: Http2Session"],
+])("fails each call as %s, and loads again for the next, after: %s", async (kind, message) => {
+  const failure = new Error(message);
   const { told, transport, begin } = setUp(failure);
-  await expect(begin(1)).rejects.toMatchObject({ name: "CallFailure", kind: "unreachable", cause: failure });
-  await expect(begin(2)).rejects.toMatchObject({ kind: "unreachable" });
+  await expect(begin(1)).rejects.toMatchObject({ name: "CallFailure", kind, cause: failure });
+  await expect(begin(2)).rejects.toMatchObject({ kind });
   expect(told).toEqual(["loaded", "loaded"]);
   transport.close();
 });
