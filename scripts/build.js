@@ -11,7 +11,7 @@ const { name, exports, devDependencies } = JSON.parse(readFileSync("package.json
 
 rmSync("dist", { recursive: true, force: true });
 // Types are checked by `npm run types`; declarations are written without, since every export has its type beside it.
-run("typescript", "bin/tsc", ["-p", "tsconfig.build.json", "--noCheck", "--types", ""]);
+run("typescript", "bin/tsc", ["-p", "tsconfig.build.json", "--noCheck"]);
 run("rollup", "dist/bin/rollup", ["--config", "--silent"]);
 rmSync("dist/modules", { recursive: true });
 chmodSync("dist/src/cli/main.js", 0o755);

@@ -1,3 +1,4 @@
+import { bunBuildHint } from "./lib/bun-build-hint.ts";
 import { CallFailure } from "./transport/call-failure.ts";
 
 /** What went wrong, as a stable string: branch on this, never on a message. */
@@ -162,6 +163,6 @@ export function closedError(what: string): DanubeError {
 export function inFullEntries(name: string): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",
-    `${name} is in @danube-messaging/client/web/full, and in @danube-messaging/client/edge/full`,
+    `${name} is in @danube-messaging/client/web/full, and in @danube-messaging/client/edge/full${bunBuildHint}`,
   );
 }

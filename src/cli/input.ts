@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { open as openFile } from "node:fs/promises";
 import process from "node:process";
 import { pipeline } from "node:stream";

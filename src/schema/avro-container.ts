@@ -1,4 +1,5 @@
 import type avsc from "avsc";
+import type { Buffer } from "./avro-buffer.ts";
 
 // Avro's object container file (specification 1.12, "Object Container Files") with one block of one record. avsc
 // writes it as a stream only, which gives its bytes after `send` has returned; the header's own Avro schema stands in
@@ -62,6 +63,8 @@ export function avroContainers(avsc: AvroLibrary): AvroContainers {
     ],
   });
   const long = avsc.Type.forSchema("long");
+  // Deno before 2.4 has no global Buffer.
+  const Buffer = long.toBuffer(0).constructor as BufferConstructor;
 
   function containerOf(definition: string, datum: Uint8Array): Uint8Array {
     const sync = Buffer.from(crypto.getRandomValues(new Uint8Array(16)));

@@ -1,3 +1,4 @@
+import { Buffer } from "./avro-buffer.ts";
 import { shortest } from "./avro-types.ts";
 
 /** A place in Avro's binary encoding, which its methods read and go on behind. They throw a `TypeError` where the bytes end. */

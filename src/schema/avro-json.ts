@@ -1,5 +1,6 @@
 import avsc from "avsc";
 import { kindOf } from "../lib/check.ts";
+import { Buffer } from "./avro-buffer.ts";
 import { type AvroType, defaultOf, Misfit, type Path, shortest } from "./avro-types.ts";
 
 // Avro's JSON encoding. avsc writes and reads it by JSON.stringify and JSON.parse, which know neither longs nor -0.

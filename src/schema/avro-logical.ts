@@ -1,5 +1,6 @@
 import avsc from "avsc";
 import { classOf } from "../lib/cross-realm.ts";
+import { Buffer } from "./avro-buffer.ts";
 import type { NamedLogicalType } from "./avro-types.ts";
 
 const { BytesType, FixedType } = avsc.types;

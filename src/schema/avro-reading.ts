@@ -1,4 +1,5 @@
 import avsc from "avsc";
+import type { Buffer } from "./avro-buffer.ts";
 import { AvroCursor } from "./avro-cursor.ts";
 import { parseExact } from "./avro-json.ts";
 import { type AvroType, defaultOf, Misfit, placed, readerOf } from "./avro-types.ts";

@@ -1,4 +1,5 @@
 import avsc from "avsc";
+import { Buffer } from "./avro-buffer.ts";
 import { type Defaults, forAvsc, logicalNames, otherDefaults } from "./avro-definition.ts";
 
 // avsc's types, with longs of all their 64 bits.

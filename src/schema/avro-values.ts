@@ -1,6 +1,7 @@
 import avsc from "avsc";
 import { kindOf } from "../lib/check.ts";
 import { classOf } from "../lib/cross-realm.ts";
+import { Buffer } from "./avro-buffer.ts";
 import type { Defaults } from "./avro-definition.ts";
 import { isInexact, logicalHint, logicalValue } from "./avro-logical.ts";
 import { Misfit, type NamedLogicalType, placed, type Writer } from "./avro-types.ts";

@@ -6,6 +6,7 @@
 
 import avsc from "avsc";
 import { checkBoolean, checkOneOf } from "../lib/check.ts";
+import { Buffer } from "./avro-buffer.ts";
 import { avroContainers } from "./avro-container.ts";
 import { fromText, parseExact, toText } from "./avro-json.ts";
 import { decoderOf as decoderOfWritten } from "./avro-reading.ts";

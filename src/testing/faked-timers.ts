@@ -14,7 +14,7 @@ export function watchTimers(): () => void {
     return () => {};
   }
   const timer = setInterval(() => {
-    if (!told && "clock" in globalThis.setImmediate) {
+    if (!told && "clock" in Object(globalThis.setImmediate)) {
       told = true;
       console.warn(
         `danube: setImmediate is faked, and connections stand still on ${runtime} without it. Name what to fake, for example vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "Date"] })`,

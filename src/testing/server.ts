@@ -1,3 +1,4 @@
+import type { Buffer } from "node:buffer";
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { delay } from "../lib/sleep.ts";

@@ -1,3 +1,4 @@
+import { bunBuildHint } from "../lib/bun-build-hint.ts";
 import { CallFailure } from "./call-failure.ts";
 import { isForbidden } from "./error-causes.ts";
 import { plainWords } from "./error-words.ts";
@@ -12,8 +13,7 @@ const untrusted =
   /certificate|SELF_SIGNED|UNABLE_TO_VERIFY|\bCERT_|ERR_TLS_|WRONG_VERSION_NUMBER|wrong version number|\balert\b|TLS handshake|corrupt message/i;
 const notHttp = /not match the HTTP|HPE_|invalid HTTP version|Malformed_HTTP_Response/i;
 
-const wantsProxy =
-  "fetch wants an Envoy with gRPC-Web in front of the brokers, which themselves speak HTTP/2 only (examples/edge/envoy.yaml)";
+const wantsProxy = `fetch wants an Envoy with gRPC-Web in front of the brokers, which themselves speak HTTP/2 only (examples/edge/envoy.yaml)${bunBuildHint}`;
 /** What a page knows itself, where there is one. */
 const page = globalThis as { location?: { origin: string; protocol: string }; navigator?: { onLine?: boolean } };
 const isOffline = () => page.navigator?.onLine === false;

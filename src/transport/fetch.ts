@@ -1,3 +1,4 @@
+import { bunBuildHint } from "../lib/bun-build-hint.ts";
 import { type CreateTransport, maxReceiveBytes } from "./broker-transport.ts";
 import { createPostWeb } from "./fetch-calls.ts";
 import { createFetchUnary } from "./fetch-unary.ts";
@@ -10,5 +11,5 @@ export const fetchTransport: CreateTransport = (url) =>
 /** The transport `"fetch"`, which is the same everywhere. */
 export const builtInFetch: BuiltInTransport = {
   create: fetchTransport,
-  dials: "fetch takes no TLS settings and no proxy: those of the runtime hold",
+  dials: `fetch takes no TLS settings and no proxy: those of the runtime hold${bunBuildHint}`,
 };

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { Subscription } from "../../consumer/subscription.ts";
 import { delay, sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { isBytes } from "../../lib/cross-realm.ts";
 import { avro } from "../../schema/avro.ts";

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { nameAtBroker } from "../../cluster/topic-shape.ts";
 import type { Message } from "../../consumer/message.ts";
 import { UsageError } from "../usage.ts";

@@ -1,6 +1,7 @@
 import { closeSync, constants, fstatSync, lstatSync, openSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { Socket } from "node:net";
 import process from "node:process";
+import { setImmediate } from "node:timers";
 import { sleep } from "../../lib/sleep.ts";
 
 // What is written to a pipe lies there until its reader takes it, and stays there when the reader goes. Node tells neither. But on Linux

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { memberText } from "./json-member.ts";
 import type { Line } from "./lines.ts";
 

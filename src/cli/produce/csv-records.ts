@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { concat } from "../../lib/concat.ts";
 import { type Dialect, mayHaveLoneQuotes, placeOf, quotedCells, shapeOf, type Table } from "./columns.ts";
 import type { Line } from "./lines.ts";

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { tooLong } from "../input.ts";
 import type { Line } from "./lines.ts";
 

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { UsageError } from "../usage.ts";
 import { columnOf, missing, only, quotedCell, type Table } from "./columns.ts";
 import { latin1 } from "./csv-records.ts";

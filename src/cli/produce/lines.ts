@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { SchemaOfLine } from "../consume/line-schemas.ts";
 import { tooLong } from "../input.ts";
 

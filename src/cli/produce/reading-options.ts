@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { checkEncoding } from "../encoding.ts";
 import type { Values } from "../options.ts";
 import { oneOf, UsageError, wholeNumber } from "../usage.ts";

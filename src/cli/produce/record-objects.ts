@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { ColumnTypes } from "./column-types.ts";
 import { quotedCells, type Table } from "./columns.ts";
 import { textIn } from "./line-values.ts";

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { inflateRawSync } from "node:zlib";
 import type avsc from "avsc";
 import { type AvroLibrary, avroContainers } from "../../schema/avro-container.ts";
