@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { pathToFileURL } from "node:url";
 import { environment } from "../scripts/run.ts";
-import { nativeCommands, type Runtime, runtimes } from "../scripts/vitest.ts";
+import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/index.ts";
 import { freshTopic } from "./loads.ts";
 import { build, withBroker } from "./servers.ts";
@@ -77,7 +77,7 @@ function besides(mine: readonly Cold[], theirs: readonly Cold[]): string {
 }
 
 async function coldStart({ runtime, transport }: ColdRow, url: string, root: string): Promise<Cold> {
-  const [command, ...options] = nativeCommands[runtime];
+  const [command, ...options] = commandOf(runtime);
   const entry = pathToFileURL(`${root}/${entries[runtime]}`).href;
   const args = [...options, "bench/cold-start.mjs", entry, url, transport, freshTopic()];
   return new Promise((resolve, reject) => {

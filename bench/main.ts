@@ -22,7 +22,7 @@
 //   --rows REGEX    only such rows: rates look at "SERVER: ROW", as in "plain: socket: each awaited" and
 //                   "broker: h2load, 64 in flight", rust at the names of our rows, cold at "RUNTIME, TRANSPORT"
 //   --against FOLDER (cold)  in turns with the library of another checkout, which is built
-//   DANUBE_URL=http://host:6650,…    brokers other than an embedded one, which is no faster than JavaScript is
+//   DANUBE_TEST_URL=http://host:6650,…  brokers other than an embedded one, which is no faster than JavaScript is
 //
 // It also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`; cold starts all runtimes anyway.
 //

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import process from "node:process";
-import { withEmbedded } from "../scripts/embedded.ts";
+import { startBrokerProcess } from "../scripts/embedded.ts";
 import { environment, run } from "../scripts/run.ts";
 import { listedIn } from "../src/cluster/seed-urls.ts";
 import { cargo } from "./cargo.ts";
@@ -43,14 +43,15 @@ export async function withServers<T>(
   return withPlain(program.path, options, withFirst);
 }
 
-/** The brokers that DANUBE_URL tells, or an embedded one in a process of its own. */
+/** The brokers that DANUBE_TEST_URL tells, or an embedded one in a process of its own. */
 export async function withBroker<T>(work: (server: Server) => Promise<T>): Promise<T> {
-  const given = process.env["DANUBE_URL"];
+  const given = process.env["DANUBE_TEST_URL"];
   if (given) {
     return work({ name: "broker", what: `brokers at ${given}`, brokers: listedIn(given) });
   }
   await build();
-  return withEmbedded(1, (brokers) => work({ name: "broker", what: "embedded broker", brokers }));
+  await using embedded = await startBrokerProcess();
+  return await work({ name: "broker", what: "embedded broker", brokers: embedded.urls });
 }
 
 let built: Promise<void> | undefined;

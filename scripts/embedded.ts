@@ -1,43 +1,50 @@
 import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
 import { faultyVersions } from "../src/testing/broker-faults.ts";
 import type { BrokerGeneration } from "../src/testing/generations.ts";
 import { environment } from "./run.ts";
+import { executableOf } from "./runtimes.ts";
 
-export interface EmbeddedOptions {
-  /** Default: today's. */
+export interface BrokerProcessOptions {
+  /** Default 1. */
+  brokers?: number | undefined;
+  /** Default `"0.15"`. */
   generation?: BrokerGeneration | undefined;
-  /** The proxy that clients are told to go through. */
+  /** The proxy that the brokers advertise to clients. */
   connectUrl?: string | undefined;
-  /** With the faults that real brokers have. */
+  /** Whether to emulate the known bugs of real brokers. */
   isFaulty?: boolean | undefined;
 }
 
-/** The embedded broker in a process of its own, by the command that users have. */
-export async function withEmbedded<T>(
-  brokers: number,
-  work: (urls: string[], adminUrl: string) => Promise<T>,
-  { generation = "0.15", connectUrl, isFaulty = false }: EmbeddedOptions = {},
-): Promise<T> {
-  const options = ["--port", "0", "--brokers", String(brokers), "--generation", generation, "--json"];
-  const proxied = connectUrl === undefined ? [] : ["--connect-url", connectUrl];
-  const version = faultyVersions.find((one) => one === generation) ?? "0.15.1";
-  const faults = isFaulty ? ["--faults", version] : [];
-  const args = ["dist/src/cli/main.js", "broker", ...options, ...proxied, ...faults];
-  const child = spawn("node", args, { env: environment(), stdio: ["ignore", "pipe", "inherit"] });
-  try {
-    const { urls, adminUrl } = await new Promise<{ urls: string[]; adminUrl: string }>((resolve, reject) => {
-      let text = "";
-      child.stdout.on("data", (chunk: Buffer) => {
-        text += chunk.toString();
-        if (text.includes("\n")) {
-          resolve(JSON.parse(text));
-        }
-      });
-      child.once("error", reject);
-      child.once("exit", (code) => reject(new Error(`the embedded broker ended with ${code}`)));
-    });
-    return await work(urls, adminUrl);
-  } finally {
-    child.kill("SIGTERM");
+export interface BrokerProcess extends AsyncDisposable {
+  readonly urls: string[];
+  readonly adminUrl: string;
+}
+
+/** Starts the embedded broker in a separate Node process, with the built CLI. */
+export async function startBrokerProcess(options: BrokerProcessOptions = {}): Promise<BrokerProcess> {
+  const { brokers = 1, generation = "0.15", connectUrl, isFaulty = false } = options;
+  const args = ["broker", "--port", "0", "--brokers", String(brokers), "--generation", generation, "--json"];
+  if (connectUrl !== undefined) {
+    args.push("--connect-url", connectUrl);
   }
+  if (isFaulty) {
+    args.push("--faults", faultyVersions.find((version) => version === generation) ?? "0.15.1");
+  }
+  const child = spawn(executableOf("node"), ["dist/src/cli/main.js", ...args], {
+    env: environment(),
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const exited = once(child, "exit");
+  for await (const line of createInterface(child.stdout)) {
+    return {
+      ...(JSON.parse(line) as Pick<BrokerProcess, "urls" | "adminUrl">),
+      async [Symbol.asyncDispose]() {
+        child.kill();
+        await exited;
+      },
+    };
+  }
+  throw new Error(`the embedded broker exited with code ${(await exited)[0]} before it listened`);
 }

@@ -1,19 +1,18 @@
 // The rows of test/errors against real brokers, and the tables of them.
 //
-//   npm run errors                 runs the suite: the rows on the embedded broker, through the client
-//   npm run errors -- run SETUP    runs the rows of a setup and writes test/errors/results/SETUP.json
-//   npm run errors -- run SETUP ROW...   only the rows whose ids begin so; the others keep their results
-//   npm run errors -- table        prints the tables; fails when a row has no result
+//   npm run error-rows -- run SETUP    runs the rows of a setup and writes test/errors/results/SETUP.json
+//   npm run error-rows -- run SETUP ROW...   only the rows whose ids begin so; the others keep their results
+//   npm run error-rows -- table        prints the tables; fails when a row has no result
 //
-// SETUP is "embedded", which needs nothing, or says how the brokers at DANUBE_URL (comma-separated) were started:
+// SETUP is "embedded", which needs nothing, or says how the brokers at DANUBE_TEST_URL (comma-separated) were started:
 // the setups of test/errors/row.ts. They are started, and made to be so, by hand. From the environment:
 //
-//   DANUBE_URL         the brokers
-//   DANUBE_ADMIN       the danube-admin command, which finds its broker by DANUBE_ADMIN_ENDPOINT (standalone, cluster,
+//   DANUBE_TEST_URL         the brokers
+//   DANUBE_TEST_ADMIN       the danube-admin command, which finds its broker by DANUBE_ADMIN_ENDPOINT (standalone, cluster,
 //                      secure, no-jwt)
-//   DANUBE_CA          a file with the brokers' authority, PEM (secure, no-jwt)
-//   DANUBE_JWT_SECRET  the secret_key that tokens are made with; "admin" must be a super admin (secure, no-jwt)
-//   DANUBE_TOPIC, DANUBE_SUBJECT  what there was before the quorum was lost (no-quorum)
+//   DANUBE_TEST_CA          a file with the brokers' authority, PEM (secure, no-jwt)
+//   DANUBE_TEST_JWT_SECRET  the secret_key that tokens are made with; "admin" must be a super admin (secure, no-jwt)
+//   DANUBE_TEST_TOPIC, DANUBE_TEST_SUBJECT  what there was before the quorum was lost (no-quorum)
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { runEmbedded } from "../test/errors/embedded.ts";
 import { realWorld } from "../test/errors/real.ts";
@@ -22,7 +21,6 @@ import { errorRows } from "../test/errors/rows.ts";
 import { runRow } from "../test/errors/world.ts";
 import { markdownTables, type Results, type RowResult } from "./error-table.ts";
 import { run as runCommand } from "./run.ts";
-import { runOne } from "./suites.ts";
 
 const folder = "test/errors/results";
 
@@ -31,8 +29,6 @@ if (command === "run" && setup !== undefined && (setup === "embedded" || setup i
   process.exit(await run(setup as Setup | "embedded", only));
 } else if (command === "table" && setup === undefined) {
   process.exitCode = table();
-} else if (command === undefined || command.startsWith("-")) {
-  process.exit(await runOne("errors", process.argv.slice(2)));
 } else {
   console.error(`usage: error-rows.ts run ${["embedded", ...Object.keys(setups)].join("|")} [ROW...], or table`);
   process.exit(2);

@@ -70,7 +70,7 @@ function realSetups({ provoke, setups = ["standalone", "cluster"] }: ErrorRow): 
 function found({ id }: ErrorRow, results: Results | undefined, where: string): RowResult {
   const result = results?.[id];
   if (!result) {
-    throw new Error(`${id} has no result: npm run errors -- run ${where}`);
+    throw new Error(`${id} has no result: npm run error-rows -- run ${where}`);
   }
   if (result.differs !== undefined) {
     throw new Error(`${id} is not as its row says (${where}): ${result.differs}`);

@@ -1,4 +1,7 @@
 import { spawn } from "node:child_process";
+import { delimiter, resolve as resolvePath } from "node:path";
+import process from "node:process";
+import { normalizeSpawnCommand } from "tinyexec";
 
 export interface RunOptions {
   env?: Record<string, string>;
@@ -21,7 +24,9 @@ export function run(
   { env = {}, timeoutMs = 600_000, cwd = process.cwd() }: RunOptions = {},
 ): Promise<Finished> {
   return new Promise((resolve) => {
-    const child = spawn(command, args, { cwd, env: { ...environment(), ...env }, stdio: ["ignore", "pipe", "pipe"] });
+    // On Windows, npm and the tools that it installs are batch files, which spawn cannot start by itself.
+    const portable = normalizeSpawnCommand(command, args, { cwd, env: { ...environment(), ...env } });
+    const child = spawn(portable.command, portable.args, { ...portable.options, stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
     let late = false;
     const timer = setTimeout(() => {
@@ -64,10 +69,17 @@ export async function must(name: string, args: string[], options?: RunOptions): 
   await printing("", name, args, options);
 }
 
-/** The environment of the project's commands: its own packages on the path, no settings of an outer runner. */
+/** The environment for commands: the project's tools come first on the PATH. */
 export function environment(): Record<string, string> {
-  const { PATH = "", ...rest } = process.env as Record<string, string>;
-  const modules = `${process.cwd()}/node_modules`;
-  // Hundreds of processes load the same code.
-  return { ...rest, PATH: `${modules}/.bin:${PATH}`, NODE_COMPILE_CACHE: `${modules}/.cache/node`, NO_COLOR: "1" };
+  const bin = resolvePath("node_modules/.bin");
+  const others = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== bin);
+  // Windows calls it `Path`, and would be left with two.
+  const inherited = Object.entries(process.env).filter(([name]) => name.toUpperCase() !== "PATH");
+  return {
+    ...(Object.fromEntries(inherited) as Record<string, string>),
+    PATH: [bin, ...others].join(delimiter),
+    // Hundreds of processes load the same code.
+    NODE_COMPILE_CACHE: resolvePath("node_modules/.cache/node"),
+    NO_COLOR: "1",
+  };
 }

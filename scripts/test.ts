@@ -1,12 +1,35 @@
-// npm test: everything, and how many of it passed. On a machine with Node 20 and npm, after npm install, it needs
-// nothing else; inside npm scripts `node` is the one of the dev dependencies. What needs a program that is not there is
-// told as not run.
+// Selects vitest projects by suite, runtime and so on, and runs them. Other arguments go to vitest.
 //
-// `npm test SUITE` runs one suite of suites.ts, and so does `npm run SUITE`. After `--` there is what the suite takes:
-//
+//   npm test                                            the quick suites
 //   npm run contract -- --runtime node --generation 0.4
-//   npm run faults -- recovery          the test files with this in their names
-import { runAll, runOne } from "./suites.ts";
+//   npm run faults -- recovery -t "moved topic"         by file name and by test title
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { parseCLI, startVitest } from "vitest/node";
+import { configFor } from "../test/runner/config.ts";
+import { type Selection, selectors, selectRuns } from "../test/runner/select.ts";
 
-const [name, ...args] = process.argv.slice(2);
-process.exit(name === undefined ? await runAll() : await runOne(name, args));
+/** Separates our options from those for vitest. */
+function parse(args: string[]): { selection: Selection; vitestArgs: string[] } {
+  const options = Object.fromEntries(selectors.map((name) => [name, { type: "string", multiple: true }] as const));
+  const { values, tokens } = parseArgs({ args, options, strict: false, tokens: true });
+  const ours = tokens.flatMap((token) => {
+    if (token.kind !== "option" || !Object.hasOwn(options, token.name)) {
+      return [];
+    }
+    return token.inlineValue ? [token.index] : [token.index, token.index + 1];
+  });
+  return { selection: values as Selection, vitestArgs: args.filter((_, index) => !ours.includes(index)) };
+}
+
+const [suite = "quick", ...args] = process.argv.slice(2);
+const { selection, vitestArgs } = parse(args);
+const runs = selectRuns(suite, selection);
+if (runs.length === 0) {
+  console.error(`no tests match "${[suite, ...args].join(" ")}"; test/runner/suites.ts lists the suites and options`);
+  process.exit(2);
+}
+const { filter, options } = parseCLI(["vitest", "run", ...vitestArgs]);
+const vitest = await startVitest(filter, { ...options, config: false }, configFor(runs, options.coverage?.enabled));
+await vitest.close();
+process.exit();

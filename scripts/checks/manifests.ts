@@ -53,7 +53,7 @@ export function manifests(): void {
     const beside = source.replace(/\.ts$/, ".js");
     const { types, bun, require, default: main } = target as Target;
     same(`the targets of ${path}`, [bun, require, main], [beside, `${built}.cjs`, `${built}.js`]);
-    same(`the types of ${path}`, types, { require: `${built}.d.cts`, default: `${built}.d.ts` });
+    same(`the types of ${path}`, [types.require, types.default], [`${built}.d.cts`, `${built}.d.ts`]);
     // The first condition that fits is taken, and TypeScript may be told of "bun".
     same(`the first condition of ${path}`, Object.keys(target)[0], "types");
     // Where TypeScript reads no exports.

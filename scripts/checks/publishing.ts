@@ -1,13 +1,26 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { stage } from "../pack.ts";
 import { run } from "../run.ts";
+import { manifest } from "./manifests.ts";
 import { command } from "./support.ts";
 
-/** npm only warns where it has to mend the package. Needs dist/. */
-export async function npmAccepts(): Promise<void> {
-  const { code, output } = await run("npm", ["publish", "--dry-run", "--ignore-scripts"]);
-  // This works without a login.
+/** Fails on npm's warnings too, since they mean that it had to correct the package. Needs `dist/`. */
+export async function npmAccepts(version: string = manifest().version): Promise<void> {
+  // Even a dry run rejects a version that the registry already has, so this one has no packages.
+  await using registry = createServer((_, response) => response.writeHead(404).end("{}")).listen(0, "127.0.0.1");
+  await once(registry, "listening");
+  const url = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`;
+  using staged = stage(".", { version });
+  // The same tags as the publish workflow. npm requires one for a prerelease.
+  const tag = version.includes("-") ? "next" : "latest";
+  const args = ["publish", "--dry-run", "--tag", tag, `--@danube-messaging:registry=${url}`, "--no-update-notifier"];
+  const { code, output } = await run("npm", args, { cwd: staged.path });
+  // A dry run needs no login.
   const warnings = output.match(/^npm warn (?!.* logged in ).*$/gim) ?? [];
   if (code !== 0 || warnings.length > 0) {
-    throw new Error(`npm publish --dry-run ended with ${code}:\n${warnings.join("\n") || output}`);
+    throw new Error(`npm publish --dry-run exited with code ${code}:\n${warnings.join("\n") || output}`);
   }
 }
 

@@ -2,6 +2,7 @@ import type { Admin } from "../admin/admin.ts";
 import { checkTopic } from "../cluster/topic-name.ts";
 import { maxPartitions } from "../cluster/topic-shape.ts";
 import { DanubeError, inFullEntries } from "../errors.ts";
+import { bunBuildHint } from "../lib/bun-build-hint.ts";
 import {
   checkBoolean,
   checkFunction,
@@ -224,7 +225,10 @@ export function resolveProducerOptions<T>(
   }
   if (given.subscriptions) {
     // Where there are some, publish-first/ has taken them out.
-    throw new DanubeError("UNSUPPORTED", '"subscriptions" needs Node, Deno or Bun; or `danube subscriptions create`');
+    throw new DanubeError(
+      "UNSUPPORTED",
+      `"subscriptions" needs Node, Deno or Bun; or \`danube subscriptions create\`${bunBuildHint}`,
+    );
   }
   checkTopic(topic);
   checkNonEmptyString("name", name);

@@ -47,7 +47,7 @@ export interface Chromium {
 export async function startChromium(): Promise<Chromium> {
   const executablePath = pathOf("Chromium");
   if (executablePath === undefined) {
-    throw new Error("no Chromium");
+    throw new Error("Chromium not found on the PATH; .ci/programs installs it");
   }
   const args = ["--host-resolver-rules=MAP *.test 127.0.0.1"];
   const browser = await chromium.launch({ executablePath, args, chromiumSandbox: false });

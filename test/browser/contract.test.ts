@@ -5,13 +5,14 @@ import { versionOf } from "../../src/testing/generations.ts";
 import { bundle, withAll } from "../bundle.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
 import { clusterCases } from "../contract/cluster.ts";
-import { generation } from "../contract/given.ts";
 import { casesFor, type World } from "../contract/world.ts";
 import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { openPage, startChromium, startSite } from "./chromium.ts";
 
 // The contract suite in Chromium, through Envoy with TLS, to a cluster of three.
+
+const generation = "0.19";
 
 const found = (specifier: string) => new URL(import.meta.resolve(specifier));
 /** avsc's own parts for browsers, and what these want of Node. */

@@ -1,17 +1,17 @@
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
 import { versionOf } from "../../src/testing/generations.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
+import { useBrokers } from "../contract/brokers.ts";
 import { clusterCases } from "../contract/cluster.ts";
-import { generation, world } from "../contract/given.ts";
 import { casesFor } from "../contract/world.ts";
 import type { Order, Verdict } from "./answer.ts";
 import { cannot } from "./cannot.ts";
-import { type Entry, type Host, type HostName, hosts } from "./hosts.ts";
+import { type Host, hosts } from "./hosts.ts";
 
 // The contract in runtimes that run no tests: each case is a request to a program there, which serves several at a time.
 
-const name = process.env["DANUBE_HOST"] as HostName;
-const entry = process.env["DANUBE_ENTRY"] as Entry;
+const { host: name = "workerd", entry = "full", generation } = inject("run");
+const world = await useBrokers(inject("run"));
 let host: Host;
 
 beforeAll(async () => {

@@ -1,14 +1,21 @@
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { generations, versionOf } from "../../src/testing/generations.ts";
 import { allCases as cases } from "./all-cases.ts";
-import { generation, world } from "./given.ts";
+import { useBrokers } from "./brokers.ts";
 import { nodeInstruments } from "./instruments-node.ts";
 import { peers } from "./peers.ts";
 import { casesFor, runCase } from "./world.ts";
 
+const { runtime, generation } = inject("run");
+const world = await useBrokers(inject("run"));
+
+test("executes on the runtime that the project specifies", () => {
+  expect("Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node").toBe(runtime);
+});
+
 test("the suite has brokers and cases, each once, each for some brokers, and one for each scenario of the peers", () => {
   expect(world.urls).not.toEqual([]);
-  expect(generation).toBe(process.env["DANUBE_GENERATION"]);
+  expect(generations).toContain(generation);
   expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);
   const asked = new Set(generations.flatMap((one) => casesFor(cases, versionOf(one))));
   expect(cases.filter((one) => !asked.has(one))).toEqual([]);

@@ -101,7 +101,7 @@ export async function runCase({ run }: Case, world: World, instruments: Instrume
         Promise.all(Array.from({ length: partitions }, (_, i) => read(`${topic}-part-${i}`, subscription))),
       admin() {
         if (!connectAdmin || !world.adminUrl) {
-          throw new Error("DANUBE_ADMIN_URL does not say where the brokers are administered");
+          throw new Error("this case needs the admin API: set DANUBE_TEST_ADMIN_URL");
         }
         const admin = connectAdmin(world.adminUrl);
         admins.push(admin);

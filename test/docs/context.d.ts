@@ -1,4 +1,4 @@
-// What the code of the docs takes for granted where it is no program of its own: scripts/suites/doctest.ts compiles each block beside this.
+// What the code of the docs takes for granted where it is no program of its own: docs.test.ts compiles each block beside this.
 
 /** As the first program of the README makes it. */
 declare const danube: import("@danube-messaging/client").Danube;

@@ -17,21 +17,23 @@ const asBroker: Interceptor = (next) => (request) => {
 
 /** What the environment says about brokers that somebody has started. */
 export async function realWorld(setup: Setup, env: Record<string, string | undefined>): Promise<World> {
-  const urls = listedIn(env["DANUBE_URL"] ?? "");
+  const urls = listedIn(env["DANUBE_TEST_URL"] ?? "");
   if (urls.length === 0) {
-    throw new Error("DANUBE_URL must name the brokers");
+    throw new Error("DANUBE_TEST_URL must name the brokers");
   }
   const admin = async (args: string): Promise<string> => {
-    const command = env["DANUBE_ADMIN"];
+    const command = env["DANUBE_TEST_ADMIN"];
     if (command === undefined) {
-      throw new Error("DANUBE_ADMIN must name the danube-admin command");
+      throw new Error("DANUBE_TEST_ADMIN must name the danube-admin command");
     }
     return (await run(`${command} ${args}`)).stdout;
   };
   const secured = setup === "secure" || setup === "no-jwt";
-  const ca = env["DANUBE_CA"];
+  const ca = env["DANUBE_TEST_CA"];
   const token = async (subject: string): Promise<string> => {
-    const text = await admin(`security tokens create --subject ${subject} --secret-key ${env["DANUBE_JWT_SECRET"]}`);
+    const text = await admin(
+      `security tokens create --subject ${subject} --secret-key ${env["DANUBE_TEST_JWT_SECRET"]}`,
+    );
     const found = /[\w-]+\.[\w-]+\.[\w-]+/.exec(text);
     if (!found) {
       throw new Error(`danube-admin gave no token: ${text}`);
@@ -51,7 +53,7 @@ export async function realWorld(setup: Setup, env: Record<string, string | undef
       ...(setup === "no-jwt" && { interceptors: [asBroker] }),
     },
     tokens,
-    kept: { topic: env["DANUBE_TOPIC"] ?? "", subject: env["DANUBE_SUBJECT"] ?? "" },
+    kept: { topic: env["DANUBE_TEST_TOPIC"] ?? "", subject: env["DANUBE_TEST_SUBJECT"] ?? "" },
     admin: {
       unload: async (topic) => void (await admin(`topics unload ${topic}`)),
       remove: async (topic) => void (await admin(`topics delete ${topic}`)),

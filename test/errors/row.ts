@@ -37,7 +37,7 @@ export const setups = {
   policies:
     "max_producers_per_topic: 1, max_subscriptions_per_topic: 3, max_consumers_per_topic: 3, max_consumers_per_subscription: 2, max_message_size: 1000",
   "no-quorum":
-    "a cluster of three of which two were killed, the leader among them, with a reliable topic (DANUBE_TOPIC) that the third serves and a subject (DANUBE_SUBJECT)",
+    "a cluster of three of which two were killed, the leader among them, with a reliable topic (DANUBE_TEST_TOPIC) that the third serves and a subject (DANUBE_TEST_SUBJECT)",
   "no-wal": "--mode standalone, with a file in the place of the log's directory",
 } as const;
 

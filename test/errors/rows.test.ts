@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { runEmbedded } from "./embedded.ts";
 import { errorRows } from "./rows.ts";
 
-// What brokers answer, one test for each row of `npm run errors -- table`, on the embedded broker. The same rows
+// What brokers answer, one test for each row of `npm run error-rows -- table`, on the embedded broker. The same rows
 // are run against real brokers by scripts/error-rows.ts.
 
 test("the rows can be told apart, and each says how it is brought about or why not", () => {

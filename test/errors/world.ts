@@ -25,8 +25,8 @@ const callMs = 4_000;
 /** What ends by itself has as long as a busy machine may take. */
 const patientMs = 20_000;
 
-/** As DANUBE_TRANSPORT says, or by the client's own choice. */
-const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TRANSPORT"]);
+/** As DANUBE_TEST_TRANSPORT says, or by the client's own choice. */
+const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TEST_TRANSPORT"]);
 
 /** Waits that are short, so that a few tries fit into a test; those of "few" take about half a second. */
 const backoff = { initialMs: 10, maxMs: 250 };

@@ -1,19 +1,17 @@
-import process from "node:process";
 import { connect } from "@danube-messaging/client";
 import { openReader, type ReadMessage, startBroker } from "@danube-messaging/client/testing";
-import { listedIn } from "../../src/cluster/seed-urls.ts";
 import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
+import { realBrokers } from "../real-brokers.ts";
 
-/** Where the example runs: the brokers of DANUBE_URL, or an embedded cluster. */
+/** Where the example runs: the brokers of DANUBE_TEST_URL, or an embedded cluster. */
 export interface Brokers {
   urls: readonly string[];
   close(): Promise<void>;
 }
 
 export async function startBrokers({ behindEnvoy = false }: { behindEnvoy?: boolean } = {}): Promise<Brokers> {
-  const given = process.env["DANUBE_URL"];
-  if (given) {
-    return { urls: listedIn(given), close: async () => {} };
+  if (realBrokers) {
+    return { urls: realBrokers.urls, close: async () => {} };
   }
   if (!behindEnvoy) {
     return startBroker({ brokers: 3 });

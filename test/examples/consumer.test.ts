@@ -8,7 +8,7 @@ import { connect, type Danube, type SendOptions } from "@danube-messaging/client
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Brokers, startBrokers } from "./brokers.ts";
 
-// examples/consumer. With DANUBE_URL on brokers whose topics are new.
+// examples/consumer. With DANUBE_TEST_URL on brokers whose topics are new.
 
 const folder = mkdtempSync(join(tmpdir(), "danube-events-"));
 const children = new Set<ChildProcess>();

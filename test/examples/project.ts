@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { expect, onTestFinished } from "vitest";
+import { pack } from "../../scripts/pack.ts";
 import { run } from "../../scripts/run.ts";
 
 export async function must(command: string, args: string[], cwd = "."): Promise<void> {
@@ -17,16 +18,8 @@ export async function install(example: string, packages: string[]): Promise<stri
   const folder = mkdtempSync(join(tmpdir(), `danube-${example}-`));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   cpSync(`examples/${example}`, folder, { recursive: true, filter: (path) => !/node_modules|\.next/.test(path) });
-  for (const [i, one] of packages.entries()) {
-    // From a copy without scripts: npm would build dist/ again, under the tests that run beside this one.
-    const copy = join(folder, `.package-${i}`);
-    for (const part of ["package.json", "dist"]) {
-      cpSync(join(one, part), join(copy, part), { recursive: true });
-    }
-    await must("npm", ["pkg", "delete", "scripts"], copy);
-    await must("npm", ["pack", "--pack-destination", folder], copy);
-  }
-  await must("npm", ["install", "--prefer-offline", "--no-audit", ...globSync(join(folder, "*.tgz"))], folder);
+  const tarballs = await Promise.all(packages.map((source) => pack(folder, source)));
+  await must("npm", ["install", "--prefer-offline", "--no-audit", ...tarballs], folder);
   return folder;
 }
 

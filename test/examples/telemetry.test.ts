@@ -5,6 +5,7 @@ import process from "node:process";
 import { json } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePort } from "../interop/programs.ts";
+import { realBrokers } from "../real-brokers.ts";
 import { type Brokers, startBrokers } from "./brokers.ts";
 
 // examples/telemetry: two programs, as OpenTelemetry's SDK tells of them.
@@ -107,7 +108,7 @@ test("an order is one trace in both services; the second one has metrics, and sa
     }
     const health = await fetch(`http://127.0.0.1:${port}/health`);
     expect([health.status, await health.json()]).toEqual([200, { ready: true, live: true, reasons: [] }]);
-    if (!process.env["DANUBE_URL"]) {
+    if (!realBrokers) {
       await brokers.close();
       const look = async () => (await fetch(`http://127.0.0.1:${port}/health`)).json();
       await expect.poll(look, { timeout: 20_000 }).toMatchObject({ ready: false, live: true });

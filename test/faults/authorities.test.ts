@@ -36,7 +36,7 @@ beforeAll(async () => {
 afterAll(() => Promise.all([broker.close(), elsewhere.close()]));
 
 async function ask(env: Record<string, string>, options: Partial<ConnectOptions> = {}, to = broker): Promise<string> {
-  const transport = process.env["DANUBE_TRANSPORT"] ?? "auto";
+  const transport = process.env["DANUBE_TEST_TRANSPORT"] ?? "auto";
   const args = [...command, JSON.stringify({ brokers: to.urls, transport, ...options })];
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, ...env } });
   return stdout.trim();

@@ -1,9 +1,9 @@
 import process from "node:process";
 import { type ConnectOptions, type Danube, connect as make, type TlsSource } from "@danube-messaging/client";
 
-const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TRANSPORT"]);
+const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TEST_TRANSPORT"]);
 
-/** As the client's own, over the transport that DANUBE_TRANSPORT names. */
+/** As the client's own, over the transport that DANUBE_TEST_TRANSPORT names. */
 export function connect(options: ConnectOptions<TlsSource>): Danube {
   return make(transport ? { transport, ...options } : options);
 }

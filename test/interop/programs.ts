@@ -28,7 +28,7 @@ export async function startProgram(command: string, args: readonly string[], por
       over ??= how;
       resolve();
     };
-    child.once("error", (error) => end(error.message));
+    child.once("error", (error) => end(`${error.message}; .ci/programs installs it`));
     child.once("close", (code, signal) => end(`it ended with ${code ?? signal}`));
   });
   // Nothing is left behind by a test that is broken off.

@@ -3,7 +3,7 @@ import { startBroker } from "../../src/testing/start.ts";
 
 /** Where to find brokers that a program in another process may ill-treat. */
 export interface ControlledBrokers {
-  /** What DANUBE_URL, DANUBE_SILENT_URL and DANUBE_CONTROL are to be. */
+  /** What DANUBE_TEST_RELAY_URL, DANUBE_TEST_SILENT_URL and DANUBE_TEST_CONTROL are to be. */
   readonly env: Record<string, string>;
   close(): Promise<void>;
 }
@@ -68,11 +68,11 @@ export async function controlledBrokers(): Promise<ControlledBrokers> {
   const urls = servers.map(({ url }) => url);
   return {
     env: {
-      DANUBE_URL: urls.slice(0, 2).join(","),
-      DANUBE_SILENT_URL: urls[2] as string,
-      DANUBE_CONTROL: urls[3] as string,
+      DANUBE_TEST_RELAY_URL: urls.slice(0, 2).join(","),
+      DANUBE_TEST_SILENT_URL: urls[2] as string,
+      DANUBE_TEST_CONTROL: urls[3] as string,
       // What brokers call themselves, as it is told them by others.
-      DANUBE_ADVERTISED: cluster.urls.join(","),
+      DANUBE_TEST_ADVERTISED: cluster.urls.join(","),
     },
     async close() {
       for (const { server } of servers) {

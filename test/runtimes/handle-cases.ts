@@ -8,14 +8,14 @@ export interface TestContext {
 }
 
 const variable = (name: string) => process.env[name] ?? "";
-const urls = variable("DANUBE_URL").split(",");
-const advertised = variable("DANUBE_ADVERTISED").split(",");
-const silentSeed = variable("DANUBE_SILENT_URL");
+const urls = variable("DANUBE_TEST_RELAY_URL").split(",");
+const advertised = variable("DANUBE_TEST_ADVERTISED").split(",");
+const silentSeed = variable("DANUBE_TEST_SILENT_URL");
 
 /** Tells the brokers what to do, over a connection that is gone when the answer is there. */
 export function command(words: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = dial({ host: "127.0.0.1", port: Number(new URL(variable("DANUBE_CONTROL")).port) });
+    const socket = dial({ host: "127.0.0.1", port: Number(new URL(variable("DANUBE_TEST_CONTROL")).port) });
     let answer = "";
     socket.on("data", (chunk) => {
       answer += chunk.toString();
@@ -30,7 +30,7 @@ async function client(options: Partial<ConnectOptions> = {}): Promise<Danube> {
   const { connect } = await import("@danube-messaging/client");
   return connect({
     brokers: urls,
-    transport: variable("DANUBE_TRANSPORT") as "node" | "socket",
+    transport: variable("DANUBE_TEST_TRANSPORT") as "node" | "socket",
     // Not past the relays, which look.
     mapBrokerUrl: (url) => urls[advertised.indexOf(url)] ?? url,
     onEvent: () => {},

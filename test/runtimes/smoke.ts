@@ -1,5 +1,5 @@
 // Run natively by each runtime, not by vitest: the package by its name, from one process, that ends by itself.
-// Prints one line of JSON that scripts/suites/runtimes.ts looks at.
+// Prints one line of JSON that programs.test.ts looks at.
 import { connect } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
 

@@ -1,14 +1,17 @@
 import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { danube } from "../../../src/cli/commands.ts";
-import { bash } from "../../../src/cli/completion/bash.ts";
-import { fish } from "../../../src/cli/completion/fish.ts";
-import { type Place, placesOf } from "../../../src/cli/completion/place.ts";
-import { zsh } from "../../../src/cli/completion/zsh.ts";
-import { run } from "../support/command.ts";
+import { danube } from "../../src/cli/commands.ts";
+import { bash } from "../../src/cli/completion/bash.ts";
+import { fish } from "../../src/cli/completion/fish.ts";
+import { type Place, placesOf } from "../../src/cli/completion/place.ts";
+import { zsh } from "../../src/cli/completion/zsh.ts";
+import { shell } from "../unit/support/command.ts";
+import { folderWith } from "../unit/support/folder.ts";
+import { world } from "../unit/support/world.ts";
 
 let places: Place[];
 let folder: string;
@@ -23,14 +26,11 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true }));
 
 /** What a shell prints that has read its script. */
-function printed(shell: string, code: string, ...args: string[]): string[] {
-  const { stdout, stderr, status } = spawnSync(shell, ["-c", code, ...args], { cwd: folder, encoding: "utf8" });
+function printed(program: string, code: string, ...args: string[]): string[] {
+  const { stdout, stderr, status } = spawnSync(program, ["-c", code, ...args], { cwd: folder, encoding: "utf8" });
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   return stdout.trimEnd().split("\n");
 }
-
-/** CI has all of them. */
-const has = (shell: string) => process.env["DANUBE_TEST"] === "all" || spawnSync(shell, ["-c", "true"]).status === 0;
 
 const cases: [line: string, expected: string[]][] = [
   ["danube sch", ["schema"]],
@@ -54,14 +54,14 @@ test("bash: what cannot be known is not completed, by files for example", () => 
   expect(printed("bash", code)).toEqual(["0"]);
 });
 
-describe.runIf(has("fish"))("fish", () => {
+describe("fish", () => {
   test.each(cases)("%s", (line, expected) => {
     const found = printed("fish", `source ./fish; complete -C "${line}"`).map((text) => text.split("\t")[0]);
     expect(found.map((text) => text?.replaceAll("\\", "")).toSorted()).toEqual(expected);
   });
 });
 
-describe.runIf(has("zsh"))("zsh", () => {
+describe("zsh", () => {
   test("knows commands, and the options of each", () => {
     // What a terminal would show is made by these.
     const stubs = "compdef() {}; _describe() { print -rl -- $known }; _arguments() { state=command; print -rl -- $@ }";
@@ -73,20 +73,52 @@ describe.runIf(has("zsh"))("zsh", () => {
   });
 });
 
-test("every option of every command is in every script", () => {
-  for (const { path, options } of places) {
-    for (const name of Object.keys(options)) {
-      expect(bash(places)).toMatch(new RegExp(`'${path.join(" ")}'\\) echo '.*--${name} `));
-      expect(fish(places)).toContain(` -l ${name} `);
-      expect(zsh(places)).toContain(`--${name}[`);
-    }
+test("accepts the official CLI's words, and completes the names of topics and subscriptions", async () => {
+  const { broker, danube } = await world();
+  for (const subscription of ["billing", "$(false)"]) {
+    await danube.subscribe({ topic: "/default/orders", subscription, create: { dispatch: "reliable", partitions: 2 } });
   }
+  const { stdout } = await shell(
+    `danube topic subscription list /default/orders --context current
+    eval "$(danube completions bash)"
+    tab() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMP_LINE="$*"; COMP_POINT=999; _danube; echo "\${COMPREPLY[@]}"; }
+    tab danube produce --context local /d
+    tab danube consume --context local /default/orders -s ""
+    tab danube subscriptions explain --context local /default/orders b`,
+    {
+      DANUBE_CONFIG_DIR: folderWith({
+        "contexts.toml": `current = "local"\n[contexts.local]\nendpoint = "${broker.adminUrl}"\n`,
+      }),
+    },
+  );
+  expect(stdout).toBe("$(false)\nbilling\n/default/orders\nbilling\nbilling\n");
 });
 
-test("the command prints a script, and knows no other shell", { timeout: 120_000 }, async () => {
-  expect(await run(["completion", "bash"])).toEqual({ code: 0, stdout: `${bash(places)}\n`, stderr: "" });
-  expect(await run(["completion", "tcsh"])).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining("bash, zsh, fish"),
+describe("called by another name, as beside the official program", () => {
+  let folder: string;
+  let named: string;
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), "danube-called-"));
+    named = join(folder, "danube-js");
+    symlinkSync(resolve("dist/src/cli/main.js"), named);
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const printed = (...args: string[]) => spawnSync(process.execPath, [named, ...args], { encoding: "utf8", env: {} });
+
+  test("the help has it in every line that can be typed", () => {
+    for (const args of [["--help"], ["produce", "--help"], ["topics", "--help"], ["completion", "--help"]]) {
+      const { stdout } = printed(...args);
+      expect(stdout).toMatch(/^danube-js /);
+      expect(stdout).not.toMatch(/\bdanube /);
+    }
+    expect(printed("prduce").stderr).toContain("`danube-js --help`");
+  });
+
+  test("completion is for it, and takes nothing from the other's", () => {
+    const { stdout } = printed("completion", "bash");
+    expect(stdout).toMatch(/^complete -F _danube_js danube-js$/m);
+    expect(stdout).not.toMatch(/_danube(?!_js)|\bdanube /);
+    const completed = `${stdout}\nCOMP_WORDS=(danube-js sch); COMP_CWORD=1; _danube_js; echo "$COMPREPLY"`;
+    expect(spawnSync("bash", ["-c", completed], { encoding: "utf8" }).stdout).toBe("schema\n");
   });
 });

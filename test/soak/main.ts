@@ -13,16 +13,16 @@
 // Without more, against three embedded brokers in this process. Against a real cluster on this machine, whose log nobody knows, messages that never came
 // to a subscription are counted as missed:
 //
-//   DANUBE_URL=http://127.0.0.1:7761,…  every broker
-//   DANUBE_ADMIN_URL=http://127.0.0.1:50051  the administration: topics are unloaded, and subscriptions repaired. The brokers share their storage
-//   --pids N,N,N       the brokers' processes, in the order of DANUBE_URL: each is stopped for a time now and then
+//   DANUBE_TEST_URL=http://127.0.0.1:7761,…  every broker
+//   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051  the administration: topics are unloaded, and subscriptions repaired. The brokers share their storage
+//   --pids N,N,N       the brokers' processes, in the order of DANUBE_TEST_URL: each is stopped for a time now and then
 //   --may-lose         counts messages that were acknowledged and not received, and finds nothing wrong with them: for
 //                      runs in which somebody kills a broker, which takes with it up to five seconds of its log
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
-import { listedIn } from "../../src/cluster/seed-urls.ts";
 import { sleep } from "../../src/lib/sleep.ts";
+import { realBrokers } from "../real-brokers.ts";
 import { seeded } from "../unit/support/random.ts";
 import { manners } from "./publisher.ts";
 import { realWorld } from "./real.ts";
@@ -52,17 +52,13 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => process.exit(1));
 }
 
-const given = process.env["DANUBE_URL"];
-const real = given ? listedIn(given) : undefined;
 const pids = values.pids?.split(",").map(Number);
-const world = await (real
-  ? realWorld({ urls: real, adminUrl: process.env["DANUBE_ADMIN_URL"], pids })
-  : embeddedWorld());
+const world = await (realBrokers ? realWorld({ ...realBrokers, pids }) : embeddedWorld());
 let listener = (_: DanubeEvent) => {};
 const danube = connect({
   brokers: world.urls,
   mapBrokerUrl: world.mapBrokerUrl,
-  attemptTimeoutMs: real ? 5_000 : 1_000,
+  attemptTimeoutMs: realBrokers ? 5_000 : 1_000,
   backoff: { maxMs: 500 },
   onEvent: (event) => listener(event),
   ...(values.transport && { transport: values.transport as "node" | "socket" }),
@@ -89,13 +85,13 @@ const sums = {
 let atBrokers = 0;
 for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; seed++) {
   const random = seeded(seed);
-  const name = `soak-${real ? Date.now().toString(36) : seed}`;
+  const name = `soak-${realBrokers ? Date.now().toString(36) : seed}`;
   const listen = (to: typeof listener) => {
     listener = to;
   };
   const { accounts, handled, acknowledged, log } = await runRound(
-    { danube, world, random, name, manners, ways, settleMs: real ? 30_000 : 100_000, listen },
-    randomTroubles(world, random, real ? 20_000 : 6_000),
+    { danube, world, random, name, manners, ways, settleMs: realBrokers ? 30_000 : 100_000, listen },
+    randomTroubles(world, random, realBrokers ? 20_000 : 6_000),
   );
   sums.rounds++;
   atBrokers += acknowledged;

@@ -1,5 +1,4 @@
-import type { Buffer } from "node:buffer";
-import { isUtf8 } from "node:buffer";
+import { Buffer, isUtf8 } from "node:buffer";
 import { decoded } from "../encoding.ts";
 import type { Input } from "../input.ts";
 import { placeOf, quotedCells, type Table } from "./columns.ts";

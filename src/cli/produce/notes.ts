@@ -1,5 +1,4 @@
-import type { Buffer } from "node:buffer";
-import { isUtf8 } from "node:buffer";
+import { Buffer, isUtf8 } from "node:buffer";
 import { isConsumed } from "./consumed-message.ts";
 import { latin1 } from "./csv-records.ts";
 import type { Line } from "./lines.ts";

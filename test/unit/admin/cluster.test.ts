@@ -1,6 +1,4 @@
-// Each call of connectAdmin(), at the embedded broker, or at real ones: DANUBE_ADMIN_URL is the port for administration of one, and DANUBE_URL
-// has the ports for clients.
-import process from "node:process";
+// Each call of connectAdmin(), on embedded brokers or on a disposable real cluster. One test drains a broker.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
@@ -11,8 +9,9 @@ import { nodeTransports } from "../../../src/connect-rpc/transports-node.ts";
 import { connect, type Danube, type SubscribeOptions } from "../../../src/index.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
+import { realBrokers } from "../../real-brokers.ts";
 
-const { DANUBE_ADMIN_URL: realAdmin, DANUBE_URL: real = "" } = process.env;
+const realAdmin = realBrokers?.adminUrl;
 const places = realAdmin ? ["real"] : ["a standalone broker", "a cluster of three", "a cluster of Danube 0.17"];
 
 const fresh = (word: string) => `/default/${word}-${crypto.randomUUID().slice(0, 8)}`;
@@ -31,7 +30,7 @@ describe.each(places)("%s", (place) => {
           generation: place.includes("0.17") ? "0.17" : undefined,
         });
     admin = connectAdmin(realAdmin ?? (embedded as EmbeddedBroker).adminUrl);
-    danube = connect({ brokers: embedded?.urls ?? real, onEvent() {} });
+    danube = connect({ brokers: embedded?.urls ?? realBrokers?.urls ?? [], onEvent() {} });
     inCluster = (await admin.brokers.list()).length > 1;
   });
 

@@ -1,9 +1,4 @@
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import process from "node:process";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { callOf } from "../../../src/cli/called.ts";
 
 const main = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
@@ -31,33 +26,4 @@ test.each<[call: string, script: string, env: Record<string, string>]>([
   ["danube", "/home/ada/client/node_modules/vitest/dist/workers/forks.js", npx],
 ])("%s: %s", (call, script, env) => {
   expect(callOf(script, env)).toBe(call);
-});
-
-describe("called by another name, as beside the official program", () => {
-  let folder: string;
-  let named: string;
-  beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), "danube-called-"));
-    named = join(folder, "danube-js");
-    symlinkSync(resolve("dist/src/cli/main.js"), named);
-  });
-  afterAll(() => rmSync(folder, { recursive: true }));
-  const printed = (...args: string[]) => spawnSync(process.execPath, [named, ...args], { encoding: "utf8", env: {} });
-
-  test("the help has it in every line that can be typed", () => {
-    for (const args of [["--help"], ["produce", "--help"], ["topics", "--help"], ["completion", "--help"]]) {
-      const { stdout } = printed(...args);
-      expect(stdout).toMatch(/^danube-js /);
-      expect(stdout).not.toMatch(/\bdanube /);
-    }
-    expect(printed("prduce").stderr).toContain("`danube-js --help`");
-  });
-
-  test("completion is for it, and takes nothing from the other's", () => {
-    const { stdout } = printed("completion", "bash");
-    expect(stdout).toMatch(/^complete -F _danube_js danube-js$/m);
-    expect(stdout).not.toMatch(/_danube(?!_js)|\bdanube /);
-    const completed = `${stdout}\nCOMP_WORDS=(danube-js sch); COMP_CWORD=1; _danube_js; echo "$COMPREPLY"`;
-    expect(spawnSync("bash", ["-c", completed], { encoding: "utf8" }).stdout).toBe("schema\n");
-  });
 });

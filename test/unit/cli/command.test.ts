@@ -1,11 +1,10 @@
-import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
 import { refusingPort } from "../../refusing-port.ts";
-import { run, shell, start } from "../support/command.ts";
+import { run } from "../support/command.ts";
 
 // Each test starts a process, which takes its time on a busy machine.
 const patience = { timeout: 120_000 };
@@ -222,56 +221,6 @@ describe("help", () => {
   );
 });
 
-describe("output that cannot be written", () => {
-  test("a full disk is a failure", { ...patience, skip: !existsSync("/dev/full") }, async () => {
-    const { code, stderr } = await shell("danube --help > /dev/full");
-    expect(code).toBe(1);
-    expect(stderr).toMatch(/^danube: the output cannot be written: .*ENOSPC/);
-  });
-
-  test("a reader that has seen enough is none", patience, async () => {
-    expect(await shell("set -o pipefail; danube --help | head -n 1")).toEqual({
-      code: 0,
-      stdout: "danube COMMAND [OPTIONS]\n",
-      stderr: "",
-    });
-  });
-});
-
-describe("Ctrl-C", () => {
-  test("sends what was read, reports, and ends with 130, though the input goes on", patience, async () => {
-    const topic = newTopic();
-    // The first message is still under way, and the others behind it, when the signal comes.
-    const end = broker.fault({ rpc: "SendMessage", delayMs: 300 });
-    const before = broker.calls("SendMessage");
-    const { child, ended } = start(produce(topic));
-    child.stdin.write("one\ntwo\nthree\nhalf a li");
-    await expect.poll(() => broker.calls("SendMessage"), { timeout: 20_000, interval: 5 }).toBe(before + 1);
-    child.kill("SIGINT");
-    const { code, stderr } = await ended;
-    end();
-    expect(code).toBe(130);
-    expect(texts(topic)).toEqual(["one", "two", "three"]);
-    expect(stderr).toContain("3 messages");
-    expect(stderr).toContain("interrupted after 3 lines");
-  });
-
-  test("a second one does not wait", patience, async () => {
-    // Longer than the test.
-    const end = broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
-    const before = broker.calls("SendMessage");
-    const { child, ended } = start(produce(newTopic()));
-    child.stdin.write("one\n");
-    await expect.poll(() => broker.calls("SendMessage"), { timeout: 20_000, interval: 5 }).toBe(before + 1);
-    // Two of the same that wait to be delivered would be one.
-    child.kill("SIGINT");
-    child.kill("SIGTERM");
-    const { code } = await ended;
-    end();
-    expect(code).toBe(130);
-  });
-});
-
 describe("quickstart", () => {
   test("exits 0, and says that every line arrived", patience, async () => {
     const { code, stdout, stderr } = await run(["quickstart"]);
@@ -281,18 +230,6 @@ describe("quickstart", () => {
 });
 
 describe("broker", () => {
-  test("runs until Ctrl-C, and messages can be sent to it", patience, async () => {
-    const { child, ended } = start(["broker", "--port", "0", "--json"]);
-    let output = "";
-    child.stdout.on("data", (text: string) => (output += text));
-    await expect.poll(() => output, { timeout: 20_000, interval: 5 }).toContain("\n");
-    const { urls } = JSON.parse(output) as { urls: string[] };
-    const { code } = await run(["produce", "/default/t", "--broker", urls[0] as string], "x\n");
-    expect(code).toBe(0);
-    child.kill("SIGINT");
-    expect(await ended).toMatchObject({ code: 0, stderr: "" });
-  });
-
   test("takes the names of faults, and exits 2 at one that does not exist", patience, async () => {
     const { code, stderr } = await run(["broker", "--port", "0", "--faults", "lag-is-lost,nonsense"]);
     expect(code).toBe(2);

@@ -1,9 +1,8 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { hintAtContext, withContext } from "../../../src/cli/contexts.ts";
 import { table } from "../../../src/cli/table.ts";
-import { run, shell } from "../support/command.ts";
+import { run } from "../support/command.ts";
 import { folderWith } from "../support/folder.ts";
-import { world } from "../support/world.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
 afterEach(() => void vi.unstubAllEnvs());
@@ -24,23 +23,6 @@ test("contexts and DANUBE_ENDPOINT count when they are asked for, and are hinted
   expect([withContext({}), withContext({ context: "current" })]).toEqual([{}, { broker: ["http://other.test"] }]);
   [{}, { broker: ["mine"] }].forEach(hintAtContext);
   expect(told.mock.calls).toEqual([[expect.stringMatching(/DANUBE_ENDPOINT .* --context current/)]]);
-});
-
-test("its words work, and shells complete the names that brokers have", async () => {
-  const { broker, danube } = await world();
-  for (const subscription of ["billing", "$(false)"]) {
-    await danube.subscribe({ topic: "/default/orders", subscription, create: { dispatch: "reliable", partitions: 2 } });
-  }
-  const { stdout } = await shell(
-    `danube topic subscription list /default/orders --context current
-    eval "$(danube completions bash)"
-    tab() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMP_LINE="$*"; COMP_POINT=999; _danube; echo "\${COMPREPLY[@]}"; }
-    tab danube produce --context local /d
-    tab danube consume --context local /default/orders -s ""
-    tab danube subscriptions explain --context local /default/orders b`,
-    { DANUBE_CONFIG_DIR: contexts(broker.adminUrl) },
-  );
-  expect(stdout).toBe("$(false)\nbilling\n/default/orders\nbilling\nbilling\n");
 });
 
 test.each(["broker list", "up standalone"])("%s is the other program's", async (line) => {

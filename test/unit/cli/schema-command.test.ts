@@ -112,17 +112,6 @@ describe("register", () => {
     expect(error).not.toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(join(folder, name));
   });
-
-  test("Ctrl-C ends the wait for standard input", patience, async () => {
-    const words = ["schema", "register", newSubject(), "--type", "avro", "--broker", url()];
-    const { child, ended } = start(words);
-    child.stdin.write("{");
-    // It is being read once the process no longer starts up; before that the signal ends it as well.
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
-    child.kill("SIGINT");
-    // A shell makes 130 of this.
-    expect(await ended).toEqual({ code: "SIGINT", stdout: "", stderr: "" });
-  });
 });
 
 describe("latest and get", () => {

@@ -17,8 +17,8 @@ export interface Running {
 }
 
 /** Starts the command as a user's shell does. The caller ends its input. */
-export function start(args: readonly string[], environment: Record<string, string> = {}): Running {
-  return startProgram(process.execPath, [main, ...args], environment);
+export function start(args: readonly string[], environment: Record<string, string> = {}, cwd?: string): Running {
+  return startProgram(process.execPath, [main, ...args], environment, cwd);
 }
 
 /** Runs a line of bash, in which `danube` is the command. */
@@ -32,10 +32,15 @@ export function shell(line: string, environment: Record<string, string> = {}): P
   return ended;
 }
 
-function startProgram(program: string, args: readonly string[], environment: Record<string, string>): Running {
+function startProgram(
+  program: string,
+  args: readonly string[],
+  environment: Record<string, string>,
+  cwd?: string,
+): Running {
   // What runs the tests is no setting of the command: npx, say, by which it would believe to be called itself.
-  const { DANUBE_URL: _, DANUBE_TOKEN: __, NODE_OPTIONS: ___, npm_lifecycle_event: ____, ...inherited } = process.env;
-  const child = spawn(program, args, { env: { ...inherited, ...environment } });
+  const { NODE_OPTIONS: _, npm_lifecycle_event: __, ...inherited } = process.env;
+  const child = spawn(program, args, { cwd, env: { ...inherited, ...environment } });
   const output = { stdout: "", stderr: "" };
   child.stdout.setEncoding("utf8").on("data", (text: string) => (output.stdout += text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => (output.stderr += text));
@@ -53,8 +58,9 @@ export function run(
   args: readonly string[],
   input: string | Uint8Array = "",
   environment: Record<string, string> = {},
+  cwd?: string,
 ): Promise<Ended> {
-  const { child, ended } = start(args, environment);
+  const { child, ended } = start(args, environment, cwd);
   child.stdin.end(input);
   return ended;
 }

@@ -1,7 +1,7 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { type EmbeddedBroker, startBroker } from "../../../../src/testing/index.ts";
 import { refusingPort } from "../../../refusing-port.ts";
-import { run, shell, start } from "../../support/command.ts";
+import { run, start } from "../../support/command.ts";
 
 // Each test starts a process, which takes its time on a busy machine.
 const patience = { timeout: 120_000 };
@@ -79,20 +79,4 @@ test("what is piped in comes out whole of danube consume", patience, async () =>
   await expect.poll(() => said, { timeout: 60_000, interval: 20 }).toContain("subscribed");
   expect((await run(["produce", topic, "--format", "lines"], text, environment)).code).toBe(0);
   expect((await consumer.ended).stdout).toBe(text);
-});
-
-describe("what is said goes nowhere", () => {
-  test.each(["2>&-", "2>/dev/full", "2>&1 | true"])(
-    "%s: the lines arrive, and the exit code is right",
-    patience,
-    async (where) => {
-      const topic = newTopic();
-      const produce = `danube produce ${topic} --broker ${url()}`;
-      expect(await shell(`set -o pipefail; printf 'a\\nb\\n' | ${produce} ${where}`)).toMatchObject({ code: 0 });
-      expect(texts(topic)).toEqual(["a", "b"]);
-      expect(await shell(`set -o pipefail; printf 'a\\n' | ${produce} --key-from field:2 ${where}`)).toMatchObject({
-        code: 1,
-      });
-    },
-  );
 });

@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { expect, test, vi } from "vitest";
-import { shell } from "../../support/command.ts";
+import { run } from "../../support/command.ts";
 import { folderWith } from "../../support/folder.ts";
 import { world } from "../../support/world.ts";
 
@@ -35,18 +35,16 @@ const files = {
 
 async function produce(line: string, more = {}) {
   const { broker } = await world();
-  return {
-    broker,
-    ...(await shell(`cd ${folderWith({ ...files, ...more })}; danube produce /default/t -r ${line}`, {
-      DANUBE_URL: broker.adminUrl,
-    })),
-  };
+  const folder = folderWith({ ...files, ...more });
+  const danube = (words: string) => run(words.split(" "), "", { DANUBE_URL: broker.adminUrl }, folder);
+  const consume = (options = "") => danube(`consume /default/t --from beginning --until-end ${options}`.trim());
+  return { broker, consume, ...(await danube(`produce /default/t -r ${line}`)) };
 }
 
 test.each(["json", "avro", "protobuf"])("tables with a header each become %s", async (kind) => {
-  const { stdout, stderr, code } = await produce(
-    `a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind} && danube consume /default/t --from beginning --until-end --schema ${kind}:s`,
-  );
+  const produced = await produce(`a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind}`);
+  expect(produced.code, produced.stderr).toBe(0);
+  const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
   expect(code, stderr).toBe(0);
   const got = stdout
     .trim()
@@ -83,10 +81,10 @@ test("a compressed file that is cut off is a failure", async () => {
 });
 
 test("capitals in the header and a space after each separator change nothing", async () => {
-  const { stdout } = await produce(
-    "c.csv --header --schema json:s --schema-file json && danube consume /default/t --from beginning --until-end",
-    { "c.csv": "Total, ID\n1, a" },
-  );
+  const { consume } = await produce("c.csv --header --schema json:s --schema-file json", {
+    "c.csv": "Total, ID\n1, a",
+  });
+  const { stdout } = await consume();
   expect(JSON.parse(stdout)).toEqual({ total: 1, id: "a" });
 });
 

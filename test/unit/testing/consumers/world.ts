@@ -1,7 +1,7 @@
 // What consumers may expect of a broker, in plain gRPC calls. The embedded broker runs with the faults of a real one, and
-// its times shortened; with DANUBE_URL, which names a standalone broker, the same tests ask a real one, and some take minutes:
+// its times shortened; with DANUBE_TEST_URL, which names a standalone broker, the same tests ask a real one, and some take minutes:
 //
-//   DANUBE_URL=http://127.0.0.1:6650 npx vitest run --project unit test/unit/testing/consumers
+//   DANUBE_TEST_URL=http://127.0.0.1:6650 npm run unit -- testing/consumers
 import { type Client, Code, ConnectError, createClient } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { afterAll, beforeAll, expect, vi } from "vitest";
@@ -17,8 +17,9 @@ import {
 } from "../../../../gen/danube/danube_api_pb.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
+import { realBrokers } from "../../../real-brokers.ts";
 
-export const realUrl: string | undefined = process.env["DANUBE_URL"];
+export const realUrl: string | undefined = realBrokers?.urls[0];
 
 /** So many times faster is the embedded broker's clock for redeliveries. */
 let speed = 1;

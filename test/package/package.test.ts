@@ -4,9 +4,11 @@ import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmS
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Miniflare } from "miniflare";
-import { withEmbedded } from "../embedded.ts";
-import { type Result, suite } from "../report.ts";
-import { must, printing, run } from "../run.ts";
+import { afterAll, beforeAll, describe, test } from "vitest";
+import { startBrokerProcess } from "../../scripts/embedded.ts";
+import { pack } from "../../scripts/pack.ts";
+import { must, printing, run } from "../../scripts/run.ts";
+import { installRuntime } from "../versions/install.ts";
 import { besides, byEachManager, node20, programs, tools } from "./installation.ts";
 
 const toolbox = dirname(tools);
@@ -19,60 +21,56 @@ interface Project {
   validating: boolean;
 }
 
-export async function packageSuites(): Promise<Result[]> {
-  const folder = mkdtempSync(join(tmpdir(), "danube-package-"));
-  const results: Result[] = [];
-  const check = async (name: string, work: () => Promise<unknown>) => {
-    results.push(await suite(`the package: ${name}`, () => work().then(() => ({ passed: 1, failed: 0, output: "" }))));
-    return results.at(-1)?.failed === 0;
-  };
-  try {
-    const plain: Project = { folder: join(folder, "plain"), validating: false };
-    const validating: Project = { folder: join(folder, "validating"), validating: true };
-    if (!(await check("installs", () => install(folder, plain, validating)))) {
-      return results;
-    }
-    const [tarball = ""] = globSync(join(folder, "*.tgz"));
-    await check("publint finds nothing", () => must("node", [join(toolbox, "lint.mjs"), tarball]));
-    await check("attw finds nothing", () =>
-      must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]),
-    );
-    await check("installs on Node 20 with each package manager, and runs where it is not installed", () =>
-      byEachManager(folder, tarball),
-    );
-    await check("installs from git, with npm and with Bun", () => fromGit(join(folder, "git")));
-    await check("runs on Node 20 and later, Deno and Bun", () => onRuntimes(plain));
-    await check("has its classes and its state once, across entries, by import and by require", async () => {
-      for (const node of ["node", node20]) {
-        await printing("all exist once", node, ["once.mjs"], { cwd: plain.folder });
-      }
-    });
-    await check("says on Node 18 that it needs a later one", () => onOldNode(plain));
-    await check("has types for TypeScript 5.9 and 7, however modules are resolved", () => types(plain));
-    await check("works beside the lowest and the newest versions that it allows of other packages", () =>
-      Promise.all([besides("lowest", folder, tarball), besides("newest", folder, tarball)]),
-    );
-    await check("tells OpenTelemetry what it does", () => observed(plain));
-    await check("is tested with by jest, in CommonJS", () => jest(plain));
-    await withEmbedded(1, async ([url = ""]) => {
-      for (const project of [plain, validating]) {
-        const where = project.validating ? "with the optional package" : "without the optional packages";
-        for (const bundler of bundlers) {
-          await check(`bundled by ${bundler}, ${where}`, () => bundled(project, bundler, url));
-        }
-        await check(`bundled by wrangler, ${where}`, () => onWorkers(project, url));
-      }
-      for (const bundler of ["esbuild-page", "vite7-page", "vite8-page"]) {
-        await check(`bundled by ${bundler}`, () => bundle(plain, bundler, "page.js"));
-      }
-    });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-  return results;
-}
+const folder = mkdtempSync(join(tmpdir(), "danube-package-"));
+const plain: Project = { folder: join(folder, "plain"), validating: false };
+const validating: Project = { folder: join(folder, "validating"), validating: true };
+const bundlers = ["esbuild-cjs", "esbuild-esm", "vite7", "vite8", "rollup", "webpack", "bun build", "deno bundle"];
+const tarball = await pack(folder);
 
-async function install(folder: string, plain: Project, validating: Project): Promise<void> {
+beforeAll(install, 600_000);
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test("publint --strict reports nothing", () => must("node", [join(toolbox, "lint.mjs"), tarball]));
+
+test("attw reports nothing", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
+
+test("installs on Node 20 with each package manager, and its CLI runs without installing", () =>
+  byEachManager(folder, tarball));
+
+test("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
+
+test("runs on Node 20 and later, Deno and Bun", () => onRuntimes(plain));
+
+test.each(["node", node20])("shares classes and state across entry points, import and require: %s", (node) =>
+  printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
+);
+
+test("reports on Node 18 that it requires Node 20", () => onOldNode(plain));
+
+test("has types for TypeScript 5.9 and 7 under every module resolution", () => types(plain));
+
+test.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (which) =>
+  besides(which, folder, tarball),
+);
+
+test("reports to the OpenTelemetry SDK", () => observed(plain));
+
+test("works in CommonJS tests under jest", () => jest(plain));
+
+describe.each([
+  ["without the optional packages", plain],
+  ["with an optional package", validating],
+])("%s", (_, project) => {
+  test.each(bundlers)("publishes from a bundle made with %s", (bundler) => bundled(project, bundler));
+
+  test("publishes from a Worker bundled with wrangler", () => onWorkers(project));
+});
+
+test.each(["esbuild-page", "vite7-page", "vite8-page"])("bundles for browsers with %s", async (bundler) => {
+  await bundle(plain, bundler, "page.js");
+});
+
+async function install(): Promise<void> {
   // Kept from run to run, as node_modules is.
   const pinned = () => readFileSync(join(toolbox, "package-lock.json"), "utf8");
   const marker = join(tools, ".pinned");
@@ -80,9 +78,6 @@ async function install(folder: string, plain: Project, validating: Project): Pro
     await must("npm", ["ci", "--ignore-scripts", "--prefer-offline"], { cwd: toolbox });
     writeFileSync(marker, pinned());
   }
-  // The build was made before; npm would make it again.
-  await must("npm", ["pack", "--ignore-scripts", "--pack-destination", folder]);
-  const [tarball = ""] = globSync(join(folder, "*.tgz"));
   mkdirSync(plain.folder);
   writeFileSync(join(plain.folder, "package.json"), JSON.stringify({ private: true, type: "module" }));
   await must("npm", ["install", "--prefer-offline", tarball], { cwd: plain.folder });
@@ -151,9 +146,8 @@ async function onRuntimes({ folder: cwd }: Project): Promise<void> {
   await printing("every line arrived, once and in order", "node", [command, "quickstart"], { cwd });
 }
 
-const node18 = join(tools, "node18/bin/node");
-
 async function onOldNode({ folder: cwd }: Project): Promise<void> {
+  const node18 = await installRuntime("node", "18.20.8");
   const told = "needs Node 20 or later, and this is Node 18.";
   await printing(told, node18, ["main.mjs"], { cwd, code: 1 });
   await printing(told, node18, [command, "quickstart"], { cwd, code: 1 });
@@ -227,8 +221,6 @@ async function jest({ folder: cwd }: Project): Promise<void> {
   await must(node20, [join(tools, "jest/bin/jest.js"), "--rootDir", cwd, "--config", config], { cwd });
 }
 
-const bundlers = ["esbuild-cjs", "esbuild-esm", "vite7", "vite8", "rollup", "webpack", "bun build", "deno bundle"];
-
 /** Bundles a program, and gives the folder that has what came of it, which has no packages beside it. */
 async function bundle({ folder: cwd }: Project, bundler: string, file: string): Promise<string> {
   const out = mkdtempSync(join(cwd, "../out-"));
@@ -245,13 +237,15 @@ async function bundle({ folder: cwd }: Project, bundler: string, file: string): 
 /** What the programs print: with the validator installed it is in the bundle, and without it the program says so. */
 const wanted = ({ validating }: Project) => `1 sent, ${validating ? "SCHEMA_REJECTED" : "UNSUPPORTED"}`;
 
-async function bundled(project: Project, bundler: string, url: string): Promise<void> {
+async function bundled(project: Project, bundler: string): Promise<void> {
+  await using broker = await startBrokerProcess();
   const out = await bundle(project, bundler, "program.js");
   const [main = ""] = globSync(join(out, "main.{mjs,cjs}"));
-  await printing(wanted(project), "node", [main], { cwd: out, env: { DANUBE_URL: url } });
+  await printing(wanted(project), "node", [main], { cwd: out, env: { DANUBE_URL: broker.urls.join() } });
 }
 
-async function onWorkers(project: Project, url: string): Promise<void> {
+async function onWorkers(project: Project): Promise<void> {
+  await using broker = await startBrokerProcess();
   const out = mkdtempSync(join(project.folder, "../out-"));
   const wrangler = join(tools, "wrangler/bin/wrangler.js");
   const env = { WRANGLER_SEND_METRICS: "false" };
@@ -259,7 +253,7 @@ async function onWorkers(project: Project, url: string): Promise<void> {
   const worker = new Miniflare({
     modules: [{ type: "ESModule", path: "worker.js", contents: readFileSync(join(out, "worker.js"), "utf8") }],
     compatibilityDate: "2026-07-01",
-    bindings: { DANUBE_URL: url },
+    bindings: { DANUBE_URL: broker.urls.join() },
   });
   try {
     const told = await (await worker.dispatchFetch("http://worker.invalid/")).text();

@@ -3,11 +3,10 @@
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { run } from "../../scripts/run.ts";
+import { type Runtime, runOn, runtimes } from "../../scripts/runtimes.ts";
 import { type EmbeddedBroker, startBroker } from "../../src/testing/index.ts";
-import { inLanes } from "../lanes.ts";
-import { type Result, suite } from "../report.ts";
-import { run } from "../run.ts";
-import { type Runtime, runNatively, runtimes } from "../vitest.ts";
 
 /** Below the package, whose name the blocks import. */
 const folder = ".test-results/docs";
@@ -41,7 +40,7 @@ async function compile(blocks: readonly Block[]): Promise<void> {
   const config = {
     extends: "../../tsconfig.json",
     compilerOptions,
-    include: ["*.ts", "../../test/docs/*.ts"],
+    include: ["*.ts", "../../test/docs/*.d.ts"],
     exclude: [],
   };
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
@@ -87,7 +86,7 @@ async function runProgram(runtime: Runtime, { name, file, code }: Block): Promis
   const program = join(folder, `${runtime}-${file}`);
   const here = code.replaceAll(docsBroker, broker.urls[0] as string).replaceAll(docsPort, "listen(0)");
   writeFileSync(program, `${reads ? endsWhenItPrints : ""}${here}\n${stopped}\n`);
-  const running = runNatively(runtime, program, {}, 30_000);
+  const running = runOn(runtime, [program], { timeoutMs: 30_000 });
   const acknowledged = !reads || (await feed(broker, topic, running));
   const finished = await running;
   const sends = code.includes("send(") && !code.includes("startBroker(") && stopped === "";
@@ -125,7 +124,7 @@ function links(): void {
 }
 
 /** The `danube` commands in shell blocks have the options that are given to them. */
-async function commands(): Promise<number> {
+async function commands(): Promise<void> {
   const blocks = pages().flatMap((page) =>
     [...readFileSync(page, "utf8").matchAll(/^ *```sh\n(.*?)^ *```$/gms)].map(([, code = ""]) => code),
   );
@@ -147,42 +146,25 @@ async function commands(): Promise<number> {
   if (wrong.length > 0 || lines.length === 0) {
     throw new Error(`not what the command takes:\n${wrong.join("\n")}`);
   }
-  return lines.length;
 }
 
-/** The README's programs on each runtime, which it promises; the others on Node. */
-export async function docsSuites(): Promise<Result[]> {
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  const blocks = pages().flatMap(blocksOf);
-  const programs = blocks.filter(isProgram).flatMap((block) => {
-    const on: readonly Runtime[] = block.name.startsWith("README.md") ? runtimes : ["node"];
-    return on.map((runtime) => ({ runtime, block }));
-  });
-  return [
-    await suite("the docs: links", async () => {
-      links();
-      return { passed: 1, failed: 0, output: "" };
-    }),
-    await suite("the docs: their TypeScript compiles", async () => {
-      if (programs.length === 0) {
-        throw new Error("no programs among the blocks of code");
-      }
-      await compile(blocks);
-      return { passed: blocks.length, failed: 0, output: "" };
-    }),
-    await suite("the docs: the danube command has the options that they give it", async () => {
-      return { passed: await commands(), failed: 0, output: "" };
-    }),
-    await suite("the docs: their programs run", async () => {
-      const tried = ({ runtime, block }: (typeof programs)[number]) =>
-        runProgram(runtime, block).then(
-          () => [],
-          (error: Error) => [error.message],
-        );
-      const failures = await inLanes(programs, tried, 2);
-      const failed = failures.flat();
-      return { passed: programs.length - failed.length, failed: failed.length, output: failed.join("\n") };
-    }),
-  ];
+rmSync(folder, { recursive: true, force: true });
+mkdirSync(folder, { recursive: true });
+const blocks = pages().flatMap(blocksOf);
+const programs = blocks.filter(isProgram).flatMap((block) => {
+  const on: readonly Runtime[] = block.name.startsWith("README.md") ? runtimes : ["node"];
+  return on.map((runtime) => ({ runtime, block }));
+});
+
+test("every link has a target", links);
+
+test("every TypeScript block compiles", async () => {
+  expect(programs).not.toEqual([]);
+  await compile(blocks);
+});
+
+test("the CLI accepts the options that the docs use", commands);
+
+for (const { runtime, block } of programs) {
+  test.concurrent(`${block.name} runs on ${runtime}`, () => runProgram(runtime, block));
 }

@@ -3,10 +3,9 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import type { Asked, Part } from "../asked.ts";
-import { needing, type Result, suite } from "../report.ts";
-import { run } from "../run.ts";
-import { nativeCommands, type Runtime, runtimes } from "../vitest.ts";
+import { beforeAll, expect, inject, test } from "vitest";
+import { run } from "../../scripts/run.ts";
+import { commandOf } from "../../scripts/runtimes.ts";
 
 const module = "connectrpc.com/conformance";
 const version = "v1.0.7";
@@ -66,35 +65,20 @@ async function prepare(): Promise<void> {
   writeFileSync(config, JSON.stringify({ features }));
 }
 
-async function conformance(runnerPath: string, runtime: Runtime, transport: string, way: Way) {
-  const client = [...nativeCommands[runtime], "test/conformance/client.ts", transport, way];
+const { runtime = "node", transport = "socket" } = inject("run");
+const ways: Way[] = transport === "socket" ? ["own", "connect"] : ["connect"];
+let runnerPath: string;
+
+beforeAll(async () => {
+  runnerPath = await runner();
+  await prepare();
+});
+
+test.each(ways)(`passes all ${cases} cases with %s calls`, async (way) => {
+  const client = [...commandOf(runtime), "test/conformance/client.ts", transport, way];
   const { code, output } = await run(runnerPath, ["--mode", "client", "--conf", config, "--", ...client], {
     timeoutMs: 180_000,
   });
-  const [, selected] = /^Total cases: (\d+)$/m.exec(output) ?? [];
-  const [, passed = "0"] = /^(\d+) passed, /m.exec(output) ?? [];
-  const right = code === 0 && Number(selected) === cases;
-  return {
-    passed: Number(passed),
-    failed: Math.max(cases - Number(passed), right ? 0 : 1),
-    output: `${output}\n(${selected ?? "no"} cases were selected, of ${cases}; ended with ${code})`,
-  };
-}
-
-/** One after the other: the runner keeps every core busy. */
-export const conformanceParts = ({ runtime = runtimes, transport = ["socket"] }: Asked): Part[] =>
-  transport.map((transport) => () => {
-    const name = `gRPC conformance of "${transport}"`;
-    return needing(name, "Go", async () => {
-      const results: Result[] = [];
-      // Told with the first, where it fails.
-      const ready = runner().then((path) => prepare().then(() => path));
-      for (const one of runtime) {
-        for (const way of transport === "socket" ? (["own", "connect"] as const) : (["connect"] as const)) {
-          const title = `${name}${way === "connect" ? ", by Connect," : ""} on ${one}`;
-          results.push(await suite(title, async () => conformance(await ready, one, transport, way)));
-        }
-      }
-      return results;
-    });
-  });
+  expect(code, output).toBe(0);
+  expect(output).toContain(`Total cases: ${cases}\n${cases} passed, 0 failed`);
+});

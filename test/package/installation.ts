@@ -4,13 +4,14 @@ import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { dirname, join, resolve } from "node:path";
-import { environment, must, printing, run } from "../run.ts";
+import { delimiter, dirname, join, resolve } from "node:path";
+import { environment, must, printing, run } from "../../scripts/run.ts";
+import { installRuntime } from "../versions/install.ts";
 
 export const programs: string = resolve("test/package");
 /** Where the tools of users are. */
 export const tools: string = join(programs, "tools/node_modules");
-export const node20: string = join(tools, "node20/bin/node");
+export const node20: string = await installRuntime("node", "20.20.2");
 
 interface Manifest {
   name: string;
@@ -71,7 +72,7 @@ export async function byEachManager(folder: string, tarball: string): Promise<vo
 /** For package managers that know nothing of this machine's other packages and settings. */
 function settings(home: string, registry: string): Record<string, string> {
   return {
-    PATH: `${dirname(node20)}:${environment()["PATH"]}`,
+    PATH: `${dirname(node20)}${delimiter}${environment()["PATH"]}`,
     HOME: home,
     TMPDIR: home,
     XDG_CACHE_HOME: join(home, "cache"),

@@ -5,8 +5,9 @@ import { spawn } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import process from "node:process";
+import { test } from "vitest";
+import { environment } from "../../scripts/run.ts";
 import { type EmbeddedBroker, startBroker } from "../../src/testing/index.ts";
-import { environment } from "../run.ts";
 
 const folder = "examples/workers";
 
@@ -57,34 +58,19 @@ async function post(url: string, init: RequestInit) {
   return { status: response.status, answer: (await response.json()) as Record<string, unknown> };
 }
 
-export async function workerExamples(): Promise<{ passed: number; failed: number; output: string }> {
-  const failures: string[] = [];
-  const files = globSync(`${folder}/*.ts`).map((file) => basename(file, ".ts"));
-  const readme = readFileSync(`${folder}/README.md`, "utf8");
-  for (const [what, check] of [
-    ["what is in the folder", async () => complete(files, readme)],
-    ...Object.entries(examples).map(([name, check]) => [name, () => serve(name, check)] as const),
-  ] as const) {
-    try {
-      await check();
-    } catch (error) {
-      failures.push(`${what}: ${(error as Error).message}`);
-    }
-  }
-  return {
-    passed: 1 + Object.keys(examples).length - failures.length,
-    failed: failures.length,
-    output: failures.join("\n"),
-  };
+for (const [name, check] of Object.entries(examples)) {
+  test(`${name}.ts publishes what it receives`, () => serve(name, check));
 }
 
-function complete(files: string[], readme: string): void {
+test("every example is tested, and listed in its README", () => {
+  const files = globSync(`${folder}/*.ts`).map((file) => basename(file, ".ts"));
+  const readme = readFileSync(`${folder}/README.md`, "utf8");
   deepStrictEqual(files.sort(), [...Object.keys(examples), "serve"].sort());
   deepStrictEqual(
     files.filter((file) => !readme.includes(`(${file}.ts)`)),
     [],
   );
-}
+});
 
 /** Serves an example by its command, until it has been looked at. */
 async function serve(name: string, check: (url: string, broker: EmbeddedBroker) => Promise<void>): Promise<void> {

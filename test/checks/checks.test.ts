@@ -1,23 +1,23 @@
-// What is true of the files, without running the library. `npm run checks -- WORDS` runs those whose names have one of the
-// words in them; the checks themselves are in checks/, by subject.
-import { bundles, checkSize, titleOf } from "./bundles.ts";
-import { codesAreDocumented } from "./checks/codes.ts";
-import { dependencies, documentation } from "./checks/docs.ts";
-import { entries, layers, noCircles, weight } from "./checks/imports.ts";
-import { manifests } from "./checks/manifests.ts";
+// Static checks of the files. `npm run checks -- -t WORDS` selects by title.
+
+import { test } from "vitest";
+import { bundles, checkSize, titleOf } from "../../scripts/bundles.ts";
+import { codesAreDocumented } from "../../scripts/checks/codes.ts";
+import { dependencies, documentation } from "../../scripts/checks/docs.ts";
+import { entries, layers, noCircles, weight } from "../../scripts/checks/imports.ts";
+import { manifests } from "../../scripts/checks/manifests.ts";
 import {
   commentsNameWhoActs,
   linksLeadSomewhere,
   smallFilesHaveSeveralUsers,
   typesHaveOwnNames,
-} from "./checks/names.ts";
-import { pathsExist } from "./checks/paths.ts";
-import { generated, protoFiles } from "./checks/proto.ts";
-import { jsrAccepts, npmAccepts } from "./checks/publishing.ts";
-import { rulesHaveOneName } from "./checks/rules.ts";
-import { command } from "./checks/support.ts";
-import { checkVersion } from "./release.ts";
-import { type Result, suite } from "./report.ts";
+} from "../../scripts/checks/names.ts";
+import { pathsExist } from "../../scripts/checks/paths.ts";
+import { generated, protoFiles } from "../../scripts/checks/proto.ts";
+import { jsrAccepts, npmAccepts } from "../../scripts/checks/publishing.ts";
+import { rulesHaveOneName } from "../../scripts/checks/rules.ts";
+import { command } from "../../scripts/checks/support.ts";
+import { checkVersion } from "../../scripts/release.ts";
 
 /** Each throws what is wrong. */
 const checks: Record<string, () => Promise<void> | void> = {
@@ -45,23 +45,12 @@ const checks: Record<string, () => Promise<void> | void> = {
   "who sends bytes loads no heavy codec": weight,
   "the entries for Workers and for browsers export what the main one does, and load nothing of Node's": entries,
   ...Object.fromEntries(bundles.map((bundle) => [titleOf(bundle), () => checkSize(bundle)])),
-  "npm accepts the package (npm publish --dry-run)": npmAccepts,
+  "npm accepts the package (npm publish --dry-run)": () => npmAccepts(),
+  "npm accepts a prerelease": () => npmAccepts("0.2.0-rc.1"),
   "JSR accepts the package (deno publish --dry-run)": jsrAccepts,
   "every public name is documented (deno doc --lint)": documentation,
 };
 
-/** All, or those whose names have one of the words in them. */
-export async function checkSuites(words: readonly string[]): Promise<Result[]> {
-  const results: Result[] = [];
-  for (const [name, check] of Object.entries(checks)) {
-    if (words.length === 0 || words.some((word) => name.includes(word))) {
-      results.push(
-        await suite(name, async () => {
-          await check();
-          return { passed: 1, failed: 0, output: "" };
-        }),
-      );
-    }
-  }
-  return results;
+for (const [title, check] of Object.entries(checks)) {
+  test(title, check);
 }

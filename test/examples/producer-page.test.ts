@@ -3,6 +3,9 @@
 import { deepStrictEqual } from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
+import { inject, test } from "vitest";
+import type { Finished } from "../../scripts/run.ts";
+import { runOn } from "../../scripts/runtimes.ts";
 import { connect } from "../../src/index.ts";
 import {
   type AcceptedMessage,
@@ -10,9 +13,6 @@ import {
   startBroker,
   type TopicRetention,
 } from "../../src/testing/index.ts";
-import { type Result, suite } from "../report.ts";
-import type { Finished } from "../run.ts";
-import { type Runtime, runNatively } from "../vitest.ts";
 
 const folder = "examples/producer-page";
 /** The page has one name for all its topics. */
@@ -117,19 +117,9 @@ const examples: Record<string, Example> = {
   },
 };
 
-/** Every example on each runtime, on brokers of both times. */
-export async function producerPageSuites(runtimes: readonly Runtime[]): Promise<Result[]> {
-  const results: Result[] = [await suite("the producer page's examples are those that are looked at", complete)];
-  for (const runtime of runtimes) {
-    for (const time of Object.keys(brokersOf) as Time[]) {
-      results.push(await suite(`the producer page on ${runtime}, brokers of ${time}`, () => runAll(runtime, time)));
-    }
-  }
-  return results;
-}
+const { runtime = "node" } = inject("run");
 
-/** Nothing is in the folder that is not run, and the table of its README has all of it. */
-async function complete() {
+test("every example is tested, and listed in its README", () => {
   const files = globSync(`${folder}/*.ts`).map((file) => basename(file));
   deepStrictEqual(
     files.sort(),
@@ -142,26 +132,18 @@ async function complete() {
     files.filter((file) => !readme.includes(`(${file})`)),
     [],
   );
-  return { passed: 1, failed: 0, output: "" };
-}
+});
 
-async function runAll(runtime: Runtime, time: Time) {
-  const failures: string[] = [];
+for (const time of Object.keys(brokersOf) as Time[]) {
   for (const [name, example] of Object.entries(examples)) {
-    try {
-      await check(runtime, time, name, example);
-    } catch (error) {
-      failures.push(`${name}: ${(error as Error).message}`);
-    }
+    test(`${name}.ts on the brokers of ${time}`, () => check(time, name, example));
   }
-  const passed = Object.keys(examples).length - failures.length;
-  return { passed, failed: failures.length, output: failures.join("\n") };
 }
 
-async function check(runtime: Runtime, time: Time, name: string, example: Example): Promise<void> {
+async function check(time: Time, name: string, example: Example): Promise<void> {
   await using broker = await startBroker(brokersOf[time]);
   const url = broker.urls[0] as string;
-  const finished = await runNatively(runtime, `${folder}/${name}.ts`, { DANUBE_URL: url }, 20_000);
+  const finished = await runOn(runtime, [`${folder}/${name}.ts`], { env: { DANUBE_URL: url }, timeoutMs: 20_000 });
   deepStrictEqual({ ...said(finished), ...(await arrived(broker, time)) }, expected(example, time));
 }
 

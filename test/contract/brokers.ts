@@ -1,0 +1,41 @@
+import { afterAll } from "vitest";
+import { startBrokerProcess } from "../../scripts/embedded.ts";
+import { freePort, type Program, startEnvoy, startGrpcWebEnvoy, startNghttpx } from "../interop/programs.ts";
+import { realBrokers } from "../real-brokers.ts";
+import { refusingPort } from "../refusing-port.ts";
+import type { Parameters } from "../runner/suites.ts";
+import type { World } from "./world.ts";
+
+type StartProxy = (port: number, brokerUrls: string[]) => Promise<Program>;
+
+const proxies: Readonly<Record<NonNullable<Parameters["proxy"]>, StartProxy>> = {
+  envoy: startEnvoy,
+  "envoy-grpc-web": (port, urls) => startGrpcWebEnvoy(port, urls, { everyCall: true }),
+  nghttpx: (port, urls) => startNghttpx(port, urls[0] as string),
+};
+
+/** Starts the embedded brokers and the proxy of a run, until the test file ends. A run without any uses real ones. */
+export async function useBrokers({ generation, brokers, proxy, transport }: Parameters): Promise<World> {
+  const common: Pick<World, "refusing" | "transport"> = {
+    refusing: [`127.0.0.1:${await refusingPort()}`, `127.0.0.1:${await refusingPort()}`],
+    transport: transport ?? "auto",
+  };
+  if (brokers === undefined && realBrokers) {
+    return { ...common, ...realBrokers, brokerUrls: realBrokers.urls, broker: "real" };
+  }
+
+  const proxyPort = await freePort();
+  const connectUrl = proxy && `http://127.0.0.1:${proxyPort}`;
+  // Clusters emulate the known bugs of real brokers and single brokers do not, so that the cases hold both ways.
+  const embedded = await startBrokerProcess({ generation, brokers, connectUrl, isFaulty: brokers !== 1 });
+  const { urls: brokerUrls, adminUrl } = embedded;
+  if (proxy) {
+    const program = await proxies[proxy](proxyPort, brokerUrls).catch(async (error) => {
+      await embedded[Symbol.asyncDispose]();
+      throw error;
+    });
+    afterAll(program.end);
+  }
+  afterAll(embedded[Symbol.asyncDispose]);
+  return { ...common, urls: connectUrl ? [connectUrl] : brokerUrls, brokerUrls, adminUrl, broker: "embedded" };
+}

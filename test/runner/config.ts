@@ -1,0 +1,51 @@
+import { fileURLToPath } from "node:url";
+import type { TestProjectInlineConfiguration, ViteUserConfig } from "vitest/config";
+import { runtimePool } from "./pool.ts";
+import { summaryReporter } from "./reporter.ts";
+import type { SelectedRun } from "./select.ts";
+import { workersByStage } from "./suites.ts";
+
+/** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
+export function configFor(runs: readonly SelectedRun[], coverage = false): ViteUserConfig {
+  return {
+    test: {
+      projects: runs.map((run) => projectOf(run, coverage)),
+      globalSetup: ["test/runner/global-setup.ts"],
+      reporters: ["minimal", summaryReporter()],
+      coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
+    },
+  };
+}
+
+function projectOf({ name, suite, run, include }: SelectedRun, coverage: boolean): TestProjectInlineConfiguration {
+  const runtime = (suite.executesOnRuntime && run.runtime) || "node";
+  return {
+    // Node and Bun get the built package from npm. Deno gets the sources from JSR.
+    resolve: { alias: packageAlias(coverage || runtime === "deno") },
+    test: {
+      name,
+      pool: runtime === "node" ? "forks" : runtimePool(runtime),
+      provide: { run },
+      sequence: { groupOrder: suite.stage + 1 },
+      maxWorkers: workersByStage[suite.stage] as number,
+      // Generous, for slow and busy machines: no passing test waits for them.
+      testTimeout: 180_000,
+      hookTimeout: 300_000,
+      expect: { poll: { timeout: 20_000 } },
+      ...suite.test,
+      ...(include && { include, exclude: [] }),
+      // A variable, so that child processes inherit it.
+      env: { ...suite.test.env, ...(run.transport && { DANUBE_TEST_TRANSPORT: run.transport }) },
+    },
+  };
+}
+
+function packageAlias(toSources: boolean): { find: RegExp; replacement: string }[] {
+  const entry = (path: string) =>
+    fileURLToPath(new URL(toSources ? `../../src/${path}.ts` : `../../dist/src/${path}.js`, import.meta.url));
+  return [
+    { find: /^@danube-messaging\/client\/(avro|protobuf)$/, replacement: entry("schema/$1") },
+    { find: /^@danube-messaging\/client\/(admin|otel|testing)$/, replacement: entry("$1/index") },
+    { find: /^@danube-messaging\/client$/, replacement: entry("index") },
+  ];
+}

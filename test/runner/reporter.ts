@@ -1,0 +1,66 @@
+import process from "node:process";
+import type { Reporter, TestModule, Vitest } from "vitest/node";
+
+interface Counts {
+  passed: number;
+  failed: number;
+}
+
+/**
+ * Prints a line for each project when it finishes, and `N passed, N failed` at the end. Skipped tests, errors outside
+ * of tests and an empty run all count as failures.
+ */
+export function summaryReporter(): Reporter {
+  const projects = new Map<string, { remaining: number; finished: TestModule[] }>();
+  const startedAt = performance.now();
+  let vitest: Vitest;
+
+  function count(modules: readonly TestModule[]): Counts {
+    const tests = modules.flatMap((module) => [...module.children.allTests()]);
+    const states = tests.map((test) => test.result().state);
+    const passed = states.filter((state) => state === "passed").length;
+    // With `-t`, vitest reports the tests that do not match as skipped.
+    const filtered = vitest.config.testNamePattern ? states.filter((state) => state === "skipped").length : 0;
+    const broken = modules.filter(failedOutsideOfTests).length;
+    return { passed, failed: tests.length - passed - filtered + broken };
+  }
+
+  return {
+    onInit(instance) {
+      vitest = instance;
+    },
+    onTestRunStart(specifications) {
+      for (const [name, files] of Map.groupBy(specifications, ({ project }) => project.name)) {
+        projects.set(name, { remaining: files.length, finished: [] });
+      }
+    },
+    onTestCaseResult(test) {
+      if (test.options.mode !== "run" && !vitest.config.testNamePattern) {
+        console.log(`skipped: ${test.module.relativeModuleId} > ${test.fullName}`);
+      }
+    },
+    onTestModuleEnd(module) {
+      const project = projects.get(module.project.name);
+      project?.finished.push(module);
+      if (project && --project.remaining === 0) {
+        const { passed, failed } = count(project.finished);
+        const seconds = Math.round((performance.now() - startedAt) / 1_000);
+        const result = failed === 0 ? `ok   ${module.project.name}` : `FAIL ${module.project.name}`;
+        console.log(`${result} (${passed} of ${passed + failed}, after ${seconds} s)`);
+      }
+    },
+    onTestRunEnd(modules, unhandledErrors) {
+      const counts = count(modules);
+      const failed = counts.failed + unhandledErrors.length;
+      if (failed > 0 || counts.passed === 0) {
+        process.exitCode = 1;
+      }
+      console.log(`${counts.passed} passed, ${failed} failed`);
+    },
+  };
+}
+
+/** An import or a hook threw. */
+function failedOutsideOfTests(module: TestModule): boolean {
+  return [module, ...module.children.allSuites()].some((suite) => suite.errors().length > 0);
+}

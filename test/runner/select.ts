@@ -1,0 +1,45 @@
+import { type Run, type Suite, suites } from "./suites.ts";
+
+/** The command-line options that select runs by their parameters. Each can be repeated. */
+export const selectors = ["runtime", "generation", "transport", "host"] as const;
+
+export type Selection = { readonly [name in string]?: readonly string[] };
+
+export interface SelectedRun extends Run {
+  /** The name of its vitest project. */
+  name: string;
+  suite: Suite;
+}
+
+/** The runs of a suite that match the options. `which` can also be `"quick"`, `"extended"`, `"all"`, or a list. */
+export function selectRuns(which: string, selection: Selection = {}): SelectedRun[] {
+  const wanted = which.split(",");
+  return Object.entries(suites).flatMap(([suiteName, suite]) =>
+    suite.runs
+      .filter(({ tier = "extended" }) => [suiteName, tier, "all"].some((word) => wanted.includes(word)))
+      .filter((run) => matches(run, selection))
+      .map((run) => ({ ...run, name: nameOf(suiteName, run), suite })),
+  );
+}
+
+function matches({ run, onlyWith }: Run, selection: Selection): boolean {
+  if (onlyWith !== undefined && selection[onlyWith] === undefined) {
+    return false;
+  }
+  // Runs without a runtime execute on Node.
+  const parameters = { runtime: "node", ...run };
+  return selectors.every((name) => selection[name]?.includes(String(parameters[name])) ?? true);
+}
+
+function nameOf(suiteName: string, { run }: Run): string {
+  const { runtime, host, entry, generation, brokers, transport, proxy } = run;
+  const parts = [
+    runtime ?? host,
+    entry,
+    generation && `Danube ${generation}`,
+    brokers && (brokers === 1 ? "1 broker" : `${brokers} brokers`),
+    transport && `${transport} transport`,
+    proxy && `behind ${proxy}`,
+  ].filter(Boolean);
+  return parts.length === 0 ? suiteName : `${suiteName}: ${parts.join(", ")}`;
+}

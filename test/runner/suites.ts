@@ -1,0 +1,191 @@
+import { availableParallelism } from "node:os";
+import type { ProvidedContext } from "vitest";
+import type { TestUserConfig } from "vitest/node";
+import { type Runtime, runtimes } from "../../scripts/runtimes.ts";
+import { type BrokerGeneration, generations } from "../../src/testing/generations.ts";
+import type { Entry, HostName } from "../contract-edge/hosts.ts";
+import { realBrokers } from "../real-brokers.ts";
+
+/** The parameters of one run of a suite. Its tests read them with `inject("run")`. */
+export interface Parameters {
+  runtime?: Runtime;
+  transport?: "socket" | "node" | "fetch";
+  generation?: BrokerGeneration;
+  /** The number of embedded brokers. */
+  brokers?: number;
+  proxy?: "envoy" | "envoy-grpc-web" | "nghttpx";
+  host?: HostName;
+  entry?: Entry;
+}
+
+declare module "vitest" {
+  interface ProvidedContext {
+    run: Parameters;
+  }
+}
+
+/** One run of a suite, which becomes a vitest project. */
+export interface Run extends ProvidedContext {
+  /** Default `"extended"`: part of `npm run test:all` only. `"quick"`: part of `npm test` too. */
+  tier?: "quick" | "extended";
+  /** The run is skipped unless this command-line option selects it. */
+  onlyWith?: keyof Parameters;
+  /** Overrides the suite's test files. */
+  include?: string[];
+}
+
+export interface Suite {
+  /** Suites of one stage run concurrently, and stages one after another. */
+  stage: number;
+  /** Whether the tests themselves execute on `runtime`. Otherwise they execute on Node, and start it. */
+  executesOnRuntime?: true;
+  /** Options of its vitest projects. */
+  test: TestUserConfig & { include: string[] };
+  runs: Run[];
+}
+
+const cores = Math.min(availableParallelism(), 6);
+
+/** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
+export const workersByStage: readonly number[] = [3 * cores, cores, 3 * cores, cores + 1, 1, 4 * cores, 2];
+
+const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
+  runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
+
+/** For suites whose results do not depend on the runtime. */
+const onNodeByDefault: Run[] = runtimes.map((runtime) => ({
+  run: { runtime },
+  ...(runtime !== "node" && { onlyWith: "runtime" }),
+}));
+
+const once: Run[] = [{ run: {} }];
+
+/** On real brokers, `--generation` states which version they are. */
+function onRealBrokers(runs: Run[]): Run[] {
+  return generations.flatMap((generation) =>
+    runs.map(({ run }) => ({
+      run: { ...run, generation },
+      ...(generation === "0.15" ? { tier: "quick" } : { onlyWith: "generation" }),
+    })),
+  );
+}
+
+const contractRuns: Run[] = [
+  ...onEachRuntime({ generation: "0.15", brokers: 3 }, { tier: "quick" }),
+  ...onEachRuntime({ generation: "0.15", brokers: 1 }),
+  ...onEachRuntime({ generation: "0.15", brokers: 3, transport: "node" }),
+  ...onEachRuntime({ generation: "0.19", brokers: 3 }),
+  ...onEachRuntime({ generation: "0.4", brokers: 3 }),
+  // The runtime affects the transport, not the protocol: the versions in between run on Node unless requested.
+  ...(["0.17", "0.7", "0.6", "0.5"] as const).flatMap((generation) =>
+    runtimes.map(
+      (runtime): Run => ({
+        run: { runtime, generation, brokers: generation === "0.17" ? 1 : 3 },
+        ...(runtime !== "node" && { onlyWith: "generation" }),
+      }),
+    ),
+  ),
+];
+
+const cluster = { generation: "0.15", brokers: 3 } as const;
+const overGrpcWeb = { ...cluster, transport: "fetch", proxy: "envoy-grpc-web" } as const;
+
+const edgeRuns: Run[] = [
+  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb } },
+  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19" } },
+  { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb } },
+  { run: { host: "workerd", entry: "full", ...overGrpcWeb } },
+  { run: { host: "workerd", entry: "full", ...cluster } },
+  { run: { host: "workerd", entry: "small", ...cluster } },
+  { run: { host: "miniflare", entry: "full", generation: "0.19", brokers: 1 } },
+];
+const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map((host) => ({
+  run: { host, entry: "full" },
+}));
+
+const fakeTime = ["test/unit/support/fake-time.ts"];
+
+export const suites: Readonly<Record<string, Suite>> = {
+  checks: { stage: 0, test: { include: ["test/checks/*.test.ts"] }, runs: [{ run: {}, tier: "quick" }] },
+  contract: {
+    stage: 0,
+    executesOnRuntime: true,
+    test: { include: ["test/contract/*.test.ts"] },
+    runs: realBrokers ? onRealBrokers(onEachRuntime()) : contractRuns,
+  },
+  unit: {
+    stage: 0,
+    test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
+    runs: [{ run: {}, tier: "quick" }],
+  },
+  shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: once },
+  package: { stage: 1, test: { include: ["test/package/*.test.ts"], testTimeout: 600_000 }, runs: once },
+  workers: { stage: 1, test: { include: ["test/workers/*.test.ts"] }, runs: once },
+  runtimes: { stage: 1, test: { include: ["test/runtimes/*.test.ts"] }, runs: onEachRuntime() },
+  examples: {
+    stage: 1,
+    test: { include: ["test/examples/*.test.ts", "packages/*/*.test.ts"], exclude: ["**/producer-page.test.ts"] },
+    runs: [...once, ...onEachRuntime({}, { include: ["test/examples/producer-page.test.ts"] })],
+  },
+  doctest: { stage: 1, test: { include: ["test/docs/*.test.ts"], maxConcurrency: 2 }, runs: once },
+  proxies: {
+    stage: 2,
+    executesOnRuntime: true,
+    test: { include: ["test/contract/*.test.ts"] },
+    runs: [
+      ...onEachRuntime({ ...cluster, proxy: "envoy" }),
+      { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
+      ...onEachRuntime(overGrpcWeb),
+      ...onEachRuntime({ generation: "0.15", brokers: 1, proxy: "nghttpx" }),
+    ],
+  },
+  browser: { stage: 3, test: { include: ["test/browser/*.test.ts"] }, runs: once },
+  "contract-edge": {
+    stage: 3,
+    test: { include: ["test/contract-edge/*.test.ts"] },
+    runs: realBrokers ? onRealBrokers(edgeHosts).map(({ tier: _, ...run }) => run) : edgeRuns,
+  },
+  interop: {
+    stage: 3,
+    executesOnRuntime: true,
+    test: {
+      include: ["test/interop/*.test.ts"],
+      setupFiles: fakeTime,
+      // A runtime reads the CAs for `fetch` when it starts.
+      env: { NODE_EXTRA_CA_CERTS: "test/certs/ca.pem", DENO_CERT: "test/certs/ca.pem" },
+    },
+    runs: onNodeByDefault,
+  },
+  conformance: {
+    stage: 4,
+    test: { include: ["test/conformance/*.test.ts"], testTimeout: 240_000 },
+    runs: [
+      ...onEachRuntime({ transport: "socket" }),
+      ...onEachRuntime({ transport: "node" }, { onlyWith: "transport" }),
+    ],
+  },
+  faults: {
+    stage: 5,
+    executesOnRuntime: true,
+    test: { include: ["test/faults/*.test.ts"], testTimeout: 60_000 },
+    runs: [
+      ...onEachRuntime({ transport: "socket" }),
+      // The other files do not depend on the transport.
+      ...onEachRuntime(
+        { transport: "node" },
+        { include: ["test/faults/{accounting,payloads,recovery,silence,streams}.test.ts"] },
+      ),
+    ],
+  },
+  errors: {
+    stage: 5,
+    executesOnRuntime: true,
+    test: { include: ["test/errors/*.test.ts"], maxConcurrency: 16 },
+    runs: [...onNodeByDefault, { run: { runtime: "node", transport: "node" } }],
+  },
+  soak: {
+    stage: 6,
+    test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 },
+    runs: [...onEachRuntime({ transport: "socket" }), { run: { runtime: "node", transport: "node" } }],
+  },
+};

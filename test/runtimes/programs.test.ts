@@ -1,0 +1,39 @@
+// Programs that a runtime executes directly, without vitest. Each must exit by itself, with code 0 and in time.
+import { expect, inject, test } from "vitest";
+import { startBrokerProcess } from "../../scripts/embedded.ts";
+import { runOn } from "../../scripts/runtimes.ts";
+
+const { runtime = "node" } = inject("run");
+
+async function outputOf(args: string[], timeoutMs: number): Promise<string> {
+  const { code, output } = await runOn(runtime, args, { timeoutMs });
+  expect(code, output).toBe(0);
+  return output;
+}
+
+test("resolves the package name to this runtime's entry point, and survives a killed broker", async () => {
+  const output = await outputOf(["test/runtimes/smoke.ts"], 30_000);
+  const entry = { node: /\/dist\/src\/index\.js$/, deno: /\/src\/index\.ts$/, bun: /\/src\/index\.js$/ }[runtime];
+  expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
+    resolved: expect.stringMatching(entry),
+    texts: ["one", "two"],
+  });
+});
+
+test("an idle client does not keep the process alive", async () => {
+  await using broker = await startBrokerProcess();
+  expect(await outputOf(["test/runtimes/idle.ts", ...broker.urls], 20_000)).toContain("sent");
+});
+
+test("a client that timed out does not keep the process alive", async () => {
+  expect(await outputOf(["test/runtimes/gives-up.ts"], 8_000)).toContain("TIMEOUT");
+});
+
+test("handlers and loops run in the OpenTelemetry context of their message", async () => {
+  expect(await outputOf(["test/runtimes/telemetry.ts"], 30_000)).toContain("in context");
+});
+
+test("danube quickstart delivers every line", async () => {
+  const output = await outputOf(["src/cli/main.ts", "quickstart"], 60_000);
+  expect(output).toContain("1,024 lines: every line arrived, once and in order");
+});

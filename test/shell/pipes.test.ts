@@ -1,0 +1,163 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { json } from "../../src/index.ts";
+import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } from "../unit/support/cli-broker.ts";
+import { shell } from "../unit/support/command.ts";
+import { world } from "../unit/support/world.ts";
+
+test("what danube produce is given comes out whole, whatever it is", async () => {
+  const topic = await newTopic();
+  const input = Buffer.from([...Array(256).keys(), 10, 0xc3, 10, 10, 13, 10].filter((byte) => byte !== 13));
+  const copy = await mkdtemp(join(tmpdir(), "danube-consume-"));
+  await writeFile(join(copy, "in"), input);
+  const lines = input.toString("latin1").split("\n").length - 1;
+  const ended = shell(`danube consume ${topic} --raw --count ${lines} > ${copy}/out`, environment());
+  await subscribed(topic);
+  expect(await shell(`danube produce ${topic} --quiet < ${copy}/in`, environment())).toMatchObject({ code: 0 });
+  expect((await ended).code).toBe(0);
+  expect((await readFile(join(copy, "out"))).equals(input)).toBe(true);
+  await rm(copy, { recursive: true });
+});
+
+test("a pipe copies a topic: payloads that are no text, keys and attributes", async () => {
+  const [topic, copy] = [await newTopic(), await newTopic()];
+  const ended = shell(
+    `danube consume ${topic} --subscription copy --count 3 --json | danube produce ${copy} --format messages`,
+    environment(),
+  );
+  await subscribed(topic);
+  const sent = [
+    { payload: Uint8Array.of(0xff, 0), key: "k", attributes: { source: "test" } },
+    { payload: '\ufeffa "b"\n', attributes: {} },
+    { payload: "", key: "漢", attributes: {} },
+  ];
+  for (const { payload, ...rest } of sent) {
+    await broker.publish(topic, payload, rest);
+  }
+  expect((await ended).code).toBe(0);
+  const bytes = ({ payload, key, attributes }: (typeof sent)[number]) => [Buffer.from(payload), key, attributes];
+  const copied = broker.messages(copy) as unknown as typeof sent;
+  expect(copied.map(bytes)).toEqual(sent.map(bytes));
+});
+
+describe("a reader of a pipe that goes away: at once and quietly, and what it has not read is for others", () => {
+  test.each(["head -n 3", "{ sleep 0.3; for i in 1 2 3; do read -r line; echo $line; done; }"])(
+    "%s",
+    async (reader) => {
+      const topic = await newTopic();
+      const work = `danube consume ${topic} --subscription work`;
+      await shell(`${work} --for 1ms`, environment());
+      const jobs = Array.from({ length: 12 }, (_, i) => `job ${i}`);
+      for (const job of jobs) {
+        await broker.publish(topic, job);
+      }
+      const first = await shell(`set -o pipefail; ${work} | ${reader}`, environment());
+      expect(first).toEqual({
+        code: 0,
+        stdout: "job 0\njob 1\njob 2\n",
+        stderr: `subscribed to ${topic} as work (shared); Ctrl-C ends it\n`,
+      });
+      const next = await shell(`${work} --count 9 | cat`, environment());
+      expect(next.stdout.trimEnd().split("\n")).toEqual(jobs.slice(3));
+    },
+  );
+
+  test("also while nothing comes, and with a subscription of its own", async () => {
+    const topic = await newTopic();
+    const sign = join(tmpdir(), `danube-read-${process.pid}`);
+    const reader = `while [ ! -e ${sign} ]; do sleep 0.1; done; rm ${sign}`;
+    const ended = shell(`set -o pipefail; danube consume ${topic} -q | { ${reader}; }`, environment());
+    await subscribed(topic);
+    await writeFile(sign, "");
+    expect(await ended).toMatchObject({ code: 0, stderr: "" });
+    expect(await subscriptionsOf(topic)).toEqual([]);
+  });
+
+  test("--for ends it also if the reader takes nothing", async () => {
+    const topic = await newTopic();
+    const work = `danube consume ${topic} --subscription work --quiet`;
+    const ended = shell(`{ ${work} --for 2s; echo "ended with $?" >&2; } | sleep 8`, environment());
+    await subscribed(topic);
+    await broker.publish(topic, "one");
+    expect((await ended).stderr).toBe("ended with 0\n");
+    expect((await shell(`${work} --count 1`, environment())).stdout).toBe("one\n");
+  });
+});
+
+test("a copy to another cluster has the payloads, keys, attributes, times and schemas", async () => {
+  const topic = "/default/orders";
+  const [from, to] = [await world({ brokers: 3 }), await world()];
+  const versions = ["a", "b"].map((title) => json("orders", { schema: { title }, register: "evolve" }));
+  // There the versions get other numbers.
+  await to.danube.schemas.register("orders", { type: "json_schema", definition: { title: "b" } });
+  const { send } = await from.danube.createProducer({ topic, dispatch: "reliable" });
+  for (const schema of [...versions, ...versions]) {
+    await (await from.danube.createProducer({ topic, schema })).send({ id: 1 }, { key: "é" });
+    await Promise.all(
+      ["", "\ufeffa\r\n", Uint8Array.of(0xff, 0)].map((payload) => send(payload, { attributes: { a: "\n" } })),
+    );
+  }
+  const copy = `danube consume ${topic} -b ${from.broker.urls} --from beginning --until-end --json | danube produce ${topic} --endpoint ${to.broker.urls} --json -r`;
+  expect(await shell(`set -o pipefail; ${copy}`)).toMatchObject({ code: 0 });
+  expect(to.broker.messages(topic)).toMatchObject(
+    from.broker.messages(topic).map(({ payload, key, attributes, publishTime, schemaVersion }) => ({
+      payload,
+      key,
+      attributes: { ...attributes, "x-original-publish-time": new Date(Number(publishTime)).toISOString() },
+      schemaVersion: schemaVersion && 3 - schemaVersion,
+    })),
+  );
+  expect(await from.admin.subscriptions.list(topic)).toEqual([]);
+});
+
+describe("output that cannot be written", () => {
+  test("a full disk is a failure", async () => {
+    const { code, stderr } = await shell("danube --help > /dev/full");
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/^danube: the output cannot be written: .*ENOSPC/);
+  });
+
+  test("a reader that has seen enough is none", async () => {
+    expect(await shell("set -o pipefail; danube --help | head -n 1")).toEqual({
+      code: 0,
+      stdout: "danube COMMAND [OPTIONS]\n",
+      stderr: "",
+    });
+  });
+});
+
+describe("standard error that cannot be written", () => {
+  test.each(["2>&-", "2>/dev/full", "2>&1 | true"])(
+    "%s: the lines arrive, and the exit code is right",
+    async (where) => {
+      const topic = await newTopic();
+      const produce = `danube produce ${topic} --broker ${broker.urls[0]}`;
+      expect(await shell(`set -o pipefail; printf 'a\\nb\\n' | ${produce} ${where}`)).toMatchObject({ code: 0 });
+      expect(texts(topic)).toEqual(["a", "b"]);
+      expect(await shell(`set -o pipefail; printf 'a\\n' | ${produce} --key-from field:2 ${where}`)).toMatchObject({
+        code: 1,
+      });
+    },
+  );
+});
+
+test("on a terminal, messages cannot tell it to do anything", async () => {
+  const topic = await newTopic();
+  const onTerminal = (options: string) =>
+    shell(`script -qec "$NODE $MAIN consume ${topic} --count 1 ${options}" /dev/null`, environment());
+  const shown = onTerminal("");
+  await subscribed(topic);
+  await broker.publish(topic, "\x1b[2J gone \x9b");
+  expect((await shown).stdout.split("\r\n")).toEqual([
+    `subscribed to ${topic} from the next message on; Ctrl-C ends it`,
+    "\\x1b[2J gone \\x9b",
+    `1 message from ${topic}`,
+    "",
+  ]);
+  const raw = onTerminal("--raw --quiet");
+  await subscribed(topic);
+  await broker.publish(topic, "\x1b[0m");
+  expect((await raw).stdout).toBe("\x1b[0m\r\n");
+});

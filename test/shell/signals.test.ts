@@ -1,0 +1,84 @@
+import { describe, expect, test } from "vitest";
+import { broker, consuming, environment, newTopic, subscriptionsOf, texts } from "../unit/support/cli-broker.ts";
+import { run, start } from "../unit/support/command.ts";
+
+describe("consume", () => {
+  test("Ctrl-C: 130, all that was written is acknowledged, and its subscription is gone", async () => {
+    const topic = await newTopic();
+    const { child, ended } = await consuming(topic);
+    const first = new Promise((resolve) => child.stdout.once("data", resolve));
+    await broker.publish(topic, "one");
+    await first;
+    child.kill("SIGINT");
+    expect(await ended).toMatchObject({ code: 130, stdout: "one\n" });
+    expect(await subscriptionsOf(topic)).toEqual([]);
+  });
+
+  test("Ctrl-Z does not stop it, since producers would have to wait", async () => {
+    const topic = await newTopic();
+    const { child, ended } = await consuming(topic, "--count", "1");
+    const told = new Promise((resolve) => child.stderr.on("data", (text) => /would make/.test(text) && resolve(text)));
+    const stopping = setInterval(() => child.kill("SIGTSTP"), 200);
+    await told;
+    clearInterval(stopping);
+    await broker.publish(topic, "one");
+    expect(await ended).toMatchObject({ code: 0, stdout: "one\n" });
+  });
+});
+
+describe("produce, on Ctrl-C", () => {
+  test("sends what was read, reports, and ends with 130, though the input goes on", async () => {
+    const topic = await newTopic();
+    // The first message is still under way, and the others behind it, when the signal comes.
+    const end = broker.fault({ rpc: "SendMessage", delayMs: 300 });
+    const before = broker.calls("SendMessage");
+    const { child, ended } = start(["produce", topic], environment());
+    child.stdin.write("one\ntwo\nthree\nhalf a li");
+    await expect.poll(() => broker.calls("SendMessage"), { timeout: 20_000, interval: 5 }).toBe(before + 1);
+    child.kill("SIGINT");
+    const { code, stderr } = await ended;
+    end();
+    expect(code).toBe(130);
+    expect(texts(topic)).toEqual(["one", "two", "three"]);
+    expect(stderr).toContain("3 messages");
+    expect(stderr).toContain("interrupted after 3 lines");
+  });
+
+  test("a second one does not wait", async () => {
+    // Longer than the test.
+    const end = broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
+    const before = broker.calls("SendMessage");
+    const { child, ended } = start(["produce", await newTopic()], environment());
+    child.stdin.write("one\n");
+    await expect.poll(() => broker.calls("SendMessage"), { timeout: 20_000, interval: 5 }).toBe(before + 1);
+    // Two of the same that wait to be delivered would be one.
+    child.kill("SIGINT");
+    child.kill("SIGTERM");
+    const { code } = await ended;
+    end();
+    expect(code).toBe(130);
+  });
+});
+
+test("broker runs until Ctrl-C, and messages can be sent to it", async () => {
+  const { child, ended } = start(["broker", "--port", "0", "--json"]);
+  let output = "";
+  child.stdout.on("data", (text: string) => (output += text));
+  await expect.poll(() => output, { timeout: 20_000, interval: 5 }).toContain("\n");
+  const { urls } = JSON.parse(output) as { urls: string[] };
+  const { code } = await run(["produce", "/default/t", "--broker", urls[0] as string], "x\n");
+  expect(code).toBe(0);
+  child.kill("SIGINT");
+  expect(await ended).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("schema register: Ctrl-C ends the wait for standard input", async () => {
+  const words = ["schema", "register", "orders", "--type", "avro"];
+  const { child, ended } = start(words, environment());
+  child.stdin.write("{");
+  // It is being read once the process no longer starts up; before that the signal ends it as well.
+  await new Promise((resolve) => setTimeout(resolve, 1_000));
+  child.kill("SIGINT");
+  // A shell makes 130 of this.
+  expect(await ended).toEqual({ code: "SIGINT", stdout: "", stderr: "" });
+});
