@@ -1,7 +1,8 @@
 import { Buffer } from "node:buffer";
-import { open as openFile } from "node:fs/promises";
+import { closeSync, createReadStream, fstatSync, open as openFile } from "node:fs";
 import process from "node:process";
 import { pipeline } from "node:stream";
+import { promisify } from "node:util";
 import { createGunzip } from "node:zlib";
 import { DanubeError } from "../errors.ts";
 import { decoded } from "./encoding.ts";
@@ -19,13 +20,14 @@ export async function open(file: string): Promise<Input> {
   if (file === "-") {
     return { name: "standard input", chunks: process.stdin, size: undefined };
   }
-  const handle = await openFile(file);
-  const stats = await handle.stat();
+  // Not a FileHandle: Node reports one that is garbage-collected while open, as after a failed line.
+  const fd = await promisify(openFile)(file, "r");
+  const stats = fstatSync(fd);
   if (stats.isDirectory()) {
-    await handle.close();
+    closeSync(fd);
     throw new Error(`${file} is a directory; name a file in it, or pipe several: cat ${file}/*`);
   }
-  return { name: file, chunks: handle.createReadStream(), size: stats.size > 0 ? stats.size : undefined };
+  return { name: file, chunks: createReadStream(file, { fd }), size: stats.size > 0 ? stats.size : undefined };
 }
 
 /** What gzip has compressed, where the first bytes say so; anything else as it is. */

@@ -169,9 +169,10 @@ function sourceOf(values: Values<typeof options>, file: string | undefined, tabl
   }
   const needsData = (values["key-from"] !== undefined && !values["key-optional"]) || /^json/.test(values.schema ?? "");
   const reading = readingOf(values, file ?? "-", table, needsData);
-  // Programs pipe lines of any bytes.
+  // A line that is parsed must be UTF-8. One that is sent unchanged only gets a warning.
   const isBytes = values.encoding === "binary" || values.delimiter !== undefined || /^bytes/.test(values.schema ?? "");
-  const isText = !isBytes && ((file ?? "-") !== "-" || table.wantsNames);
+  const isJson = reading.format === "json" || reading.format === "messages";
+  const isText = !isBytes && (values.schema !== undefined || table.wantsNames || isJson);
   return () => readSource(file ?? "-", { ...reading, isText, maxBytes, say });
 }
 

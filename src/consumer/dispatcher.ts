@@ -98,10 +98,17 @@ export class Dispatcher<T> implements InFlightListener<T> {
     return this.reader;
   }
 
-  end(): void {
-    this.reader?.cleanups.forEach((cleanup) => void cleanup?.());
+  /** `hasFailed`: the reader reports an error instead of its reason. */
+  end(hasFailed = false): void {
+    const { reason, cleanups = [] } = this.reader ?? {};
+    for (const cleanup of cleanups) {
+      cleanup?.();
+    }
     this.reader = undefined;
-    this.#stop &&= "spent";
+    // A reader that ends for a reason of its own does not report a stop(), so the next one has to.
+    if (this.#stop && !hasFailed && reason !== "time" && reason !== "signal") {
+      this.#stop = "spent";
+    }
     this.#look();
   }
 

@@ -12,7 +12,7 @@ export interface NackOptions {
 
 /** A message of a subscription. `T`: what the schema's `decode` gives; without a schema, bytes. */
 export interface Message<T = Uint8Array> {
-  /** The payload, as the schema decodes it, the first time that it is asked for. Throws a `DanubeError` with `SCHEMA_REJECTED` for what it cannot decode. */
+  /** The decoded payload. If the schema cannot decode it, reading this throws `SCHEMA_REJECTED`, and copies of the message omit it. */
   readonly payload: T;
   /** The payload as it came. */
   readonly bytes: Uint8Array;

@@ -70,15 +70,15 @@ export class ReceivedMessage<T> implements Message<T> {
       const { [attribute.checkpoint]: _, ...others } = this.attributes;
       [this.checkpoint, this.attributes] = [checkpoint, others];
     }
-    if (decode) {
-      let decoded: { payload: T } | undefined;
-      const get = () => {
-        decoded ??= { payload: decode(this.id, message, this.bytes) };
-        return decoded.payload;
-      };
-      Object.defineProperty(this, "payload", { enumerable: true, get });
-    } else {
-      this.payload = this.bytes as T;
+    try {
+      this.payload = decode ? decode(this.id, message, this.bytes) : (this.bytes as T);
+    } catch (error) {
+      // Not enumerable, so that the message can still be copied and logged.
+      Object.defineProperty(this, "payload", {
+        get() {
+          throw error;
+        },
+      });
     }
   }
 

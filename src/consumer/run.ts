@@ -146,7 +146,7 @@ export async function run<T>(
     await oneDone();
   }
   setAside.forEach((delivery) => void queue.putBack(delivery));
-  dispatcher.end();
+  dispatcher.end(failure !== undefined);
   if (failure) {
     throw failure;
   }

@@ -169,8 +169,8 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    */
   readonly run: (handler: Handler<T>, options?: RunOptions) => Promise<RunResult>;
   /**
-   * Ends the reading: no further message is handed out, and a loop or `run` ends as soon as it is through with what it has. The next one reads again; if there
-   * was none, it ends at once. A key-shared subscription first hands out what was on its way to it, since no other consumer would get that, and is then over.
+   * Ends the reading: no further message is handed out, and a loop or `run` ends as soon as it is through with what it has. The next one reads again. If none
+   * was reading, or it had already ended by `forMs` or `signal`, the next one ends at once. A key-shared subscription first hands out what was on its way to it, since no other consumer would get that, and is then over.
    * A shared one gives the messages that wait here to its other consumers.
    */
   readonly stop: {

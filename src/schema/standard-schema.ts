@@ -1,4 +1,4 @@
-import { classOf } from "../lib/cross-realm.ts";
+import { classOf, isPlain } from "../lib/cross-realm.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 
 /** Looks at a value as JSON has it. Gives what consumers get of it, or what is wrong. */
@@ -29,7 +29,14 @@ interface WithJsonSchema {
 const maxComplaints = 3;
 
 export function isStandardSchema(schema: unknown): schema is StandardSchema {
-  return typeof (schema as Partial<StandardSchema> | undefined)?.["~standard"]?.validate === "function";
+  const canValidate = typeof (schema as Partial<StandardSchema> | undefined)?.["~standard"]?.validate === "function";
+  return canValidate && !isConvertedToJsonSchema(schema as object);
+}
+
+/** `z.toJSONSchema()` returns a plain JSON Schema, with the Zod schema's `~standard` as a hidden property. */
+function isConvertedToJsonSchema(schema: object): boolean {
+  const property = Object.getOwnPropertyDescriptor(schema, "~standard");
+  return isPlain(schema) && property?.enumerable === false && property.value?.vendor === "zod" && !("_zod" in schema);
 }
 
 /** The JSON Schema that it gives of itself. Not all libraries have that. */

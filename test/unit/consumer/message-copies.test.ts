@@ -117,3 +117,25 @@ describe.each([
     }
   });
 });
+
+test.each<[string, (message: Message<unknown>) => unknown]>([
+  ["spreading", (message) => ({ ...message })],
+  ["rest properties", ({ attributes: _, ...rest }) => rest],
+  ["Object.assign", (message) => Object.assign({}, message)],
+  ["Object.entries", (message) => Object.fromEntries(Object.entries(message))],
+  ["structuredClone", (message) => structuredClone(message)],
+  ["JSON.stringify", (message) => JSON.parse(JSON.stringify(message))],
+  ["JSON.stringify of a copy", (message) => JSON.parse(JSON.stringify({ ...message }))],
+])("a message that cannot be decoded is copied by %s without its payload", async (_, copy) => {
+  const topic = `/default/copies${++topics}`;
+  await broker.createTopic(topic);
+  const subscription = await danube.subscribe({ topic, subscription: "s", schema: json("copies") });
+  await broker.publish(topic, "not JSON", { key: "k" });
+  expect.assertions(4);
+  for await (const message of subscription.messages({ limit: 1 })) {
+    expect(copy(message)).toMatchObject({ topic, key: "k" });
+    expect(copy(message)).not.toHaveProperty("payload");
+    expect(inspect(message)).toContain("not JSON");
+    expect(() => message.payload).toThrow(expect.objectContaining({ code: "SCHEMA_REJECTED" }));
+  }
+});

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { run } from "../../../src/consumer/run.ts";
 import type { Handler, RunOptions } from "../../../src/consumer/subscription.ts";
 import { DanubeError } from "../../../src/errors.ts";
@@ -205,4 +205,35 @@ test.each<[string, RunOptions | undefined, unknown]>([
 ])("%s is a TypeError", async (_, options, handler) => {
   const { run } = setUp();
   await expect(run(handler as Handler<string>, options)).rejects.toThrow(TypeError);
+});
+
+describe("the delay before a retry", () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  /** The milliseconds between the attempts of a handler that fails `failures` times. */
+  async function delaysOf(failures: number, fail: Handler<string>, options: RunOptions): Promise<number[]> {
+    const { run, comeWith } = setUp();
+    comeWith("a");
+    const times: number[] = [];
+    const handler: Handler<string> = (message, context) => times.push(Date.now()) <= failures && fail(message, context);
+    const done = run(handler, { limit: 1, ...options });
+    await vi.runAllTimersAsync();
+    expect(await done).toMatchObject({ handled: 1 });
+    return times.slice(1).map((time, i) => time - (times[i] as number));
+  }
+
+  test.each([{}, { retries: () => 5 }])("is the one that nack() specifies, with the options %o", async (options) => {
+    expect(await delaysOf(2, ({ nack }) => nack({ delayMs: 7_000 }), options)).toEqual([7_000, 7_000]);
+  });
+
+  test("doubles from 100 ms up to 30 s, less up to half as jitter", async () => {
+    const delays = await delaysOf(14, () => Promise.reject(new Error("not yet")), { retries: 14 });
+    const ceilings = [100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000, 30_000, 30_000, 30_000];
+    expect(delays).toHaveLength(ceilings.length);
+    for (const [i, ceiling] of ceilings.entries()) {
+      expect(delays[i]).toBeGreaterThanOrEqual(ceiling / 2);
+      expect(delays[i]).toBeLessThanOrEqual(ceiling);
+    }
+  });
 });

@@ -133,3 +133,35 @@ test("stop() may be a listener, and names wrong options", async () => {
   expect(() => subscription.stop({ timeout: 5 } as object)).toThrow('cannot have "timeout"');
   expect(() => subscription.stop({ timeoutMs: -1 })).toThrow(TypeError);
 });
+
+describe.each(["shared", "exclusive", "key-shared"] as const)("a worker that runs in rounds (%s)", (type) => {
+  test.each([
+    ["time", () => ({ forMs: 300 })],
+    ["signal", () => ({ signal: AbortSignal.timeout(300) })],
+  ])("sees a stop() from the last handler of a round that ended by %s", async (reason, round) => {
+    const { topic, subscription } = await open({ type });
+    await broker.publish(topic, "one");
+    await expect.poll(() => subscription.status().received).toBe(1);
+    const handler = async () => {
+      await sleep(400);
+      subscription.stop();
+    };
+    expect(await subscription.run(handler, round())).toEqual({ handled: 1, failed: 0, reason });
+    expect(await subscription.run(handler, { forMs: 10_000 })).toEqual({ handled: 0, failed: 0, reason: "stopped" });
+  });
+});
+
+test("a stop() is reported by the next run when the current one rejects", async () => {
+  const { topic, subscription } = await open();
+  for (let i = 0; i < 5; i++) {
+    await broker.publish(topic, String(i));
+  }
+  const handler = ({ text }: Message) => {
+    if (text() === "4") {
+      subscription.stop();
+    }
+    throw new Error("broken");
+  };
+  await expect(subscription.run(handler, { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+  expect(await subscription.run(handler, { forMs: 10_000 })).toMatchObject({ reason: "stopped" });
+});

@@ -80,3 +80,27 @@ test("other words for the same schema register nothing, and another meaning does
   }
   expect([versions, warningsOf(danube)]).toEqual([[1, 2], []]);
 });
+
+test("treats the result of z.toJSONSchema() as a JSON Schema", async () => {
+  const definition = z.toJSONSchema(z.object({ id: z.string() }));
+  const schema = json<{ id: string; extra?: number }>("orders", { schema: definition });
+  const { danube, broker } = await world();
+  const orders = await danube.subscribe({ ...billing, schema });
+  const { send } = await danube.createProducer({ topic, schema });
+
+  expect(JSON.parse((await danube.schemas.latest("orders")).definition)).toEqual({ ...definition });
+  await expect(send({ id: "a", extra: 1 })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
+  await broker.publish(topic, '{"id":"b","extra":2}');
+  const received: unknown[] = [];
+  await orders.run(({ payload }) => received.push(payload), { limit: 1 });
+  expect(received).toEqual([{ id: "b", extra: 2 }]);
+});
+
+test.each([
+  ["options", z.toJSONSchema(z.object({ at: z.date() }), { unrepresentable: "any" })],
+  ["the method", z.object({ id: z.string() }).toJSONSchema()],
+  ["draft 7", z.toJSONSchema(z.array(z.number()), { target: "draft-7" })],
+  ["no keywords", z.toJSONSchema(z.any(), { target: "openapi-3.0" })],
+])("registers a JSON Schema from Zod unchanged: %s", (_, definition) => {
+  expect(json("orders", { schema: definition }).definition).toBe(JSON.stringify(definition));
+});

@@ -85,10 +85,23 @@ describe("text, however it is saved, arrives as UTF-8", () => {
     expect(payloads).toEqual(utf8("订单一", "上海二"));
   });
 
-  test("what is no UTF-8 fails, with the encoding to give", async () => {
-    const { code, payloads, said } = await send("a.log", Buffer.from("a\nZo\xeb\nM\xfcller\n", "latin1"));
-    expect({ code, payloads }).toEqual({ code: 1, payloads: ["a"] });
+  test.each([
+    ["a.log", []],
+    ["a.csv", []],
+    ["a.log", ["--key", "k"]],
+  ])("sends Latin-1 lines of %s %j unchanged, with one warning", async (name, args) => {
+    const { code, payloads, said } = await send(name, Buffer.from("a\nZo\xeb\nM\xfcller\n", "latin1"), ...args);
+    expect({ code, payloads }).toEqual({ code: 0, payloads: ["a", "Zo\xeb", "M\xfcller"] });
     expect(said.match(/is no UTF-8/g)).toHaveLength(1);
+    expect(said).toMatch(/line 2 of .*--encoding windows-1252/);
+  });
+
+  test.each([
+    ["a.log", "a\nZo\xeb\n", ["--schema", "text:latin"], "a"],
+    ["a.csv", "name\nZo\xeb\n", ["--header", "--objects"], undefined],
+  ])("rejects a Latin-1 line of %s that has to be decoded", async (name, text, args, first) => {
+    const { code, payloads, said } = await send(name, Buffer.from(text, "latin1"), ...args);
+    expect({ code, payloads }).toEqual({ code: 1, payloads: first ? [first] : [] });
     expect(said).toMatch(/line 2: .*--encoding windows-1252/);
   });
 
