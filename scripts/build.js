@@ -2,7 +2,8 @@
 // package is installed from git. Plain JavaScript, since Node strips no types below node_modules, where Bun has it run, and older ones strip none.
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename } from "node:path";
+import { dirname, join, relative } from "node:path/posix";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 

@@ -8,6 +8,7 @@ import process from "node:process";
 /** The files that repeat the version, and where in them. */
 const copies: Readonly<Record<string, RegExp>> = {
   "deno.json": /(?<=^ {2}"version": ")[^"]+/m,
+  "README.md": /(?<=danube-messaging-client-)[\w.-]+(?=\.tgz)/g,
   "src/cli/version.ts": /(?<=^export const version = ")[^"]+/m,
 };
 
@@ -21,7 +22,7 @@ const manifest = () =>
 export function checkVersion(): void {
   const { version } = manifest();
   for (const [file, place] of Object.entries(copies)) {
-    const [found] = place.exec(readFileSync(file, "utf8")) ?? [];
+    const [found] = readFileSync(file, "utf8").match(place) ?? [];
     if (found !== version) {
       throw new Error(`${file} has version ${found}, and package.json has ${version}`);
     }

@@ -4,7 +4,8 @@ import process from "node:process";
 import { normalizeSpawnCommand } from "tinyexec";
 
 export interface RunOptions {
-  env?: Record<string, string>;
+  /** Variables to add, or with `undefined` to remove. */
+  env?: Record<string, string | undefined>;
   timeoutMs?: number;
   /** Default: the project's. */
   cwd?: string;

@@ -14,10 +14,49 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - &checkout
+        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - &node
+        uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
+          node-version: 20
       - run: .ci/run
+
+  newcomer:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - *checkout
+      - *node
+      - run: npm ci
+      - run: npm run quickstart
+      - run: npm test
+
+  real-broker:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      DANUBE_TEST_URL: http://127.0.0.1:6650
+      DANUBE_TEST_ADMIN_URL: http://127.0.0.1:6650
+    steps:
+      - *checkout
+      - *node
+      - run: npm ci
+      - name: Start Danube
+        run: |
+          docker run --detach --name danube --network host ghcr.io/danube-messaging/danube:latest \
+            up standalone --data-dir /danube-data --listen 127.0.0.1:6650
+          for _ in $(seq 60); do
+            node dist/src/cli/main.js namespaces list --broker "$DANUBE_TEST_URL" && exit 0
+            sleep 1
+          done
+          exit 1
+      - run: npm run contract -- --generation 0.19
+      - if: failure()
+        run: docker logs danube

@@ -1,8 +1,8 @@
-import { globSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path/posix";
 import { run } from "../run.ts";
 import { manifest } from "./manifests.ts";
-import { same } from "./support.ts";
+import { filesMatching, same } from "./support.ts";
 
 interface Import {
   /** Whether nothing is loaded for it. */
@@ -18,7 +18,7 @@ function importsOf(file: string): Import[] {
   return [...statements].map(([, types, specifier = ""]) => ({
     types: types !== undefined,
     specifier,
-    target: specifier.startsWith(".") ? relative(".", join(file, "..", specifier)) : undefined,
+    target: specifier.startsWith(".") ? join(file, "..", specifier) : undefined,
   }));
 }
 
@@ -48,7 +48,7 @@ export function layers(): void {
     [/^src\/(?!protocol\/|testing\/)/, /^src\/protocol\/(v0-|features)/, "nothing else asks which generation it is"],
     [/^src\/(?!testing\/|cli\/)/, /^src\/(testing|cli)\//, "the library does not need its test kit or its command"],
   ];
-  for (const file of globSync("src/**/*.ts")) {
+  for (const file of filesMatching("src/**/*.ts")) {
     for (const { types, specifier, target } of importsOf(file)) {
       if (lean.test(file) && !types && /^@(connectrpc|bufbuild)\//.test(specifier)) {
         throw new Error(`${file} loads ${specifier}: with it every bundle would be three times as large`);
@@ -81,7 +81,7 @@ export function noCircles(): void {
       done.add(file);
     }
   };
-  for (const file of globSync("src/**/*.ts")) {
+  for (const file of filesMatching("src/**/*.ts")) {
     visit(file, []);
   }
   if (circles.length > 0 || done.size === 0) {

@@ -1,8 +1,9 @@
-import { globSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path/posix";
+import { filesMatching } from "./support.ts";
 
 const sources = (): [file: string, text: string][] =>
-  globSync("src/**/*.ts").map((file) => [file, readFileSync(file, "utf8")]);
+  filesMatching("src/**/*.ts").map((file) => [file, readFileSync(file, "utf8")]);
 const isComment = (line: string) => /^\s*(\/\/|\/?\*)/.test(line);
 const all = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, found = ""]) => found);
 

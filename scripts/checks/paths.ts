@@ -3,7 +3,7 @@ import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 const folders = ["src", "test", "scripts", "docs", "examples", "bench", "proto", "gen", "data"];
 /** Pages for contributors name files of src/ without it. */
 const withinSrc = readdirSync("src", { withFileTypes: true }).flatMap((one) => (one.isDirectory() ? one.name : []));
-const exclude = (path: string) => /(^|\/)(node_modules|dist|gen|site|\.[^/]+)$/.test(path);
+const exclude = (path: string) => /(^|[\\/])(node_modules|dist|gen|site|coverage|\.[^\\/]+)$/.test(path);
 
 /** The docs name files that exist, in code, and the other files name pages that do. Links are looked at by the suite of the docs. */
 export function pathsExist(): void {

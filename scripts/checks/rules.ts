@@ -1,7 +1,8 @@
-import { globSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { faultRanges } from "../../src/testing/broker-faults.ts";
 import type { BrokerFault } from "../../src/testing/types.ts";
+import { filesMatching } from "./support.ts";
 
 const folder = "src/consumer/partition/rules";
 const read = (...files: string[]) => files.map((file) => readFileSync(file, "utf8")).join("\n");
@@ -11,8 +12,8 @@ export function rulesHaveOneName(): void {
   const names = readdirSync(folder)
     .map((file) => basename(file, ".ts"))
     .filter((name) => name !== "index" && name !== "rule");
-  const tests = read(...globSync("test/unit/consumer/**/*.test.ts"));
-  const sources = read(...globSync("src/**/*.ts").filter((file) => file !== `${folder}/index.ts`));
+  const tests = read(...filesMatching("test/unit/consumer/**/*.test.ts"));
+  const sources = read(...filesMatching("src/**/*.ts").filter((file) => file !== `${folder}/index.ts`));
   const page = read("docs/contributing/broker-faults.md");
   const wrong = names.flatMap((name) => {
     const range = faultRanges[name as BrokerFault];

@@ -1,4 +1,11 @@
+import { globSync } from "node:fs";
+import { sep } from "node:path";
 import { run } from "../run.ts";
+
+/** The files that match, with forward slashes on every platform. */
+export function filesMatching(pattern: string): string[] {
+  return globSync(pattern).map((file) => file.replaceAll(sep, "/"));
+}
 
 /** Runs a command of the project. Throws what it printed where it fails. */
 export async function command(name: string, args: string[]): Promise<void> {

@@ -1,6 +1,11 @@
 // Knows in which handlers and loops a function is called, so that `close()` does not wait for its own caller. Node (from 20.16 on), Deno, Bun and
 // Workers can tell; browsers cannot.
 
+import { runtimeVersion } from "./runtime-version.ts";
+
+/** Bun 1.3.14 crashes after `AsyncLocalStorage.enterWith` in a top-level `for await` loop. */
+export const canEnterContexts: boolean = !(runtimeVersion.Bun?.startsWith("1.3.14") ?? false);
+
 /** A call of a handler, or a loop, with the messages that it has. */
 export interface Caller {
   messages: readonly object[];
@@ -46,7 +51,7 @@ export class LoopResult<V> implements IteratorYieldResult<V> {
   }
 
   get value(): V {
-    if (storage && !callers().includes(this.#loop)) {
+    if (storage && canEnterContexts && !callers().includes(this.#loop)) {
       try {
         storage.enterWith(and(this.#loop));
       } catch {

@@ -1,3 +1,4 @@
+import { canEnterContexts } from "../lib/caller-context.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 
 /** What the SDK for Node keeps its contexts in. */
@@ -7,7 +8,7 @@ interface ContextManager {
 
 /** Has the function that calls this go on in a context, and whatever it awaits. It needs the SDK's way to keep contexts on Node, Deno and Bun. */
 export function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>, context: Context): void {
-  if (contexts.active() === context) {
+  if (!canEnterContexts || contexts.active() === context) {
     return;
   }
   if (contexts.attach) {

@@ -108,19 +108,13 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       listensOn = (made.address() as AddressInfo).port;
       server = made;
     },
-    stop() {
-      const made = server;
+    async stop() {
+      // Not by the callback of close(): Deno before 2.7 miscounts connections, and may never call it.
+      server?.close();
       server = undefined;
       wanted = false;
-      if (!made) {
-        return Promise.resolve();
-      }
-      return new Promise((resolve) => {
-        made.close(() => resolve());
-        for (const socket of sockets) {
-          socket.destroy();
-        }
-      });
+      const closed = [...sockets].map((socket) => new Promise((resolve) => socket.once("close", resolve).destroy()));
+      await Promise.all(closed);
     },
   };
 }

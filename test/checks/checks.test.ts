@@ -48,6 +48,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "npm accepts the package (npm publish --dry-run)": () => npmAccepts(),
   "npm accepts a prerelease": () => npmAccepts("0.2.0-rc.1"),
   "JSR accepts the package (deno publish --dry-run)": jsrAccepts,
+  "the reports in api/ match the public types": () => command("node", ["scripts/api-report.ts", "check"]),
   "every public name is documented (deno doc --lint)": documentation,
 };
 

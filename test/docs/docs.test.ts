@@ -1,36 +1,19 @@
 // The TypeScript in the README, in docs/ and in examples/: every block compiles, and those that are programs run, on the embedded broker.
 // Also that links lead somewhere, and that the `danube` command has the options that are used.
-import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { run } from "../../scripts/run.ts";
 import { type Runtime, runOn, runtimes } from "../../scripts/runtimes.ts";
 import { type EmbeddedBroker, startBroker } from "../../src/testing/index.ts";
+import { type Block, blocksOf, docsBroker, pages } from "./blocks.ts";
 
 /** Below the package, whose name the blocks import. */
 const folder = ".test-results/docs";
-/** Where the docs have their broker, and their servers listen. */
-const [docsBroker, docsPort] = ["http://127.0.0.1:6650", "listen(8080)"];
-
-interface Block {
-  /** The page and the line. */
-  name: string;
-  file: string;
-  code: string;
-}
-
-const pages = () => globSync(["*.md", "docs/**/*.md", "examples/**/*.md"]).sort();
-
-/** Blank lines before it keep the line numbers of the page. */
-function blocksOf(page: string): Block[] {
-  const text = readFileSync(page, "utf8");
-  return [...text.matchAll(/^( *)```ts\n(.*?)^\1```$/gms)].map(({ index, 2: code = "" }) => {
-    const line = text.slice(0, index).split("\n").length;
-    const file = `${page.replaceAll(/\W+/g, "-")}-${line}.ts`;
-    return { name: `${page}:${line}`, file, code: "\n".repeat(line) + code };
-  });
-}
+/** Where the servers in the docs listen. */
+const docsPort = "listen(8080)";
 
 async function compile(blocks: readonly Block[]): Promise<void> {
   for (const { file, code } of blocks) {
@@ -52,7 +35,7 @@ async function compile(blocks: readonly Block[]): Promise<void> {
 
 /** Those that bring a broker, or name the one that `danube broker` runs. */
 const isProgram = ({ code }: Block) =>
-  /^import /m.test(code) && [docsBroker, "startBroker("].some((word) => code.includes(word));
+  /^import /m.test(code) && [docsBroker, "startBroker(", "createTestMessage("].some((word) => code.includes(word));
 
 /** Ends a program that reads for ever: soon after it has printed something. */
 const endsWhenItPrints = `const { log } = console;

@@ -26,6 +26,12 @@ interface Order {
   total: number;
 }
 
+export async function webApis(danube: Danube): Promise<void> {
+  for await (const message of await danube.subscribe<Uint8Array<ArrayBuffer>>({ topic: "/a/b", subscription: "s" })) {
+    new Response(message.payload);
+  }
+}
+
 export async function payloads(danube: Danube): Promise<void> {
   const names = { topic: "/default/types", subscription: "s" };
 

@@ -1,4 +1,5 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type StreamMessage, StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
 import {
@@ -12,7 +13,8 @@ import {
 import { encodedSize, type MessageAddress, type MessageFields } from "../../../src/producer/message-encoder.ts";
 import { anything, int64 } from "../../../src/schema/plain.ts";
 import { utf8Length } from "../../../src/wire/bytes.ts";
-import { type Random, seeded } from "../support/random.ts";
+import { check, choices } from "../support/property.ts";
+import type { Random } from "../support/random.ts";
 
 const maxUint64 = 2n ** 64n - 1n;
 // Of each length in UTF-8, the first and the last, and what stands around the surrogates.
@@ -96,10 +98,10 @@ function attributes(random: Random): Record<string, string> {
 }
 
 describe("encodeMessage", () => {
-  test("gives protobuf-es's bytes behind their prefix, and the size before, for 3,000 random messages", () => {
-    const random = seeded(20_260_701);
-    for (let i = 0; i < 3_000; i++) {
-      const payload = Uint8Array.from({ length: random.pick(lengths) }, () => random.below(256));
+  test("gives protobuf-es's bytes behind their prefix, and the size before, for 3,000 random messages", async () => {
+    const property = fc.property(choices, fc.uint8Array({ minLength: 1 }), (replay, pattern) => {
+      const random = replay();
+      const payload = Uint8Array.from({ length: random.pick(lengths) }, (_, i) => pattern[i % pattern.length] ?? 0);
       const options = {
         attributes: attributes(random),
         key: random.pick([undefined, "", text(random)]),
@@ -115,19 +117,20 @@ describe("encodeMessage", () => {
       };
       const what = message(options, where, payload);
       const size = encodedSize(what.fields, where);
-      const told = { i, size: sizeOf(what), request: [...what.request], payload: [...payloadOf(what)] };
+      const told = { size: sizeOf(what), request: [...what.request], payload: [...payloadOf(what)] };
       const prefix = [0, size >>> 24, (size >>> 16) & 255, (size >>> 8) & 255, size & 255];
       const bytes = right(what);
       if (size !== bytes.length || Buffer.compare(what.request.subarray(5), bytes) !== 0) {
-        expect(told).toEqual({ i, size: bytes.length, request: [...prefix, ...bytes], payload: [...payload] });
+        expect(told).toEqual({ size: bytes.length, request: [...prefix, ...bytes], payload: [...payload] });
       }
       expect(told.request.slice(0, 5)).toEqual(prefix);
       expect(Buffer.compare(payloadOf(what), payload)).toBe(0);
       // The next ones lie in what these leave behind.
-      if (i % 4 !== 0) {
+      if (random.below(4) !== 0) {
         release(what);
       }
-    }
+    });
+    await check(property, 3_000);
   });
 
   test("is right where the payload nears the broker's limit", () => {
@@ -221,12 +224,14 @@ describe("a request", () => {
 });
 
 describe("utf8Length", () => {
-  test("is TextEncoder's, for each kind of character and for 2,000 random texts", () => {
+  test("is TextEncoder's, for each kind of character and for 2,000 random texts", async () => {
     const encoder = new TextEncoder();
-    const random = seeded(7);
-    const texts = [...characters, ...Array.from({ length: 2_000 }, () => text(random))];
-    for (const one of texts) {
-      expect(utf8Length(one)).toBe(encoder.encode(one).length);
-    }
+    const texts = fc.string({ unit: fc.constantFrom(...characters), maxLength: 200 });
+    const property = fc.property(texts, (one) => void expect(utf8Length(one)).toBe(encoder.encode(one).length));
+    await check(
+      property,
+      2_000,
+      characters.map((character): [string] => [character]),
+    );
   });
 });

@@ -1,30 +1,26 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AckRequestSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { createAckEncoder } from "../../../src/protocol/ack-encoder.ts";
 import { prefixed } from "../../../src/transport/grpc-messages.ts";
 import { ack, type DeliveredMessage } from "../../../src/wire/consumer.ts";
 import { delivered } from "../consumer/messages.ts";
-import { seeded } from "../support/random.ts";
+import { check, uint64, unicode } from "../support/property.ts";
 
-test("an acknowledgement is what the table of its fields writes, 1,000 times at random", () => {
-  const random = seeded(31);
+test("encodes an acknowledgement as its field table does", async () => {
   const encode = createAckEncoder("s é");
-  const numbers = [0n, 1n, 127n, 128n, 2n ** 31n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 64n - 1n];
-  const texts = ["", "/default/t", "漢 😀", "x".repeat(130)];
-  for (let i = 0; i < 1_000; i++) {
-    const requestId = random.pick(numbers);
-    const msgId = {
-      producerId: random.pick(numbers),
-      topicName: random.pick(texts),
-      brokerAddr: random.pick(texts),
-      topicOffset: random.pick(numbers),
-    };
-    const expected = { requestId, msgId, subscriptionName: "s é" };
+  // The encoder caches by producer, so some values have to repeat.
+  const id = fc.oneof(uint64, fc.constantFrom(0n, 1n));
+  const name = fc.oneof(unicode, fc.constantFrom("", "/default/t"));
+  const msgIds = fc.record({ producerId: id, topicName: name, brokerAddr: name, topicOffset: uint64 });
+  const property = fc.property(uint64, msgIds, (requestId, msgId) => {
+    const expected = { requestId, msgId: { ...msgId }, subscriptionName: "s é" };
     const encoded = encode(delivered(0, { requestId, msgId }));
     expect(encoded).toEqual(prefixed(ack.input.encode(expected)));
     expect(fromBinary(AckRequestSchema, encoded.subarray(5))).toMatchObject(expected);
-  }
+  });
+  await check(property, 1_000);
 });
 
 test("messages of more producers than are remembered, and one without an id", () => {

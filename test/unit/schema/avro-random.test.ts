@@ -1,11 +1,10 @@
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/schema/avro.ts";
-import { type Random, seeded } from "../support/random.ts";
+import { check, choices } from "../support/property.ts";
+import type { Random } from "../support/random.ts";
 
 // Whatever encode takes comes back equal, in each encoding: of random schemas, and random values of them.
-
-const seed = Number(process.env["SEED"] ?? 1);
-const rounds = Number(process.env["ROUNDS"] ?? 150);
 
 interface Sample {
   schema: unknown;
@@ -185,10 +184,10 @@ function isSame(read: unknown, wanted: unknown): boolean {
   );
 }
 
-test(`random values of random schemas come back equal, from seed ${seed}`, () => {
-  const any = samples(seeded(seed));
-  for (let round = 0; round < rounds; round++) {
-    const { schema, make } = any(3);
+test("random values of random schemas round-trip in every encoding", async () => {
+  const property = fc.property(choices, (replay) => {
+    const random = replay();
+    const { schema, make } = samples(random)(3);
     for (const encoding of ["datum", "container", "json"] satisfies AvroEncoding[]) {
       const definition = JSON.stringify(schema);
       const { encode, decode, decodeWith } = avro<unknown>("s", { schema: definition, encoding });
@@ -203,5 +202,6 @@ test(`random values of random schemas come back equal, from seed ${seed}`, () =>
         }
       }
     }
-  }
+  });
+  await check(property, 150);
 });

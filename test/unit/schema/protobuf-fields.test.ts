@@ -9,9 +9,10 @@ import {
   type Timestamp,
   timestampDate,
 } from "@bufbuild/protobuf/wkt";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { protobuf } from "../../../src/schema/protobuf.ts";
-import { seeded } from "../support/random.ts";
+import { check, unicode } from "../support/property.ts";
 
 const imports = {
   "google/protobuf/timestamp.proto": file_google_protobuf_timestamp,
@@ -136,29 +137,33 @@ test.each<[sent: object, why: string]>([
   expect(() => arrived(sent)).toThrow(why);
 });
 
-test("random values arrive equal", () => {
-  const { below, pick, next } = seeded(1);
-  const address = (depth: number): object => ({
-    street: pick(["", "漢😀", "a"]),
-    ...(depth > 0 && next() < 0.5 && { parent: address(depth - 1) }),
+test("random values arrive equal", async () => {
+  const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }) => fc.record(model, { noNullPrototype: true });
+  const address = (depth: number): fc.Arbitrary<object> =>
+    depth === 0
+      ? record({ street: unicode })
+      : fc.oneof(address(0), record({ street: unicode, parent: address(depth - 1) }));
+  const users = record({
+    contact: fc.oneof(
+      fc.constant({ case: undefined }),
+      record({ case: fc.constant("email"), value: unicode }),
+      record({ case: fc.constant("office"), value: address(1) }),
+    ),
+    address: address(3),
+    places: fc.dictionary(fc.constantFrom("a", "constructor"), address(1), { noNullPrototype: true }),
+    homes: fc.array(address(2), { maxLength: 3 }),
+    tags: fc.array(unicode, { maxLength: 3 }),
+    age: fc.integer(),
+    more: record({ a: fc.constantFrom<unknown>(null, true, 0.1, "x", [], {}) }),
+    active: fc.boolean(),
+    data: fc.uint8Array(),
+    score: fc.double(),
+    total: fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
+    rate: fc.float({ min: 0, max: 1, noNaN: true }),
+    count: fc.integer(),
   });
-  const many = <T>(make: () => T): T[] => Array.from({ length: below(3) }, make);
-  for (let round = 0; round < 500; round++) {
-    const sent = {
-      contact: pick([{ case: undefined }, { case: "email", value: "" }, { case: "office", value: address(1) }]),
-      address: address(3),
-      places: Object.fromEntries(many(() => [pick(["a", "constructor"]), address(1)])),
-      homes: many(() => address(2)),
-      tags: many(() => pick(["", "x"])),
-      age: pick([0, -5]),
-      more: { a: pick([null, true, 0.1, "x", [], {}]) },
-      active: next() < 0.5,
-      data: new Uint8Array(many(() => below(256))),
-      score: pick([0, -0, next(), Number.NaN, Number.NEGATIVE_INFINITY, 5e-324]),
-      total: pick([0n, 2n ** 63n - 1n, -(2n ** 63n)]),
-      rate: Math.fround(next()),
-      count: pick([0, 2 ** 31 - 1, -(2 ** 31)]),
-    };
-    expect(arrived(sent)).toMatchObject(sent);
-  }
+  await check(
+    fc.property(users, (sent) => void expect(arrived(sent)).toMatchObject(sent)),
+    500,
+  );
 });

@@ -16,6 +16,10 @@ export function seeded(seed: number): Random {
     mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   };
+  return randomFrom(next);
+}
+
+export function randomFrom(next: () => number): Random {
   const below = (limit: number) => Math.floor(next() * limit);
   return { next, below, pick: <T>(choices: readonly T[]) => choices[below(choices.length)] as T };
 }

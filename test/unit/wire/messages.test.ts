@@ -7,6 +7,7 @@ import {
   ScalarType,
   toBinary,
 } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import * as gen from "../../../gen/danube/danube_api_pb.ts";
 import * as gen4 from "../../../gen/danube_0_4/danube_api_pb.ts";
@@ -20,7 +21,7 @@ import type { MessageType } from "../../../src/wire/message.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
 import * as admin from "../../../src/wire/schema-admin.ts";
 import * as registry from "../../../src/wire/schema-registry.ts";
-import { type Random, seeded } from "../support/random.ts";
+import { check, uint64, unicode } from "../support/property.ts";
 
 // What the tables of fields write is what protobuf-es reads, and the other way round; and there is nothing that they leave out.
 
@@ -45,59 +46,50 @@ const messages: Pair[] = [
   ["ErrorMessage", danube.errorMessage as MessageType<unknown>, gen4.ErrorMessageSchema],
 ];
 
-const texts = ["", "a", "/default/topic", "漢 é 😀", "x".repeat(200)];
-const numbers = [0, 1, 127, 128, 300, 2 ** 31 - 1];
-const longNumbers = [0n, 1n, 127n, 128n, 2n ** 48n, 2n ** 49n, 2n ** 53n - 1n];
-/** Those that the tables have as numbers. */
+/** The fields that the tables have as numbers. */
 const asNumbers = ["publishTime", "delayMs"];
 
-function scalar(random: Random, type: ScalarType, name = ""): unknown {
+function scalar(type: ScalarType, name = ""): fc.Arbitrary<unknown> {
   switch (type) {
     case ScalarType.STRING:
-      return random.pick(texts);
+      return unicode;
     case ScalarType.BOOL:
-      return random.below(2) === 0;
+      return fc.boolean();
     case ScalarType.BYTES:
-      return Uint8Array.from({ length: random.pick([0, 1, 130]) }, () => random.below(256));
+      return fc.uint8Array({ maxLength: 200, size: "max" });
     case ScalarType.UINT32:
-      return random.pick([...numbers, 2 ** 32 - 1]);
+      return uint64.map((value) => Number(BigInt.asUintN(32, value)));
     case ScalarType.UINT64:
-      return random.pick(asNumbers.includes(name) ? longNumbers : [...longNumbers, 2n ** 63n, 2n ** 64n - 1n]);
+      return asNumbers.includes(name) ? uint64.map((value) => BigInt.asUintN(53, value)) : uint64;
     default:
       throw new Error(`no message has a scalar of type ${type}`);
   }
 }
 
-function value(random: Random, field: DescField): unknown {
+function value(field: DescField): fc.Arbitrary<unknown> {
   switch (field.fieldKind) {
     case "scalar":
-      return scalar(random, field.scalar, field.localName);
+      return scalar(field.scalar, field.localName);
     case "enum":
-      return random.pick([...field.enum.values.map(({ number }) => number), 77, -1]);
+      return fc.constantFrom(...field.enum.values.map(({ number }) => number), 77, -1);
     case "message":
-      return fill(random, field.message);
-    case "list":
-      return Array.from({ length: random.pick([0, 1, 3]) }, () =>
-        field.listKind === "message"
-          ? fill(random, field.message)
-          : scalar(random, (field as { scalar: ScalarType }).scalar),
-      );
+      return messageOf(field.message);
+    case "list": {
+      const item = field.listKind === "message" ? messageOf(field.message) : scalar(field.scalar as ScalarType);
+      return fc.array(item, { maxLength: 3 });
+    }
     case "map":
-      return Object.fromEntries(texts.slice(0, random.below(4)).map((text) => [text, random.pick(texts)]));
+      return fc.dictionary(unicode, unicode, { maxKeys: 3, noNullPrototype: true });
   }
 }
 
-/** A message with anything in it, or nothing. */
-function fill(random: Random, desc: DescMessage): Record<string, unknown> {
-  const message: Record<string, unknown> = {};
-  for (const field of desc.fields) {
-    const isOptional = field.fieldKind === "message" || field.proto.proto3Optional;
-    if (field.oneof || (isOptional && random.below(3) === 0)) {
-      continue;
-    }
-    message[field.localName] = value(random, field);
-  }
-  return message;
+function messageOf(desc: DescMessage): fc.Arbitrary<Record<string, unknown>> {
+  const fields = desc.fields.filter((field) => !field.oneof);
+  const required = fields.filter((field) => field.fieldKind !== "message" && !field.proto.proto3Optional);
+  return fc.record(Object.fromEntries(fields.map((field) => [field.localName, value(field)])), {
+    requiredKeys: required.map((field) => field.localName),
+    noNullPrototype: true,
+  });
 }
 
 /** Without what protobuf-es adds, and what is not there. */
@@ -120,16 +112,15 @@ function plain(message: unknown): unknown {
 }
 
 describe.each(messages)("%s", (_, type, desc) => {
-  test("is written and read as protobuf-es does, 300 times at random", () => {
-    const random = seeded(20_261_124);
-    for (let i = 0; i < 300; i++) {
-      const message = fill(random, desc);
+  test("is encoded and decoded as protobuf-es does it", async () => {
+    const property = fc.property(messageOf(desc), (message) => {
       const theirs = toBinary(desc, create(desc, message));
       const ours = type.encode(message);
       expect(plain(type.decode(theirs))).toEqual(plain(fromBinary(desc, theirs)));
       expect(plain(fromBinary(desc, ours))).toEqual(plain(fromBinary(desc, theirs)));
       expect(ours.length).toBe(theirs.length);
-    }
+    });
+    await check(property, 300);
   });
 
   test("skips what it does not know", () => {
@@ -140,19 +131,20 @@ describe.each(messages)("%s", (_, type, desc) => {
     expect(type.decode(Uint8Array.from(unknown))).toEqual(type.decode(new Uint8Array(0)));
   });
 
-  test("throws, and does nothing else, for 2,000 of its encodings that were mutated", () => {
-    const random = seeded(7);
-    for (let i = 0; i < 2_000; i++) {
-      const bytes = type.encode(fill(random, desc)).slice(0, random.pick([1, 5, 20, 10_000]));
-      if (bytes.length > 0) {
-        bytes[random.below(bytes.length)] = random.below(256);
+  test("throws nothing but RangeError for a truncated or corrupted encoding", async () => {
+    const damage = fc.record({ length: fc.constantFrom(1, 5, 20, 10_000), at: fc.nat(), byte: fc.nat(255) });
+    const property = fc.property(messageOf(desc), fc.array(damage, { minLength: 10 }), (message, damages) => {
+      for (const { length, at, byte } of damages) {
+        const bytes = type.encode(message).slice(0, length);
+        bytes[at % bytes.length] = byte;
+        try {
+          type.decode(bytes);
+        } catch (error) {
+          expect(error).toBeInstanceOf(RangeError);
+        }
       }
-      try {
-        type.decode(bytes);
-      } catch (error) {
-        expect(error).toBeInstanceOf(RangeError);
-      }
-    }
+    });
+    await check(property, 200);
   });
 });
 

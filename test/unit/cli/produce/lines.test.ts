@@ -1,7 +1,8 @@
 import { Readable } from "node:stream";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Line, type LineOptions, lines } from "../../../../src/cli/produce/lines.ts";
-import { seeded } from "../../support/random.ts";
+import { check } from "../../support/property.ts";
 
 async function* stream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
   yield* chunks;
@@ -80,28 +81,30 @@ describe("lines", () => {
   });
 
   test("random texts in random pieces, as an independent reading has them", async () => {
-    const random = seeded(3);
-    for (let round = 0; round < 300; round++) {
-      // One LF at the end: without it the last line is another matter, see above.
-      const text = Array.from({ length: random.below(200) }, () => random.pick(["a", "\n", "\r", "\r\n", "\xff"])).join(
-        "",
-      );
-      const expected =
-        text === ""
-          ? []
-          : `${text}\n`
-              .split("\n")
-              .slice(0, -1)
-              .map((line) => line.replace(/\r$/, ""));
-      const whole = bytes(text === "" ? "" : `${text}\n`);
-      const chunks: Uint8Array[] = [];
-      for (let at = 0; at < whole.length; ) {
-        const end = at + random.below(20);
-        chunks.push(whole.subarray(at, end));
-        at = end;
-      }
-      expect(await linesOf(stream(chunks))).toEqual(expected);
-    }
+    const texts = fc.string({ unit: fc.constantFrom("a", "\n", "\r", "\r\n", "\xff"), maxLength: 200, size: "max" });
+    const property = fc.asyncProperty(
+      texts,
+      fc.array(fc.nat(19), { maxLength: 100, size: "max" }),
+      async (text, chunkSizes) => {
+        // One LF at the end: without it the last line is another matter, see above.
+        const expected =
+          text === ""
+            ? []
+            : `${text}\n`
+                .split("\n")
+                .slice(0, -1)
+                .map((line) => line.replace(/\r$/, ""));
+        const whole = bytes(text === "" ? "" : `${text}\n`);
+        const chunks: Uint8Array[] = [];
+        for (let at = 0; at < whole.length; ) {
+          const end = at + (chunkSizes[chunks.length] ?? 7);
+          chunks.push(whole.subarray(at, end));
+          at = end;
+        }
+        expect(await linesOf(stream(chunks))).toEqual(expected);
+      },
+    );
+    await check(property, 300);
   });
 
   test("a line may be megabytes long", async () => {

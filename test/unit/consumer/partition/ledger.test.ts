@@ -1,6 +1,7 @@
+import * as fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import type { Delivery } from "../../../../src/consumer/delivery.ts";
-import { seeded } from "../../support/random.ts";
+import { check } from "../../support/property.ts";
 import { virtualTime } from "../../support/virtual-time.ts";
 import { openSession } from "./sessions.ts";
 
@@ -134,8 +135,12 @@ test("beyond 64 MiB that wait to be handled, the broker may send no more until s
 });
 
 test("whatever happens, each message is given once, and all are acknowledged in the end, the newest never before an older one", async () => {
-  for (let seed = 1; seed <= 300; seed++) {
-    const random = seeded(seed);
+  const step = fc.oneof(
+    { weight: 4, arbitrary: fc.constant({ type: "deliver" as const }) },
+    { weight: 5, arbitrary: fc.record({ type: fc.constant("handle" as const), index: fc.nat(11) }) },
+    { weight: 1, arbitrary: fc.constant({ type: "reopen" as const }) },
+  );
+  const property = fc.asyncProperty(fc.array(step, { maxLength: 200, size: "max" }), async (steps) => {
     // What a broker has to deliver, and what of it is out on the stream.
     const messages = 12;
     const settled = new Set<number>();
@@ -147,7 +152,7 @@ test("whatever happens, each message is given once, and all are acknowledged in 
         const offset = Number(msgId?.topicOffset);
         const older = [...out].some((one) => one < offset && !settled.has(one));
         // What a broker with an idle topic would never deliver again.
-        expect(offset === Math.max(...out) && older, `seed ${seed}: ${offset} of ${[...out]}`).toBe(false);
+        expect(offset === Math.max(...out) && older, `${offset} of ${[...out]}`).toBe(false);
         if (out.delete(offset)) {
           settled.add(offset);
         }
@@ -170,14 +175,12 @@ test("whatever happens, each message is given once, and all are acknowledged in 
         deliver(offset);
       }
     };
-    for (let step = 0; step < 200 && settled.size < messages; step++) {
-      const what = random.below(10);
-      if (what < 4 && next < messages) {
+    for (const step of steps) {
+      if (step.type === "deliver" && next < messages) {
         deliver(next++);
-      } else if (what < 9 && inHand.length > 0) {
-        const [one] = inHand.splice(random.below(inHand.length), 1);
-        handle(one as Delivery);
-      } else if (what === 9) {
+      } else if (step.type === "handle" && inHand.length > 0) {
+        handle(inHand.splice(step.index % inHand.length, 1)[0]);
+      } else if (step.type === "reopen") {
         reopen();
       }
     }
@@ -188,11 +191,9 @@ test("whatever happens, each message is given once, and all are acknowledged in 
       handle(one);
     }
     reopen();
-    expect(given, `seed ${seed}`).toEqual([...Array(messages).keys()]);
-    expect(
-      [...settled].sort((a, b) => a - b),
-      `seed ${seed}`,
-    ).toEqual([...Array(messages).keys()]);
-    expect(session.status().unacknowledged, `seed ${seed}`).toBe(0);
-  }
+    expect(given).toEqual([...Array(messages).keys()]);
+    expect([...settled].sort((a, b) => a - b)).toEqual([...Array(messages).keys()]);
+    expect(session.status().unacknowledged).toBe(0);
+  });
+  await check(property, 300);
 });

@@ -1,8 +1,9 @@
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { HpackError } from "../../../../src/transport/http2/hpack/hpack-error.ts";
 import { huffmanDecode, huffmanEncode, huffmanLength } from "../../../../src/transport/http2/hpack/huffman.ts";
 import { endOfString, huffmanCode } from "../../../../src/transport/http2/hpack/huffman-code.ts";
-import { seeded } from "../../support/random.ts";
+import { check } from "../../support/property.ts";
 import { hex, toHex } from "./hex.ts";
 
 function encoded(text: string): Uint8Array {
@@ -54,15 +55,15 @@ describe("the code of RFC 7541 Appendix B", () => {
 });
 
 describe("strings in Huffman code", () => {
-  test("are decoded to what was encoded, whatever octets they have", () => {
-    const random = seeded(1);
-    for (let round = 0; round < 2_000; round++) {
-      const limit = random.pick([128, 256]);
-      const text = String.fromCharCode(...Array.from({ length: random.below(600) }, () => random.below(limit)));
+  test("are decoded to what was encoded, whatever octets they have", async () => {
+    const octets = fc.constantFrom(127, 255).chain((max) => fc.uint8Array({ max, maxLength: 600, size: "max" }));
+    const property = fc.property(octets, (codes) => {
+      const text = String.fromCharCode(...codes);
       const bytes = encoded(text);
       expect(bytes.length).toBe(huffmanLength(text));
       expect(decoded(bytes)).toBe(text);
-    }
+    });
+    await check(property, 2_000);
   });
 
   test("may be padded with up to seven ones", () => {

@@ -1,3 +1,4 @@
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { HpackError } from "../../../../src/transport/http2/hpack/hpack-error.ts";
 import {
@@ -6,29 +7,25 @@ import {
   readInteger,
   writeInteger,
 } from "../../../../src/transport/http2/hpack/integers.ts";
-import { seeded } from "../../support/random.ts";
+import { check } from "../../support/property.ts";
 import { hex } from "./hex.ts";
 
 const read = (dump: string, prefixBits: number) =>
   readInteger({ bytes: hex(dump), at: 0, end: hex(dump).length }, prefixBits);
 
-test("integers are read as they were written, with every prefix, and leave the bits above it alone", () => {
-  const random = seeded(1);
+test("integers are read as they were written, with every prefix, and leave the bits above it alone", async () => {
   const bytes = new Uint8Array(16);
-  for (let round = 0; round < 20_000; round++) {
-    const prefixBits = 1 + random.below(8);
-    const edge = 2 ** random.below(29) + random.below(3) - 1;
-    const value = Math.min(
-      random.pick([random.below(300), edge, random.below(maxInteger + 1), maxInteger]),
-      maxInteger,
-    );
-    const pattern = prefixBits === 8 ? 0 : random.below(1 << (8 - prefixBits)) << prefixBits;
+  const edge = fc.tuple(fc.nat(28), fc.nat(2)).map(([bits, more]) => Math.min(2 ** bits + more - 1, maxInteger));
+  const values = fc.oneof(fc.nat(300), edge, fc.nat(maxInteger), fc.constant(maxInteger));
+  const property = fc.property(fc.integer({ min: 1, max: 8 }), values, fc.nat(255), (prefixBits, value, octet) => {
+    const pattern = (octet >> prefixBits) << prefixBits;
     const end = writeInteger(bytes, 1, pattern, prefixBits, value);
     expect(end - 1).toBeLessThanOrEqual(maxIntegerLength);
     expect((bytes[1] ?? 0) & ~((1 << prefixBits) - 1)).toBe(pattern);
     const cursor = { bytes, at: 1, end };
     expect([readInteger(cursor, prefixBits), cursor.at]).toEqual([value, end]);
-  }
+  });
+  await check(property, 20_000);
 });
 
 test("zeros behind the last octet that counts are allowed (RFC 7541 §5.1), within the limit", () => {

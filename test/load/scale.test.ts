@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { type Scale, type ScaledClient, scaledClient, scaledClients, small } from "./support/scale-use.ts";
-import { virtualTime } from "./support/virtual-time.ts";
+import { type Scale, type ScaledClient, scaledClient, scaledClients, small } from "../unit/support/scale-use.ts";
+import { virtualTime } from "../unit/support/virtual-time.ts";
 
 // What a client does for a topic on a large cluster, held against the same on a small one. `npm run bench -- scale` measures what a
 // send costs.

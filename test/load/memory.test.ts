@@ -6,8 +6,8 @@ import {
   idleProducers,
   idleSubscriptions,
   leftByClosedProducers,
-} from "./support/memory-use.ts";
-import { virtualTime } from "./support/virtual-time.ts";
+} from "../unit/support/memory-use.ts";
+import { virtualTime } from "../unit/support/virtual-time.ts";
 
 // Memory is measured after a full garbage collection. bench/ does the same at greater length.
 

@@ -1,9 +1,9 @@
 import { afterEach, expect, test, vi } from "vitest";
 import type { Order } from "../../src/index.ts";
 import { connect } from "../../src/index.ts";
-import { seeded } from "./support/random.ts";
-import { memoryBroker } from "./support/simulated-brokers.ts";
-import { virtualTime } from "./support/virtual-time.ts";
+import { seeded } from "../unit/support/random.ts";
+import { memoryBroker } from "../unit/support/simulated-brokers.ts";
+import { virtualTime } from "../unit/support/virtual-time.ts";
 
 // A broker that is slower than its senders: ready() holds them back, and the queue stays within its limits.
 

@@ -1,0 +1,23 @@
+import { globSync, readFileSync } from "node:fs";
+
+/** The URL of the broker in the docs. */
+export const docsBroker = "http://127.0.0.1:6650";
+
+export interface Block {
+  /** The page and the line. */
+  name: string;
+  file: string;
+  code: string;
+}
+
+export const pages = (): string[] => globSync(["*.md", "docs/**/*.md", "examples/**/*.md"]).sort();
+
+/** Blank lines before it keep the line numbers of the page. */
+export function blocksOf(page: string): Block[] {
+  const text = readFileSync(page, "utf8");
+  return [...text.matchAll(/^( *)```ts\n(.*?)^\1```$/gms)].map(({ index, 2: code = "" }) => {
+    const line = text.slice(0, index).split("\n").length;
+    const file = `${page.replaceAll(/\W+/g, "-")}-${line}.ts`;
+    return { name: `${page}:${line}`, file, code: "\n".repeat(line) + code };
+  });
+}

@@ -1,0 +1,232 @@
+// The package as users have it, on the oldest and newest version of each runtime and on those with workarounds.
+import { once } from "node:events";
+import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { type Finished, run } from "../../scripts/run.ts";
+import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
+import { type BrokerOptions, startBroker } from "../../src/testing/index.ts";
+import { blocksOf, docsBroker } from "../docs/blocks.ts";
+import { connectProxy } from "../faults/connect-proxy.ts";
+import { installRuntime } from "./install.ts";
+import { createClone, createDenoProject, createNpmProject, isBefore } from "./project.ts";
+
+const { runtime = "node" } = inject("run");
+const current: string = JSON.parse(readFileSync("package.json", "utf8")).devDependencies[runtime];
+const others: Record<Runtime, string[]> = {
+  deno: ["2.0.0", "2.1.4", "2.7.14"],
+  bun: ["1.2.0", "1.3.14", "1.5.0"],
+  node: ["20.0.0", "26.10.0"],
+};
+const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
+
+const pem = (name: string) => readFileSync(`test/certs/${name}`, "utf8");
+const ca = pem("ca.pem");
+const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
+const clientTls = { ca, cert: pem("client.pem"), key: pem("client.key") };
+// Deno downloads the package's dependencies, possibly through a company's TLS proxy.
+const env = { DENO_TLS_CA_STORE: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" };
+
+const folder = mkdtempSync(join(tmpdir(), "danube-versions-"));
+let npmProject: string;
+let clone: string;
+
+beforeAll(async () => {
+  npmProject = await createNpmProject(folder);
+  clone = createClone(folder);
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test("docs/compatibility.md lists these versions", () => {
+  expect(readFileSync("docs/compatibility.md", "utf8")).toContain(`| ${versions.join(", ")} |`);
+});
+
+describe.each(versions)(`${runtime} %s`, (version) => {
+  let executable: string;
+  let project: string;
+
+  beforeAll(async () => {
+    executable = version === current ? executableOf(runtime) : await installRuntime(runtime, version);
+    project = runtime === "deno" ? createDenoProject(folder, npmProject, version) : npmProject;
+    if (runtime === "deno") {
+      await succeeds(exec(["cache", ...globSync(["*.mjs", "released/*/*.js"], { cwd: project })]));
+    }
+  });
+
+  function exec(args: string[], cwd = project, timeoutMs = 120_000): Promise<Finished> {
+    return run(executable, args, { cwd, env, timeoutMs });
+  }
+
+  /** Runs a program with the options of `connect`. The time limit is below that of the client's longest timers. */
+  function start(file: string, options: object = {}, permissions = ["--allow-net"], cwd = project): Promise<Finished> {
+    const flags = runtime === "deno" ? ["run", "--no-prompt", ...permissions] : [];
+    return exec([...flags, file, JSON.stringify(options)], cwd, 40_000);
+  }
+
+  async function succeeds(running: Promise<Finished>): Promise<string> {
+    const { code, output } = await running;
+    expect(code, output).toBe(0);
+    return output;
+  }
+
+  test.concurrent("the README's consumer receives what its publisher sent earlier", async () => {
+    await using broker = await startBroker({ generation: "0.19" });
+    const [consumer = "", publisher = ""] = blocksOf("README.md").map(({ code }) =>
+      code.replace(docsBroker, broker.urls.join()),
+    );
+    writeFileSync(join(project, "publish.mjs"), publisher);
+    writeFileSync(
+      join(project, "consume.mjs"),
+      `${consumer.replace(/console\.log.*/, "$& messages.stop();")}await danube.close();`,
+    );
+    expect(await succeeds(start("publish.mjs"))).toContain("message 1 of first_producer is in /default/first_topic");
+    expect(await succeeds(start("consume.mjs"))).toMatch(/Hello Danube.*source: .readme./s);
+  });
+
+  test.concurrent.each<[string, BrokerOptions, object]>([
+    ["without TLS", {}, {}],
+    ["over TLS", { tls: serverTls }, { tls: { ca } }],
+    ["over TLS with a server name", { tls: serverTls }, { tls: { ca, serverName: "broker.test" } }],
+    ["over mTLS", { tls: { ...serverTls, ca } }, { tls: clientTls }],
+  ])("publishes and consumes 1 MB messages %s, and exits", async (_, brokerOptions, options) => {
+    await using broker = await startBroker(brokerOptions);
+    await succeeds(start("round-trip.mjs", { brokers: broker.urls, ...options }));
+  });
+
+  test.concurrent("publishes and consumes over TLS through an HTTP proxy", async () => {
+    await using broker = await startBroker({ tls: serverTls });
+    const proxy = await connectProxy(() => Number(new URL(String(broker.urls[0])).port));
+    const options = { brokers: broker.urls, tls: { ca }, proxy: `http://127.0.0.1:${proxy.port}` };
+    await succeeds(start("round-trip.mjs", options).finally(proxy.close));
+    expect(proxy.asked).not.toEqual([]);
+  });
+
+  test.concurrent("reconnects its producer and its consumer after a restart of the broker", async () => {
+    await using broker = await startBroker({ generation: "0.19", tls: serverTls });
+    await Promise.all(["/default/in", "/default/out"].map((topic) => broker.createTopic(topic)));
+    const published = () => broker.messages("/default/out").map(({ text }) => text);
+    const running = start("reconnect.mjs", { brokers: broker.urls, tls: { ca } });
+    await expect.poll(published).toEqual(["before"]);
+    await broker.restart(0);
+    await broker.publish("/default/in", "after");
+    await succeeds(running);
+    // The restart may have cut off the acknowledgement of the first message.
+    expect([...new Set(published())]).toEqual(["before", "after"]);
+  });
+
+  test.concurrent("exits with a client that is idle and not closed", async () => {
+    await using broker = await startBroker({ tls: serverTls });
+    expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls: { ca } }))).toContain("sent");
+  });
+
+  test.concurrent.each([
+    ["an unknown CA", { ca: pem("other-ca.pem") }],
+    ["a wrong server name", { ca, serverName: "other.test" }],
+  ])("rejects a certificate with %s", async (_, tls) => {
+    await using broker = await startBroker({ tls: serverTls });
+    expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls }))).toMatch(/^PROTOCOL: .*TLS/m);
+  });
+
+  const lacksHttp2 = runtime === "deno" && isBefore(version, "2.7.14");
+
+  test.concurrent.each(lacksHttp2 ? ["socket"] : ["socket", "node"])(
+    "exits after a stalled TLS handshake with the %s transport",
+    async (transport) => {
+      await using silent = createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
+      await once(silent, "listening");
+      const brokers = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+      const output = await succeeds(start("never-closes.mjs", { brokers, transport, createTimeoutMs: 1_000 }));
+      expect(output).toMatch(/^TIMEOUT: /m);
+    },
+  );
+
+  test.concurrent(`${lacksHttp2 ? "rejects" : "publishes with"} the node transport`, async () => {
+    await using broker = await startBroker();
+    const output = await succeeds(start("never-closes.mjs", { brokers: broker.urls, transport: "node" }));
+    expect(output).toMatch(lacksHttp2 ? /^TypeError: .*requires Deno 2\.7\.14/m : /^sent/m);
+  });
+
+  test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))("runs the released program %s", async (file) => {
+    await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
+  });
+
+  if (runtime !== "node") {
+    test.concurrent("runs the quickstart in a clone, with no other runtime on the PATH", async () => {
+      const bin = mkdtempSync(join(folder, "bin-"));
+      symlinkSync(executable, join(bin, runtime));
+      symlinkSync("/bin/sh", join(bin, "sh"));
+      // Under npm, Bun takes these for a Node that it can use.
+      const bare = { ...env, PATH: bin, NODE: undefined, npm_node_execpath: undefined };
+      const running = run(runtime, [runtime === "deno" ? "task" : "run", "quickstart"], { cwd: clone, env: bare });
+      expect(await succeeds(running)).toContain("every line arrived, once and in order");
+    });
+  }
+
+  if (runtime === "deno") {
+    test.concurrent("publishes and consumes with the package from npm", async () => {
+      await using broker = await startBroker({ tls: serverTls });
+      await succeeds(start("round-trip.mjs", { brokers: broker.urls, tls: { ca } }, ["--allow-net"], npmProject));
+    });
+
+    test.concurrent.each([
+      ["an IP address", "127.0.0.1", "127.0.0.1", undefined],
+      ["the host name of a seed", "localhost", "localhost", "127.0.0.1"],
+      ["the host name of an advertised owner", "127.0.0.1", "localhost", "127.0.0.1"],
+    ])("reports a missing permission for %s", async (_, seed, missing, allowed) => {
+      await using broker = await startBroker({ brokers: 2, advertisedHost: missing });
+      await broker.createTopic("/default/orders");
+      await broker.moveTopic("/default/orders", 1);
+      const brokers = String(broker.urls[0]).replace("127.0.0.1", seed);
+      const output = await succeeds(start("never-closes.mjs", { brokers }, allowed ? [`--allow-net=${allowed}`] : []));
+      expect(output).toMatch(new RegExp(`^PERMISSION_DENIED: .*"${missing}:\\d+".*--allow-net`, "m"));
+    });
+
+    test.concurrent("needs permission only for the broker's host name and port", async () => {
+      await using broker = await startBroker({ advertisedHost: "localhost" });
+      const host = `localhost:${new URL(String(broker.urls[0])).port}`;
+      expect(await succeeds(start("never-closes.mjs", { brokers: host }, [`--allow-net=${host}`]))).toContain("sent");
+    });
+
+    test.concurrent("passes the tests of docs/testing.md under the sanitizers", async () => {
+      const blocks = blocksOf("docs/testing.md").filter(({ code }) => code.includes("client/testing"));
+      for (const [i, { name, code }] of blocks.entries()) {
+        writeFileSync(join(project, `docs_${i}_test.ts`), asDenoTest(name, code));
+      }
+      const output = await succeeds(exec(["test", "--no-check", "--allow-net", "--trace-leaks"]));
+      expect(output).toContain(`${blocks.length} passed | 0 failed`);
+    });
+  }
+
+  if (runtime === "deno" && version === current) {
+    test("deno check accepts the manual's way to pass a payload to a web API", async () => {
+      const block = blocksOf("docs/consuming.md").find(({ code }) => code.includes("new Response(payload)"));
+      const imports = 'import { connect } from "@danube-messaging/client";\nconst danube = connect("localhost");';
+      expect(block).toBeDefined();
+      writeFileSync(join(project, "web-api.ts"), `${imports}\n${block?.code}`);
+      await succeeds(exec(["check", "web-api.ts"]));
+    });
+  }
+
+  if (runtime === "bun") {
+    test.concurrent("suggests --target=bun in a bundle that was built without it", async () => {
+      await using broker = await startBroker();
+      const publisher = blocksOf("README.md")[1]?.code.replace(docsBroker, broker.urls.join());
+      writeFileSync(join(project, "to-bundle.mjs"), String(publisher));
+      await succeeds(exec(["build", "to-bundle.mjs", "--outfile=bundle.mjs"]));
+      expect(await start("bundle.mjs")).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/DanubeError.*--target=bun/),
+      });
+    });
+  }
+});
+
+/** Wraps a block of the manual in a Deno test. Its own `test` calls run inside that one. */
+function asDenoTest(name: string, code: string): string {
+  const imports = code.match(/^import .*/gm)?.filter((line) => !line.includes("node:test")) ?? [];
+  const body = code.replace(/^import .*/gm, "").replace(/^test\(/m, "await ((_, run) => run())(");
+  const options = JSON.stringify({ name, sanitizeOps: true, sanitizeResources: true });
+  return `${imports.join("\n")}\nDeno.test(${options}, async () => {${body}});`;
+}
