@@ -1,5 +1,5 @@
 // npm run bench: how fast the client is, and what it holds on to. Not part of npm test, where
-// test/unit/memory.test.ts measures memory too, for a shorter time.
+// test/load/memory.test.ts measures memory too, for a shorter time.
 //
 //   npm run bench                    rates: messages a second, and the client's CPU time for one
 //   npm run bench -- rust            the same of the Rust client, beside ours, round by round
