@@ -45,12 +45,9 @@ describe("produce, exit code 0", () => {
   test("a file: CRLF, empty lines, no end of the last line, and bytes that are no UTF-8", patience, async () => {
     const topic = newTopic();
     const path = await file("odd.txt", Buffer.concat([Buffer.from("one\r\n\ntwo é\n"), Buffer.from([0xff, 0xfe])]));
-    expect(await run(produce(newTopic(), path))).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining("--encoding"),
-    });
-    const { code, stderr } = await run(produce(topic, path, "--encoding", "binary"));
+    const { code, stderr } = await run(produce(topic, path));
     expect(code).toBe(0);
+    expect(stderr).toMatch(/line 4 of .* is no UTF-8, and is sent as it is; --encoding/);
     expect(broker.messages(topic).map(({ payload }) => [...payload])).toEqual([
       [...Buffer.from("one")],
       [],
