@@ -26,6 +26,8 @@ function projectOf({ name, suite, run, include }: SelectedRun, coverage: boolean
       name,
       pool: runtime === "node" ? "forks" : runtimePool(runtime),
       provide: { run },
+      // The runtime itself loads the built package, as it does for users.
+      server: { deps: { external: [/\/dist\/src\//] } },
       sequence: { groupOrder: suite.stage + 1 },
       maxWorkers: workersByStage[suite.stage] as number,
       // Generous, for slow and busy machines: no passing test waits for them.

@@ -31,11 +31,10 @@ const env = { DENO_TLS_CA_STORE: "system,mozilla", DENO_NO_UPDATE_CHECK: "1" };
 
 const folder = mkdtempSync(join(tmpdir(), "danube-versions-"));
 let npmProject: string;
-let clone: string;
 
 beforeAll(async () => {
   npmProject = await createNpmProject(folder);
-  clone = createClone(folder);
+  createClone(folder);
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -159,7 +158,9 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       symlinkSync("/bin/sh", join(bin, "sh"));
       // Under npm, Bun takes these for a Node that it can use.
       const bare = { ...env, PATH: bin, NODE: undefined, npm_node_execpath: undefined };
-      const running = run(runtime, [runtime === "deno" ? "task" : "run", "quickstart"], { cwd: clone, env: bare });
+      const commands = readFileSync("README.md", "utf8").match(/^.* quickstart$/gm);
+      const command = String(commands?.find((line) => line.startsWith(runtime)));
+      const running = run("sh", ["-c", command], { cwd: createClone(bin), env: bare });
       expect(await succeeds(running)).toContain("every line arrived, once and in order");
     });
   }
