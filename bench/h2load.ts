@@ -9,9 +9,9 @@ import {
   StreamMessageSchema,
 } from "../gen/danube/danube_api_pb.ts";
 import { run } from "../scripts/run.ts";
-import { nodeConnect } from "../src/connect-rpc/node.ts";
 import { type ConnectOptions, connect } from "../src/index.ts";
-import { prefixed } from "../src/transport/grpc-messages.ts";
+import { prefixed } from "../src/transport/grpc/messages.ts";
+import { nodeConnect } from "../src/transport/node/transport.ts";
 import { freshTopic, payload } from "./loads.ts";
 import type { Figures, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";

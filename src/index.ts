@@ -7,13 +7,13 @@
 
 import "./lib/node-version.ts";
 import { createClient } from "./client.ts";
-import { nodeTransports } from "./connect-rpc/transports-node.ts";
 import { createRepairedConsumer } from "./consumer/repair/repaired-consumer.ts";
 import type { Danube } from "./danube.ts";
 import { fullParts } from "./full-parts.ts";
 import type { ConnectOptions } from "./options.ts";
 import { publishFirst } from "./publish-first/publish-first.ts";
 import { type TelemetryOptions, watched } from "./telemetry.ts";
+import { nodeTransports } from "./transport/tables/node.ts";
 import type { TlsSource } from "./transport/transport-options.ts";
 
 export * from "./public.ts";

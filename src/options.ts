@@ -15,7 +15,7 @@ import {
 } from "./lib/check.ts";
 import { syncResult } from "./lib/user-callbacks.ts";
 import { type Generation, generations } from "./protocol/generation.ts";
-import { tlsNames } from "./transport/check-tls.ts";
+import { tlsNames } from "./transport/dial/check-tls.ts";
 import { type TransportFactory, type TransportName, transportNames } from "./transport/select-transport.ts";
 import type { TlsOptions, TlsSource } from "./transport/transport-options.ts";
 

@@ -6,11 +6,11 @@
  */
 
 import { createClient } from "./client.ts";
-import { fullWebTransports } from "./connect-rpc/transports-web.ts";
 import type { Danube } from "./danube.ts";
 import { fullParts } from "./full-parts.ts";
 import type { ConnectOptions } from "./options.ts";
 import { type TelemetryOptions, watched } from "./telemetry.ts";
+import { fullWebTransports } from "./transport/tables/web-full.ts";
 import type { TlsSource } from "./transport/transport-options.ts";
 
 export * from "./public.ts";

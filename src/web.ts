@@ -11,8 +11,8 @@ import type { Danube } from "./danube.ts";
 import type { ConnectOptions } from "./options.ts";
 import { newestOnly } from "./protocol/newest-only.ts";
 import { noSchemas } from "./schema/no-schemas.ts";
+import { webTransports } from "./transport/tables/web.ts";
 import type { TlsSource } from "./transport/transport-options.ts";
-import { webTransports } from "./transport/transports-web.ts";
 
 export * from "./public.ts";
 

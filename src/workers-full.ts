@@ -5,12 +5,12 @@
  * @module
  */
 
-import { fullWorkerdTransports } from "./connect-rpc/transports-workerd.ts";
 import type { Danube } from "./danube.ts";
 import { fullParts } from "./full-parts.ts";
 import type { ConnectOptions } from "./options.ts";
 import { type TelemetryOptions, watched } from "./telemetry.ts";
 import { applyIntent } from "./topic-admin/intents.ts";
+import { fullWorkerdTransports } from "./transport/tables/workerd-full.ts";
 import type { TlsSource } from "./transport/transport-options.ts";
 import { createSharedClient } from "./workers/shared-client.ts";
 import { sharedSchemas } from "./workers/shared-schemas.ts";

@@ -9,8 +9,8 @@ import type { Danube } from "./danube.ts";
 import type { ConnectOptions } from "./options.ts";
 import { newestOnly } from "./protocol/newest-only.ts";
 import { noSchemas } from "./schema/no-schemas.ts";
+import { workerdTransports } from "./transport/tables/workerd.ts";
 import type { TlsSource } from "./transport/transport-options.ts";
-import { workerdTransports } from "./transport/transports-workerd.ts";
 import { createSharedClient, type SharedSchemas } from "./workers/shared-client.ts";
 import { thisRequest } from "./workers/this-request.ts";
 

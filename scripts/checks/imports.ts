@@ -142,7 +142,7 @@ export async function entries(): Promise<void> {
     );
     const connect = [...packages].filter((specifier) => /^@(connectrpc|bufbuild)\//.test(specifier));
     // The full ones load Connect by the first call that needs it.
-    const right = connect.length === 0 && files.has("src/connect-rpc/with-connect.ts") === name.endsWith("-full");
+    const right = connect.length === 0 && files.has("src/transport/tables/with-connect.ts") === name.endsWith("-full");
     if (!right || globals.length > 0 || !files.has("src/client.ts")) {
       throw new Error(
         `src/${name}.ts loads ${[...packages].join(", ")}; Node's own words are in ${globals.join(", ")}`,

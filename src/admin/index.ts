@@ -6,8 +6,8 @@
  */
 
 import "../lib/node-version.ts";
-import { nodeTransports } from "../connect-rpc/transports-node.ts";
 import { selectTransport } from "../transport/select-transport.ts";
+import { nodeTransports } from "../transport/tables/node.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 import { createAdminBindings, createAdminRoles } from "./access.ts";
 import type { Admin } from "./admin.ts";

@@ -2,7 +2,7 @@ import { isLoopback, typedUrl } from "../cluster/broker-url.ts";
 import { isToken, type TokenSource, tokenForm } from "../cluster/credentials.ts";
 import { listedIn } from "../cluster/seed-urls.ts";
 import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { tlsNames } from "../transport/check-tls.ts";
+import { tlsNames } from "../transport/dial/check-tls.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
 import { atOwnPort } from "./own-port.ts";
 

@@ -1,6 +1,6 @@
 import { maxTimeoutMs, prefixBytes } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
-import { prefixed } from "../transport/grpc-messages.ts";
+import { prefixed } from "../transport/grpc/messages.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
 import { abortable } from "./abortable.ts";
 import { BrokerCall, type BrokerCallRequest, type CallContext } from "./broker-call.ts";

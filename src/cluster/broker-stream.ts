@@ -6,7 +6,7 @@ import {
   type StreamListener,
 } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
-import { prefixed } from "../transport/grpc-messages.ts";
+import { prefixed } from "../transport/grpc/messages.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
 import type { BrokerCall, BrokerCallRequest } from "./broker-call.ts";
 import type { BrokerClient } from "./broker-client.ts";

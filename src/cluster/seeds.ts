@@ -1,7 +1,7 @@
 import { inTurn } from "../lib/in-turn.ts";
 import { now } from "../lib/time.ts";
 import { CallFailure, type FailureKind } from "../transport/call-failure.ts";
-import { isHttpAnswer } from "../transport/grpc-status.ts";
+import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 
 /** The brokers that are asked what any broker knows. */

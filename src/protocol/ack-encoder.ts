@@ -1,6 +1,6 @@
 import { writeUint32 } from "../lib/uint32.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
-import { prefixed } from "../transport/grpc-messages.ts";
+import { prefixed } from "../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../wire/bytes.ts";
 import { ack, type DeliveredMessage } from "../wire/consumer.ts";
 import { messageId } from "../wire/danube.ts";

@@ -1,6 +1,6 @@
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
-import { isHttpAnswer } from "../transport/grpc-status.ts";
+import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 import { subscribeWithNumber } from "../wire/subscribe-with-number.ts";
 import { isAnswer, undecodable } from "./other-generation.ts";

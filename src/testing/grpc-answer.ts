@@ -1,5 +1,5 @@
 import { ConnectError } from "@connectrpc/connect";
-import { prefixed } from "../transport/grpc-messages.ts";
+import { prefixed } from "../transport/grpc/messages.ts";
 import type { HeaderFields } from "../transport/http2/fields.ts";
 import { type Exchange, headerOf, type RequestHandler } from "./http2/exchange.ts";
 

@@ -1,5 +1,5 @@
-import { nodeTransports } from "../connect-rpc/transports-node.ts";
 import type { ConnectOptions } from "../options.ts";
+import { nodeTransports } from "../transport/tables/node.ts";
 import { openReaderOver, type Reader, type Reading } from "./reader.ts";
 
 /**

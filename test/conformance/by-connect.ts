@@ -11,11 +11,11 @@ import {
   ServerStreamRequestSchema,
   UnaryRequestSchema,
 } from "../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
-import { nodeConnect } from "../../src/connect-rpc/node.ts";
-import { socketConnect } from "../../src/connect-rpc/socket.ts";
 import { CallFailure, type FailureKind } from "../../src/transport/call-failure.ts";
-import { dialNode } from "../../src/transport/dial-node.ts";
+import { dialNode } from "../../src/transport/dial/node.ts";
 import { findCause } from "../../src/transport/error-causes.ts";
+import { nodeConnect } from "../../src/transport/node/transport.ts";
+import { socketConnect } from "../../src/transport/socket/intercepted.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 
 /** Connect's own calls, over one of our transports: what interceptors see. */

@@ -12,18 +12,18 @@ import {
   ErrorSchema,
   UnaryResponseSchema,
 } from "../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
-import { toConnectError } from "../../src/connect-rpc/connect-errors.ts";
 import { now } from "../../src/lib/time.ts";
 import { type Cancelable, maxReceiveBytes, maxTimeoutMs, prefixBytes } from "../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../src/transport/call-failure.ts";
-import { dialNode } from "../../src/transport/dial-node.ts";
-import { prefixed } from "../../src/transport/grpc-messages.ts";
-import { toHeaders } from "../../src/transport/header-fields.ts";
+import { toConnectError } from "../../src/transport/connect/connect-errors.ts";
+import { dialNode } from "../../src/transport/dial/node.ts";
+import { prefixed } from "../../src/transport/grpc/messages.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";
-import { socketSessions } from "../../src/transport/socket.ts";
-import type { SocketSession } from "../../src/transport/socket-session.ts";
-import { createSocketStreams } from "../../src/transport/socket-stream.ts";
-import { createSocketUnary } from "../../src/transport/socket-unary.ts";
+import { toHeaders } from "../../src/transport/socket/header-fields.ts";
+import type { SocketSession } from "../../src/transport/socket/session.ts";
+import { createSocketStreams } from "../../src/transport/socket/stream.ts";
+import { socketSessions } from "../../src/transport/socket/transport.ts";
+import { createSocketUnary } from "../../src/transport/socket/unary.ts";
 import { messageType } from "../../src/wire/message.ts";
 import { rpcMethod } from "../../src/wire/rpc.ts";
 import { detailsOf } from "./by-connect.ts";

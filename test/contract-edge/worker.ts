@@ -1,8 +1,9 @@
 // A Worker that runs cases of the contract: one for each request, since a client belongs to its request.
-import { socketConnect } from "../../src/connect-rpc/socket.ts";
-import { fullWorkerdTransports } from "../../src/connect-rpc/transports-workerd.ts";
+
 import { openReaderOver } from "../../src/testing/reader.ts";
-import { dialWorkerd } from "../../src/transport/dial-workerd.ts";
+import { dialWorkerd } from "../../src/transport/dial/workerd.ts";
+import { socketConnect } from "../../src/transport/socket/intercepted.ts";
+import { fullWorkerdTransports } from "../../src/transport/tables/workerd-full.ts";
 import { webInstruments } from "../contract/instruments-web.ts";
 import type { Instruments } from "../contract/world.ts";
 import { answering } from "./answer.ts";

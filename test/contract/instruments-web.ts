@@ -1,6 +1,6 @@
-import { fetchConnect } from "../../src/connect-rpc/fetch.ts";
-import { fullWebTransports } from "../../src/connect-rpc/transports-web.ts";
 import { openReaderOver } from "../../src/testing/reader.ts";
+import { fetchConnect } from "../../src/transport/fetch/intercepted.ts";
+import { fullWebTransports } from "../../src/transport/tables/web-full.ts";
 import type { Instruments } from "./world.ts";
 
 /** Where there is nothing but fetch: through the proxy, which is told the broker that is meant. */

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { sleep } from "../../src/lib/sleep.ts";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
-import { dialNode } from "../../src/transport/dial-node.ts";
+import { dialNode } from "../../src/transport/dial/node.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";
-import { createQuiets } from "../../src/transport/keepalive.ts";
-import { startRequest } from "../../src/transport/socket-request.ts";
-import { createSocketSession } from "../../src/transport/socket-session.ts";
+import { createQuiets } from "../../src/transport/socket/keepalive.ts";
+import { startRequest } from "../../src/transport/socket/request.ts";
+import { createSocketSession } from "../../src/transport/socket/session.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
 
 /** What came of a request. */

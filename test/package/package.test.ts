@@ -81,7 +81,9 @@ async function install(): Promise<void> {
   mkdirSync(plain.folder);
   writeFileSync(join(plain.folder, "package.json"), JSON.stringify({ private: true, type: "module" }));
   await must("npm", ["install", "--prefer-offline", tarball], { cwd: plain.folder });
-  for (const file of globSync("*.{js,mjs,cjs,ts,html}", { cwd: programs, exclude: ["*.test.ts"] }).concat("wrangler.json")) {
+  for (const file of globSync("*.{js,mjs,cjs,ts,html}", { cwd: programs, exclude: ["*.test.ts"] }).concat(
+    "wrangler.json",
+  )) {
     cpSync(join(programs, file), join(plain.folder, file));
   }
   for (const optional of ["@cfworker", "@opentelemetry", "avsc"]) {

@@ -1,8 +1,8 @@
 // A Worker that dials what a request names, does as it says, and answers with what it was told.
 
-import type { ByteStream } from "../../src/transport/byte-stream.ts";
 import { CallFailure } from "../../src/transport/call-failure.ts";
-import { dialWorkerd } from "../../src/transport/dial-workerd.ts";
+import type { ByteStream } from "../../src/transport/dial/byte-stream.ts";
+import { dialWorkerd } from "../../src/transport/dial/workerd.ts";
 
 /** What to do when a word is told: bytes to write by their number, `end` or `destroy`. */
 export type Deed = number | "end" | "destroy";

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { has, type Version } from "../../protocol/features.ts";
-import { prefixed } from "../../transport/grpc-messages.ts";
+import { prefixed } from "../../transport/grpc/messages.ts";
 import { receiveMessages } from "../../wire/consumer.ts";
 import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";

@@ -5,10 +5,10 @@ import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { createAdminCalls } from "../../../src/admin/calls.ts";
 import { type Admin, connectAdmin } from "../../../src/admin/index.ts";
 import { resolveAdminOptions } from "../../../src/admin/options.ts";
-import { nodeTransports } from "../../../src/connect-rpc/transports-node.ts";
 import { connect, type Danube, type SubscribeOptions } from "../../../src/index.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
+import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { realBrokers } from "../../real-brokers.ts";
 
 const realAdmin = realBrokers?.adminUrl;

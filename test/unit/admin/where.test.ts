@@ -4,9 +4,9 @@ import { createAdminCalls } from "../../../src/admin/calls.ts";
 import { type AdminOptions, connectAdmin } from "../../../src/admin/index.ts";
 import { resolveAdminOptions } from "../../../src/admin/options.ts";
 import { createAdminTopics } from "../../../src/admin/topics.ts";
-import { nodeTransports } from "../../../src/connect-rpc/transports-node.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
+import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { refusingPort } from "../../refusing-port.ts";
 
 const orders = "/default/orders";

@@ -7,7 +7,7 @@ import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/sweeper.ts";
 import type { StreamListener } from "../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { prefixed } from "../../../src/transport/grpc-messages.ts";
+import { prefixed } from "../../../src/transport/grpc/messages.ts";
 import { receiveMessages } from "../../../src/wire/consumer.ts";
 import { healthCheck } from "../../../src/wire/danube.ts";
 

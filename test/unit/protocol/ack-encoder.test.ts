@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AckRequestSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { createAckEncoder } from "../../../src/protocol/ack-encoder.ts";
-import { prefixed } from "../../../src/transport/grpc-messages.ts";
+import { prefixed } from "../../../src/transport/grpc/messages.ts";
 import { ack, type DeliveredMessage } from "../../../src/wire/consumer.ts";
 import { delivered } from "../consumer/messages.ts";
 import { check, uint64, unicode } from "../support/property.ts";

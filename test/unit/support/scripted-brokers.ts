@@ -5,7 +5,7 @@ import { createCredentials, type TokenSource, tokensOf } from "../../../src/clus
 import { createEventLog } from "../../../src/events.ts";
 import { type CreateTransport, prefixBytes } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
-import { prefixed } from "../../../src/transport/grpc-messages.ts";
+import { prefixed } from "../../../src/transport/grpc/messages.ts";
 import type { BrokerTransportOptions } from "../../../src/transport/transport-options.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
 

@@ -4,7 +4,6 @@ import type { Target } from "../../../src/cluster/connection-pool.ts";
 import { createOwnership, type Owner } from "../../../src/cluster/ownership.ts";
 import { createSeeds } from "../../../src/cluster/seeds.ts";
 import { createTopicCreations } from "../../../src/cluster/topic-creations.ts";
-import { nodeTransports } from "../../../src/connect-rpc/transports-node.ts";
 import type { Danube } from "../../../src/danube.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { fullParts } from "../../../src/full-parts.ts";
@@ -12,7 +11,8 @@ import { everyGeneration } from "../../../src/protocol/dialects.ts";
 import type { Generation } from "../../../src/protocol/generation.ts";
 import type { Protocol } from "../../../src/protocol/protocol.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { builtInFetch } from "../../../src/transport/fetch.ts";
+import { builtInFetch } from "../../../src/transport/fetch/transport.ts";
+import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import * as Code from "../../../src/wire/code.ts";
 import { type ArrivedCall, answeringTransports, brokerClient } from "./scripted-brokers.ts";
 

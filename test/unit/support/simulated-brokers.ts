@@ -3,8 +3,8 @@ import {
   HealthCheckRequest_ClientType as ClientType,
   TopicLookupResponse_LookupType as LookupType,
 } from "../../../gen/danube/danube_api_pb.ts";
-import type { ConnectTransport } from "../../../src/connect-rpc/over-connect.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
+import type { ConnectTransport } from "../../../src/transport/connect/over-connect.ts";
 import * as Code from "../../../src/wire/code.ts";
 import { simulatedConsumers } from "./simulated-consumers.ts";
 

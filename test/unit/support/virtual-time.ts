@@ -1,6 +1,6 @@
 import { vi } from "vitest";
 // The client loads it when it is needed, for which virtual time does not wait.
-import "../../../src/connect-rpc/translate.ts";
+import "../../../src/transport/connect/translate.ts";
 
 export interface VirtualTime {
   /** Lets so many milliseconds pass. Everything that waits for nothing but promises runs between two timers. */

@@ -9,11 +9,11 @@ import {
   ProducerService,
   StreamMessageSchema,
 } from "../../../gen/danube/danube_api_pb.ts";
-import { fetchConnect } from "../../../src/connect-rpc/fetch.ts";
-import type { ConnectTransport } from "../../../src/connect-rpc/over-connect.ts";
 import type { BrokerTransport } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
-import { fetchTransport } from "../../../src/transport/fetch.ts";
+import type { ConnectTransport } from "../../../src/transport/connect/over-connect.ts";
+import { fetchConnect } from "../../../src/transport/fetch/intercepted.ts";
+import { fetchTransport } from "../../../src/transport/fetch/transport.ts";
 import { sendMessage } from "../../../src/wire/danube.ts";
 import { unaryBytes } from "../support/unary-bytes.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createMessageSplitter } from "../../../src/transport/grpc-messages.ts";
+import { createMessageSplitter } from "../../../src/transport/grpc/messages.ts";
 
 // Lengths of 3, of none, and of more than one byte; the flags of the second are none that there are.
 const messages = [

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { expect, test } from "vitest";
-import { readProxy } from "../../../src/transport/http-proxy.ts";
+import { readProxy } from "../../../src/transport/dial/http-proxy.ts";
 import { thrown } from "../support/outcomes.ts";
 
 test.each([

@@ -3,7 +3,7 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate 
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { connect, type TlsOptions } from "../../../src/index.ts";
-import { readPems } from "../../../src/transport/pem.ts";
+import { readPems } from "../../../src/transport/dial/pem.ts";
 import { thrown } from "../support/outcomes.ts";
 
 const pem = (name: string) => readFileSync(new URL(`../../certs/${name}`, import.meta.url), "utf8");

@@ -1,7 +1,7 @@
 import type { Interceptor, Transport } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import { adapted } from "../../../src/connect-rpc/translate.ts";
 import type { BrokerTransport, CreateTransport } from "../../../src/transport/broker-transport.ts";
+import { adapted } from "../../../src/transport/connect/translate.ts";
 import {
   selectTransport,
   type TransportFactory,

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, test } from "vitest";
-import { refuseItself } from "../../../src/transport/node-socket.ts";
+import { refuseItself } from "../../../src/transport/dial/node-socket.ts";
 
 test("a connection that has come to itself is refused, and another one is not", async () => {
   const server = createServer((socket) => void socket.end("hello"));

@@ -5,14 +5,14 @@ import { Code, ConnectError, type ConnectRouter, createRouterTransport, type Int
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
-import { interceptedFetch } from "../../../src/connect-rpc/fetch.ts";
-import { createNodeTransport } from "../../../src/connect-rpc/node.ts";
-import { interceptedSocket } from "../../../src/connect-rpc/socket.ts";
-import { adapted } from "../../../src/connect-rpc/translate.ts";
 import type { StreamingTransport } from "../../../src/transport/broker-transport.ts";
-import { dialNode } from "../../../src/transport/dial-node.ts";
-import { streamingFetchTransport } from "../../../src/transport/fetch-stream.ts";
-import { streamingSocketTransport } from "../../../src/transport/socket-stream.ts";
+import { adapted } from "../../../src/transport/connect/translate.ts";
+import { dialNode } from "../../../src/transport/dial/node.ts";
+import { interceptedFetch } from "../../../src/transport/fetch/intercepted.ts";
+import { streamingFetchTransport } from "../../../src/transport/fetch/stream.ts";
+import { createNodeTransport } from "../../../src/transport/node/transport.ts";
+import { interceptedSocket } from "../../../src/transport/socket/intercepted.ts";
+import { streamingSocketTransport } from "../../../src/transport/socket/stream.ts";
 import { receiveMessages } from "../../../src/wire/consumer.ts";
 import { read } from "../support/reading.ts";
 

@@ -11,7 +11,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import * as gen from "../../../gen/danube/danube_api_pb.ts";
 import * as gen4 from "../../../gen/danube_0_4/danube_api_pb.ts";
-import { methodOf } from "../../../src/connect-rpc/methods.ts";
+import { methodOf } from "../../../src/transport/connect/methods.ts";
 import * as before from "../../../src/wire/before-registry.ts";
 import * as Code from "../../../src/wire/code.ts";
 import * as consumer from "../../../src/wire/consumer.ts";

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { nodeTransports } from "../../../src/connect-rpc/transports-node.ts";
 import type { DanubeEvent } from "../../../src/events.ts";
 import type { ConnectOptions } from "../../../src/options.ts";
 import { everyGeneration } from "../../../src/protocol/dialects.ts";
 import { int64, text } from "../../../src/schema/plain.ts";
 import { createRegistryPart } from "../../../src/schema/registry-part.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { createSharedClient } from "../../../src/workers/shared-client.ts";
 import { sharedSchemas } from "../../../src/workers/shared-schemas.ts";
 

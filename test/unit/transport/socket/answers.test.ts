@@ -10,10 +10,10 @@ import {
   type StreamMessage,
   StreamMessageSchema,
 } from "../../../../gen/danube/danube_api_pb.ts";
-import type { ConnectTransport } from "../../../../src/connect-rpc/over-connect.ts";
-import { socketConnect } from "../../../../src/connect-rpc/socket.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { dialNode } from "../../../../src/transport/dial-node.ts";
+import type { ConnectTransport } from "../../../../src/transport/connect/over-connect.ts";
+import { dialNode } from "../../../../src/transport/dial/node.ts";
+import { socketConnect } from "../../../../src/transport/socket/intercepted.ts";
 
 interface Answer {
   header?: OutgoingHttpHeaders;

@@ -1,8 +1,8 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
-import type { ByteStream } from "../../../../src/transport/byte-stream.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { dialNode } from "../../../../src/transport/dial-node.ts";
+import type { ByteStream } from "../../../../src/transport/dial/byte-stream.ts";
+import { dialNode } from "../../../../src/transport/dial/node.ts";
 
 let server: Server;
 const open: { destroy(): void }[] = [];

@@ -1,5 +1,5 @@
-import type { ByteStreamListener, Dial } from "../../../../src/transport/byte-stream.ts";
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
+import type { ByteStreamListener, Dial } from "../../../../src/transport/dial/byte-stream.ts";
 import { brief, type Frame, join, parse, prefaceText, settings } from "../http2/frames.ts";
 
 /** One connection that was dialled, in the hands of the test. */

@@ -1,10 +1,10 @@
 import { createClient } from "@connectrpc/connect";
 import { expect, test } from "vitest";
 import { ConsumerService, ProducerService } from "../../../../gen/danube/danube_api_pb.ts";
-import { socketConnect } from "../../../../src/connect-rpc/socket.ts";
-import type { Dial } from "../../../../src/transport/byte-stream.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { socketTransport } from "../../../../src/transport/socket.ts";
+import type { Dial } from "../../../../src/transport/dial/byte-stream.ts";
+import { socketConnect } from "../../../../src/transport/socket/intercepted.ts";
+import { socketTransport } from "../../../../src/transport/socket/transport.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { anyRpc, unaryBytes } from "../../support/unary-bytes.ts";
 import { conversation, cut, mutated } from "../http2/conversation.ts";

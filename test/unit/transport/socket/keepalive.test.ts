@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { createQuiets } from "../../../../src/transport/keepalive.ts";
+import { createQuiets } from "../../../../src/transport/socket/keepalive.ts";
 import { answer, goaway, PING, ping, settings, windowUpdate } from "../http2/frames.ts";
 import { type FakeLine, turn } from "./fake-peer.ts";
 import { start, type TestSession, whole } from "./test-session.ts";

@@ -3,8 +3,8 @@ import type { AddressInfo } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import type { BrokerTransport } from "../../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { dialNode } from "../../../../src/transport/dial-node.ts";
-import { socketTransport } from "../../../../src/transport/socket.ts";
+import { dialNode } from "../../../../src/transport/dial/node.ts";
+import { socketTransport } from "../../../../src/transport/socket/transport.ts";
 import { anyRpc, unaryBytes } from "../../support/unary-bytes.ts";
 
 // Another implementation at the other end, nghttp2 in node:http2, over a real socket.

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import { toHeaders } from "../../../../src/transport/header-fields.ts";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
-import { streamingSocketTransport } from "../../../../src/transport/socket-stream.ts";
+import { toHeaders } from "../../../../src/transport/socket/header-fields.ts";
+import { streamingSocketTransport } from "../../../../src/transport/socket/stream.ts";
 import { messageOf, type Reading, read } from "../../support/reading.ts";
 import { data, goaway, good, HEADERS, headers, join, ok, PING, ping, rst } from "../http2/frames.ts";
 import { type FakeLine, fakePeer, turn } from "./fake-peer.ts";

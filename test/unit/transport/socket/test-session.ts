@@ -1,8 +1,8 @@
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { prepareFields } from "../../../../src/transport/http2/hpack/encoder.ts";
-import { createQuiets } from "../../../../src/transport/keepalive.ts";
-import { type SocketRequest, startRequest } from "../../../../src/transport/socket-request.ts";
-import { createSocketSession, type SocketSession } from "../../../../src/transport/socket-session.ts";
+import { createQuiets } from "../../../../src/transport/socket/keepalive.ts";
+import { type SocketRequest, startRequest } from "../../../../src/transport/socket/request.ts";
+import { createSocketSession, type SocketSession } from "../../../../src/transport/socket/session.ts";
 import { HEADERS } from "../http2/frames.ts";
 import { type FakeLine, type FakePeer, fakePeer, turn } from "./fake-peer.ts";
 

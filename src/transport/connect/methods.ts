@@ -1,0 +1,41 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { ConsumerService, Discovery, HealthCheck, ProducerService } from "../../../gen/danube/danube_api_pb.ts";
+import {
+  AuthService,
+  Discovery as Discovery4,
+  ProducerService as ProducerService4,
+} from "../../../gen/danube_0_4/danube_api_pb.ts";
+import { ProducerService as ProducerService5 } from "../../../gen/danube_0_5/danube_api_pb.ts";
+import { ListSubjectsRequestSchema, SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts";
+import { createInlineProducer, createReliableProducer, getInlineSchema } from "../../wire/before-registry.ts";
+import { extendNothing } from "../../wire/extend-nothing.ts";
+import type { RpcMethod } from "../../wire/rpc.ts";
+import { subscribeWithNumber } from "../../wire/subscribe-with-number.ts";
+
+const services = [ProducerService, ConsumerService, Discovery, HealthCheck, AuthService, SchemaRegistry];
+const byPath: ReadonlyMap<string, DescMethod> = new Map(
+  services.flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method])),
+);
+
+/** A message without fields passes on what comes as it is. (Protobuf's own, Empty, would come with all the others of its kind.) */
+const anything = ListSubjectsRequestSchema;
+
+/** A call without its messages, as those of the administration are, whose descriptors would make every bundle larger. */
+function opaque({ path, name }: RpcMethod): DescMethod {
+  const parent = { ...ConsumerService, typeName: path.split("/")[1] as string };
+  return { ...ConsumerService.method.ack, name, parent, input: anything, output: anything };
+}
+
+/** Those whose messages are not the ones that their services have now. */
+const others: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod>([
+  [subscribeWithNumber, { ...ConsumerService.method.subscribe, input: anything }],
+  [extendNothing, { ...ConsumerService.method.extendVisibility, input: anything }],
+  [createReliableProducer, ProducerService4.method.createProducer],
+  [createInlineProducer, ProducerService5.method.createProducer],
+  [getInlineSchema, Discovery4.method.getSchema],
+]);
+
+/** The call as protobuf-es and Connect know it, and with them interceptors and transports of users' own. */
+export function methodOf<D extends DescMethod>(rpc: RpcMethod): D {
+  return (others.get(rpc) ?? byPath.get(rpc.path) ?? opaque(rpc)) as D;
+}

@@ -1,0 +1,69 @@
+import { Code, ConnectError, type Transport } from "@connectrpc/connect";
+import { describe } from "../../lib/check.ts";
+import { syncResult } from "../../lib/user-callbacks.ts";
+import type { CreateStreamingTransport } from "../broker-transport.ts";
+import { CallFailure } from "../call-failure.ts";
+import type { TransportFactory } from "../select-transport.ts";
+import type { TransportOptions } from "../transport-options.ts";
+import { httpStatus, toCallFailure } from "./failure.ts";
+import { overConnect } from "./over-connect.ts";
+
+/** `transport`, with its failures as `failure` understands them. */
+export function translated(
+  transport: Transport,
+  failure: (reason: unknown, signal: AbortSignal | undefined) => CallFailure,
+): Transport {
+  return {
+    async unary(method, signal, timeoutMs, header, input, contextValues) {
+      try {
+        return await transport.unary(method, signal, timeoutMs, header, input, contextValues);
+      } catch (reason) {
+        throw failure(reason, signal);
+      }
+    },
+    async stream(method, signal, timeoutMs, header, input, contextValues) {
+      try {
+        const response = await transport.stream(method, signal, timeoutMs, header, input, contextValues);
+        return { ...response, message: messages(response.message, (reason) => failure(reason, signal)) };
+      } catch (reason) {
+        throw failure(reason, signal);
+      }
+    },
+  };
+}
+
+async function* messages<T>(source: AsyncIterable<T>, failure: (reason: unknown) => CallFailure): AsyncGenerator<T> {
+  try {
+    yield* source;
+  } catch (reason) {
+    throw failure(reason);
+  }
+}
+
+/** What transports make up themselves; other codes are the broker's word. */
+const ownCodes: readonly Code[] = [Code.Canceled, Code.Unknown, Code.DeadlineExceeded, Code.Internal];
+
+/**
+ * Lets any Connect transport be a way to a broker. It need not have an end, nor know {@link CallFailure}. Functions in `tls` are not asked
+ * here: it gets the settings as they are given.
+ */
+export function adapted(create: TransportFactory): CreateStreamingTransport {
+  return (url, options) => {
+    const given = syncResult(create(url, options as TransportOptions));
+    if (typeof given?.unary !== "function") {
+      throw new TypeError(`"transport" must give a Connect transport, not ${describe(given)}`);
+    }
+    const failure = (reason: unknown, signal: AbortSignal | undefined) =>
+      reason instanceof ConnectError &&
+      !signal?.aborted &&
+      !ownCodes.includes(reason.code) &&
+      httpStatus(reason) === undefined
+        ? new CallFailure("status", reason.rawMessage, {
+            status: reason.code,
+            metadata: reason.metadata,
+            cause: reason,
+          })
+        : toCallFailure(reason, { url, signal, spokeHttp2: undefined });
+    return overConnect({ ...translated(given, failure), close: () => given.close?.() }, url);
+  };
+}

@@ -1,0 +1,31 @@
+import { checkNonEmptyString, checkString } from "../../lib/check.ts";
+import { isBytes } from "../../lib/cross-realm.ts";
+import type { TlsOptions, TlsSettings } from "../transport-options.ts";
+
+export const tlsNames: readonly (keyof TlsOptions)[] = ["ca", "cert", "key", "passphrase", "serverName"];
+
+/** Throws `TypeError` for settings that no connection can be made with. What functions give is not asked here. */
+export function checkTls(tls: TlsSettings): void {
+  for (const name of ["ca", "cert", "key"] as const) {
+    const value: unknown = tls[name];
+    const values = name === "ca" && Array.isArray(value) ? value : [value];
+    const isPem = (one: unknown) => (typeof one === "string" && one !== "") || isBytes(one);
+    // With an empty list Bun goes by its own authorities.
+    if (value !== undefined && typeof value !== "function" && (values.length === 0 || !values.every(isPem))) {
+      throw new TypeError(`"tls.${name}" must be the PEM itself, a string or bytes, and not empty`);
+    }
+  }
+  if ((tls.cert === undefined) !== (tls.key === undefined)) {
+    throw new TypeError(`"tls.cert" and "tls.key" go together`);
+  }
+  const { passphrase, serverName } = tls;
+  if (passphrase !== undefined && typeof passphrase !== "function") {
+    checkString("tls.passphrase", passphrase);
+    if (tls.key === undefined) {
+      throw new TypeError(`"tls.passphrase" is that of "tls.key", which is missing`);
+    }
+  }
+  if (serverName !== undefined && typeof serverName !== "function") {
+    checkNonEmptyString("tls.serverName", serverName);
+  }
+}

@@ -1,0 +1,72 @@
+import { runtimeVersion } from "../../lib/runtime-version.ts";
+import { CallFailure } from "../call-failure.ts";
+import { findCause, isForbidden, messageOf } from "../error-causes.ts";
+import { plainWords } from "../error-words.ts";
+import { endpointOf } from "./endpoint.ts";
+
+/** How runtimes report an unreachable host. Any other failure of a TLS connection is one of TLS itself. */
+const networkTrouble =
+  /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
+
+/** How runtimes report a certificate from an unknown CA. */
+const unknownAuthority = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|unable to (get|verify)/i;
+
+/** Classifies an error that prevented a connection. */
+export function dialFailure(url: string, reason: unknown): CallFailure {
+  const denial = permissionDenial(reason, endpointOf(url).authority);
+  if (denial) {
+    return new CallFailure("forbidden", `cannot connect to ${url}: ${denial}`, { cause: reason });
+  }
+  const text = plainWords(reason);
+  const isNetwork = networkTrouble.test(text);
+  if (!isNetwork && findCause(reason, isRuntimeDefect)) {
+    return runtimeFailure(url, reason);
+  }
+  return url.startsWith("https:") && !isNetwork
+    ? new CallFailure("untrusted", `TLS with ${url} failed: ${text}${tlsHint(text)}`, { cause: reason })
+    : new CallFailure("unreachable", `cannot connect to ${url}: ${text}`, { cause: reason });
+}
+
+/** Classifies an error on an open connection. `hasReceived`: whether the peer has sent any data on it. */
+export function lostConnection(url: string, reason: unknown, hasReceived: boolean): CallFailure {
+  // In TLS 1.3, the server rejects a client certificate after the client has finished its handshake.
+  if (!hasReceived && /alert|certificate/i.test(plainWords(reason))) {
+    return dialFailure(url, reason);
+  }
+  return new CallFailure("lost", `the connection to ${url} was lost: ${messageOf(reason)}`, { cause: reason });
+}
+
+/** Classifies an exception from a socket API. Network errors arrive as events, so a retry would only throw again. */
+export function thrownByRuntime(url: string, reason: unknown): CallFailure {
+  const failure = dialFailure(url, reason);
+  const isUnexplained = failure.kind === "unreachable" && !networkTrouble.test(plainWords(reason));
+  return isUnexplained ? runtimeFailure(url, reason) : failure;
+}
+
+/** Describes the missing permission, if that is why the runtime did not connect to `authority` (`host:port`). */
+export function permissionDenial(reason: unknown, authority: string): string | undefined {
+  const text = plainWords(reason);
+  // Deno checks a host name when it resolves it, and reports neither the permission nor the flag.
+  if (runtimeVersion.Deno !== undefined && text.includes("getaddrinfo EPERM")) {
+    return `Requires net access to "${authority}", run again with the --allow-net flag`;
+  }
+  return isForbidden(text) ? text : undefined;
+}
+
+function isRuntimeDefect(error: unknown): boolean {
+  const { name, message } = error as Partial<Error>;
+  return name === "TypeError" || name === "ReferenceError" || /not implemented/i.test(String(message));
+}
+
+function runtimeFailure(url: string, reason: unknown): CallFailure {
+  return new CallFailure("garbled", `the runtime failed to connect to ${url}: ${plainWords(reason)}`, {
+    cause: reason,
+  });
+}
+
+function tlsHint(text: string): string {
+  if (/wrong.version.number|InvalidContentType/i.test(text)) {
+    return "; a broker without TLS has a URL that begins with http://";
+  }
+  return unknownAuthority.test(text) ? '; is its authority in "tls.ca"?' : "";
+}

@@ -1,0 +1,138 @@
+import { Buffer } from "node:buffer";
+import { kindOf } from "../../lib/check.ts";
+import { CallFailure } from "../call-failure.ts";
+import { plainWords } from "../error-words.ts";
+import { permissionDenial } from "./failure.ts";
+
+/** An HTTP proxy that connects to others (CONNECT, RFC 9110 §9.3.6). */
+export interface HttpProxy {
+  /** Its URL without the password, for people. */
+  name: string;
+  host: string;
+  port: number;
+  /** The header with the user and the password. */
+  authorization: string | undefined;
+}
+
+/** Reads the option "proxy". Throws a `TypeError` that repeats no password. */
+export function readProxy(given: unknown): HttpProxy {
+  const wrong = (why: string) =>
+    new TypeError(`"proxy" must be http://host:port or http://user:password@host:port${why}`);
+  if (typeof given !== "string") {
+    throw wrong(`, not ${kindOf(given)}`);
+  }
+  const url = parsed(given);
+  if (url?.protocol === "https:") {
+    throw wrong("; proxies that are spoken to by TLS themselves are not supported");
+  }
+  if (url?.protocol !== "http:" || !/^https?:\/\//i.test(given.trim())) {
+    throw wrong("; in a password, characters such as / # ? are percent-encoded");
+  }
+  if (url.pathname !== "/" || url.search !== "" || url.hash !== "") {
+    throw wrong(", with nothing behind the port");
+  }
+  const { username, password, hostname, port } = url;
+  return {
+    name: url.origin,
+    host: hostname.replace(/^\[|\]$/g, ""),
+    port: Number(port || 80),
+    authorization:
+      username === "" && password === ""
+        ? undefined
+        : `Basic ${Buffer.from(`${decoded(username)}:${decoded(password)}`).toString("base64")}`,
+  };
+}
+
+function parsed(text: string): URL | undefined {
+  try {
+    return new URL(text);
+  } catch {
+    // Some runtimes repeat the text.
+    return undefined;
+  }
+}
+
+/** A percent sign that begins no byte stands for itself. */
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text.replace(/%(?![0-9a-f]{2})/gi, "%25"));
+  } catch {
+    throw new TypeError(`"proxy" has a user or a password that is no percent-encoded UTF-8`);
+  }
+}
+
+/** More than any proxy says before the tunnel begins. */
+const longestHead = 65_536;
+
+/** A CONNECT request and its response, independent of the socket that carries them. */
+export interface TunnelHandshake {
+  readonly request: Uint8Array;
+  /**
+   * Consumes a chunk of the response. Once the tunnel is open, returns the bytes that followed the response.
+   * Throws a {@link CallFailure} if the proxy rejects the request.
+   */
+  receive(chunk: Uint8Array): Uint8Array | undefined;
+  /** The failure to report when the proxy has not responded after `ms` milliseconds. */
+  timedOut(ms: number): CallFailure;
+  /** The failure to report when the proxy closes the connection without a response. */
+  closed(): CallFailure;
+  /** The failure to report for a socket error. */
+  failed(reason: unknown): CallFailure;
+}
+
+/** Starts a handshake for a tunnel to `target` (`host:port`), which only the proxy resolves. */
+export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelHandshake {
+  const through = `cannot connect to ${target}: the proxy ${proxy.name}`;
+  const credentials = proxy.authorization === undefined ? "" : `Proxy-Authorization: ${proxy.authorization}\r\n`;
+  let head = Buffer.alloc(0);
+
+  function receive(chunk: Uint8Array): Uint8Array | undefined {
+    head = Buffer.concat([head, chunk]);
+    const text = head.toString("latin1");
+    const end = text.indexOf("\r\n\r\n");
+    const isHttp = text.startsWith("HTTP/1.".slice(0, text.length));
+    if (!isHttp || (end < 0 && head.length > longestHead)) {
+      throw new CallFailure("garbled", `${through} answered with what is no HTTP`);
+    }
+    if (end < 0) {
+      return undefined;
+    }
+    const status = Number(/^HTTP\/1\.\d (\d{3})/.exec(text)?.[1]);
+    const rest = head.subarray(end + 4);
+    if (status >= 100 && status < 200) {
+      // An interim response: the final one follows.
+      head = Buffer.alloc(0);
+      return receive(rest);
+    }
+    if (status >= 200 && status < 300) {
+      return rest;
+    }
+    throw refusal(through, status);
+  }
+
+  return {
+    request: Buffer.from(`CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${credentials}\r\n`),
+    receive,
+    timedOut: (ms) => new CallFailure("unreachable", `${through} did not answer within ${ms} ms`),
+    closed: () => new CallFailure("unreachable", `${through} closed the connection without an answer`),
+    failed(reason) {
+      const denial = permissionDenial(reason, `${proxy.host}:${proxy.port}`);
+      const message = `${through} cannot be reached: ${denial ?? plainWords(reason)}`;
+      return new CallFailure(denial ? "forbidden" : "unreachable", message, { cause: reason });
+    },
+  };
+}
+
+function refusal(through: string, status: number): CallFailure {
+  const said = `${through} answered HTTP ${status}`;
+  if (status === 407) {
+    return new CallFailure("forbidden", `${said}: it wants a user and a password, or other ones, in "proxy"`);
+  }
+  if (status === 401 || status === 403) {
+    return new CallFailure("forbidden", `${said}: it does not allow this`);
+  }
+  // The broker is away, or the proxy is busy.
+  return (status >= 500 && status !== 501 && status !== 505) || status === 408 || status === 429
+    ? new CallFailure("unreachable", said)
+    : new CallFailure("garbled", `${said}: does it take CONNECT?`);
+}

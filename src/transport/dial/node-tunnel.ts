@@ -1,0 +1,66 @@
+import { connect, type Socket } from "node:net";
+import { delay } from "../../lib/sleep.ts";
+import { CallFailure } from "../call-failure.ts";
+import { createTunnelHandshake, type HttpProxy } from "./http-proxy.ts";
+
+export interface TunnelOptions {
+  /** Milliseconds to wait for the proxy's response. */
+  patienceMs: number;
+  signal: AbortSignal;
+  /** Receives the socket as soon as it exists. */
+  onSocket(socket: Socket): void;
+}
+
+/**
+ * Connects through `proxy` to `target` (`host:port`). The socket is paused, and holds any bytes that the target has
+ * already sent. Rejects with a {@link CallFailure}.
+ */
+export function openTunnel(
+  proxy: HttpProxy,
+  target: string,
+  { patienceMs, signal, onSocket }: TunnelOptions,
+): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const handshake = createTunnelHandshake(proxy, target);
+    const socket = connect({ host: proxy.host, port: proxy.port });
+    onSocket(socket);
+    const cancelTimeout = delay(() => fail(handshake.timedOut(patienceMs)), patienceMs);
+    const onAbort = () => fail(new CallFailure("aborted", `the connection to ${target} was given up`));
+    const onClose = () => fail(handshake.closed());
+
+    function stopListening(): void {
+      cancelTimeout();
+      signal.removeEventListener("abort", onAbort);
+      socket.off("data", onData).off("close", onClose);
+    }
+
+    function fail(failure: unknown): void {
+      stopListening();
+      socket.destroy();
+      reject(failure);
+    }
+
+    function onData(chunk: Uint8Array): void {
+      try {
+        const rest = handshake.receive(chunk);
+        if (rest) {
+          stopListening();
+          socket.pause();
+          if (rest.length > 0) {
+            socket.unshift(rest);
+          }
+          resolve(socket);
+        }
+      } catch (failure) {
+        fail(failure);
+      }
+    }
+
+    // Never removed: an error without a listener ends the process.
+    socket.on("error", (reason) => fail(handshake.failed(reason)));
+    socket.on("data", onData);
+    socket.once("close", onClose);
+    signal.addEventListener("abort", onAbort, { once: true });
+    socket.write(handshake.request);
+  });
+}

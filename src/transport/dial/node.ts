@@ -1,0 +1,148 @@
+import type { OnReadOpts, Socket } from "node:net";
+import { createBufferPool } from "../../lib/buffer-pool.ts";
+import type { CallFailure } from "../call-failure.ts";
+import type { Dial } from "./byte-stream.ts";
+import { dialFailure, lostConnection } from "./failure.ts";
+import { http1Failure } from "./http1-answer.ts";
+import { openSocket } from "./node-socket.ts";
+import { deferFullReads } from "./old-bun.ts";
+
+const readBytes = 65_536;
+/** What comes in pieces of up to so many bytes lies side by side. */
+const smallBytes = 1_024;
+/** None is freed: readers may keep what they get. */
+const pool = createBufferPool(8_192, 0);
+
+/** Dials by node:net and node:tls: Node, Deno and Bun. */
+export const dialNode: Dial = (url, options = {}, givenListener) => {
+  const listener = deferFullReads(url, givenListener);
+  const abandoned = new AbortController();
+  /** What was written before there was a socket. */
+  let early: Uint8Array[] = [];
+  let socket: Socket | undefined;
+  const held: Socket[] = [];
+  let hold = true;
+  let open = false;
+  let spoke = false;
+  let ending = false;
+  let failure: CallFailure | undefined;
+  let destroyed = false;
+
+  // One buffer for all that comes, of which a copy is made: a buffer and an event for each read would be much of what an answer costs.
+  const onread: OnReadOpts = {
+    buffer: new Uint8Array(readBytes),
+    callback(length, buffer) {
+      if (!spoke && isHttp1(buffer.subarray(0, length))) {
+        return true;
+      }
+      // Not the slice of a Buffer, which is no copy.
+      listener.onBytes(
+        length > smallBytes ? Uint8Array.prototype.slice.call(buffer, 0, length) : beside(buffer, length),
+      );
+      return true;
+    },
+  };
+
+  /** Looks at what comes first. An answer in HTTP/1 is the end. */
+  function isHttp1(bytes: Uint8Array): boolean {
+    spoke = true;
+    failure = http1Failure(url, bytes);
+    if (failure) {
+      socket?.destroy();
+    }
+    return failure !== undefined;
+  }
+
+  function opened(): void {
+    open = true;
+    listener.onOpen();
+  }
+
+  function take(taken: Socket): void {
+    socket = taken;
+    taken.setNoDelay(true);
+    taken.on("drain", () => listener.onDrain());
+    taken.on("error", (reason) => {
+      failure ??= open ? lostConnection(url, reason, spoke) : dialFailure(url, reason);
+    });
+    // The peer has nothing more to say: nor have we, and what it has not taken it may never take.
+    taken.once("end", () => taken.destroy());
+    taken.once("close", () => {
+      if (!open && !destroyed) {
+        failure ??= dialFailure(url, new Error("the connection was closed"));
+      }
+      listener.onClose(failure);
+    });
+    if (options.proxy !== undefined) {
+      // What came right behind the proxy's answer is read first.
+      taken.on("data", (chunk: Uint8Array) => {
+        if (spoke || !isHttp1(chunk)) {
+          listener.onBytes(chunk);
+        }
+      });
+    }
+    if (url.startsWith("https:")) {
+      taken.once("secureConnect", opened);
+    } else if (taken.connecting) {
+      taken.once("connect", opened);
+    } else {
+      opened();
+    }
+    for (const bytes of early) {
+      taken.write(bytes);
+    }
+    early = [];
+    if (ending) {
+      taken.end();
+    }
+    taken.resume();
+  }
+
+  openSocket(url, options, {
+    onread,
+    signal: abandoned.signal,
+    onSocket(one) {
+      held.push(one);
+      if (!hold) {
+        one.unref();
+      }
+    },
+    take,
+  }).catch((reason: CallFailure) => {
+    early = [];
+    listener.onClose(destroyed ? undefined : reason);
+  });
+
+  return {
+    write(bytes) {
+      if (socket) {
+        return !socket.writable || socket.write(bytes);
+      }
+      early.push(bytes);
+      return true;
+    },
+    isTaken: () => (socket ? socket.writableLength === 0 : early.length === 0),
+    end() {
+      ending = true;
+      socket?.end();
+    },
+    destroy() {
+      destroyed = true;
+      abandoned.abort();
+      socket?.destroy();
+    },
+    ref(on) {
+      hold = on;
+      for (const one of held) {
+        on ? one.ref() : one.unref();
+      }
+    },
+  };
+};
+
+/** A copy. One that had its own memory would cost more than the rest of what an answer does to a message that is awaited. */
+function beside(buffer: Uint8Array, length: number): Uint8Array {
+  const copy = pool.place(length).bytes;
+  copy.set(buffer.subarray(0, length));
+  return copy;
+}

@@ -1,0 +1,43 @@
+// A workaround for Bun before 1.4. Delete this file when those versions are no longer supported.
+
+import { endOfTurn } from "../../lib/end-of-turn.ts";
+import { isRuntimeBefore } from "../../lib/runtime-version.ts";
+import type { ByteStreamListener } from "./byte-stream.ts";
+
+/** The size of Bun's buffer for decrypted bytes. */
+const readBufferBytes = 512 * 1024;
+
+/**
+ * When a TLS read fills Bun's buffer, Bun delivers it before it has decrypted the rest of the input. A TLS write
+ * during that callback or its microtasks discards the rest, which breaks the connection. So a full buffer, and
+ * whatever follows it, is delivered in the next turn of the event loop.
+ */
+export function deferFullReads(url: string, listener: ByteStreamListener): ByteStreamListener {
+  if (!url.startsWith("https:") || !isRuntimeBefore("Bun", "1.4")) {
+    return listener;
+  }
+  const deferred: (() => void)[] = [];
+
+  function deliver(event: () => void, mustDefer: boolean): void {
+    if (deferred.length > 0) {
+      deferred.push(event);
+    } else if (mustDefer) {
+      deferred.push(event);
+      endOfTurn(flush);
+    } else {
+      event();
+    }
+  }
+
+  function flush(): void {
+    for (const event of deferred.splice(0)) {
+      event();
+    }
+  }
+
+  return {
+    ...listener,
+    onBytes: (chunk) => deliver(() => listener.onBytes(chunk), chunk.length >= readBufferBytes),
+    onClose: (failure) => deliver(() => listener.onClose(failure), false),
+  };
+}

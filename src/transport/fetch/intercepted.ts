@@ -1,0 +1,16 @@
+import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
+import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
+import { transportOver } from "../connect/transport-over.ts";
+import type { BrokerTransportOptions } from "../transport-options.ts";
+import { createPostWeb } from "./calls.ts";
+import { createFetchHttpClient } from "./http-client.ts";
+
+/** Connect's gRPC-Web over the runtime's `fetch`. */
+export function fetchConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
+  const { send, close } = createFetchHttpClient(createPostWeb(url, maxReceiveBytes));
+  return transportOver("grpc-web", url, options, { httpClient: send, close });
+}
+
+/** The transport `"fetch"`, with interceptors around every call. */
+export const interceptedFetch: CreateStreamingTransport = (url, options) =>
+  overConnect(fetchConnect(url, options), url);

@@ -1,0 +1,77 @@
+import { type CreateStreamingTransport, maxReceiveBytes, type StreamRequest } from "../broker-transport.ts";
+import { CallFailure } from "../call-failure.ts";
+import { type PromisedStream, promisedStream, type StreamReading } from "../grpc/promised-stream.ts";
+import { webRequestHeader } from "../grpc/request-header.ts";
+import { createPostWeb, type PostWeb } from "./calls.ts";
+import { brokenOff } from "./failure.ts";
+import { isTrailer } from "./grpc-web-frames.ts";
+import { failureOf } from "./grpc-web-trailer.ts";
+import { createFetchUnary } from "./unary.ts";
+
+/** gRPC-Web over the runtime's `fetch`, with streams. How long one may be silent is the runtime's to say, and the proxy's. */
+export const streamingFetchTransport: CreateStreamingTransport = (url) => {
+  const post = createPostWeb(url, maxReceiveBytes);
+  const unary = createFetchUnary(post, url, maxReceiveBytes);
+  const open = new Set<PromisedStream>();
+  let closed = false;
+  const giveUp = ({ fail }: PromisedStream) => fail(new CallFailure("lost", `the connection to ${url} was given up`));
+
+  return {
+    ...unary,
+    stream(request, listener) {
+      const stream = promisedStream(url, request.timeoutMs, listener, (reading) =>
+        read(post, url, request, reading).finally(() => open.delete(stream)),
+      );
+      open.add(stream);
+      if (closed) {
+        giveUp(stream);
+      }
+      return stream;
+    },
+    close() {
+      closed = true;
+      open.forEach(giveUp);
+      unary.close();
+    },
+  };
+};
+
+async function read(
+  post: PostWeb,
+  url: string,
+  { rpc, request, header, timeoutMs }: StreamRequest,
+  { signal, onOpen, onMessage }: StreamReading,
+): Promise<void> {
+  try {
+    // A copy: workerd makes none, and a proxy may answer before it has read all of it.
+    const body = request.slice();
+    const answer = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
+    let isOpen = !answer.header.has("grpc-status");
+    if (isOpen) {
+      onOpen();
+    }
+    let trailer: Uint8Array | undefined;
+    for await (const frames of answer.frames) {
+      for (const frame of frames) {
+        if (isTrailer(frame)) {
+          trailer = frame;
+        } else {
+          if (!isOpen) {
+            isOpen = true;
+            onOpen();
+          }
+          const full = onMessage(frame);
+          if (full) {
+            await full;
+          }
+        }
+      }
+    }
+    const failure = failureOf(url, answer.header, trailer);
+    if (failure) {
+      throw failure;
+    }
+  } catch (reason) {
+    throw reason instanceof CallFailure ? reason : brokenOff(reason, url);
+  }
+}

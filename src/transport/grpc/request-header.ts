@@ -1,0 +1,25 @@
+import { requestFields, toFields } from "../socket/header-fields.ts";
+
+/** The fields of a call, in the order that gRPC asks for. */
+export function callFields(url: string, path: string, metadata: Headers, timeoutMs: number | undefined): string[] {
+  const { protocol, host } = new URL(url);
+  return [
+    ...requestFields(protocol, host, path, timeoutMs === undefined ? null : `${timeoutMs}m`),
+    ...["content-type", "application/grpc+proto", "user-agent", userAgent],
+    ...toFields(metadata),
+  ];
+}
+
+/** The same for gRPC-Web. Pages cannot set `user-agent`. `timeoutMs`: `undefined` where the call may take as long as it likes. */
+export function webRequestHeader(metadata: Headers, timeoutMs: number | undefined): Headers {
+  const header = new Headers(metadata);
+  header.set("content-type", "application/grpc-web+proto");
+  header.set("x-grpc-web", "1");
+  header.set("x-user-agent", userAgent);
+  if (timeoutMs !== undefined) {
+    header.set("grpc-timeout", `${timeoutMs}m`);
+  }
+  return header;
+}
+
+const userAgent = "danube-client-ts";

@@ -1,0 +1,198 @@
+import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
+import type { Socket } from "node:net";
+import { unlessAborted } from "../../lib/single-flight.ts";
+import { CallFailure } from "../call-failure.ts";
+import { dialFailure } from "../dial/failure.ts";
+import { openSocket } from "../dial/node-socket.ts";
+import { notHttp2Hint } from "../error-causes.ts";
+import { plainWords } from "../error-words.ts";
+import type { DialOptions } from "../transport-options.ts";
+import { spaceResets } from "./resets.ts";
+
+/** A request that was sent, or waits for its turn. */
+export interface NodeRequest {
+  readonly stream: ClientHttp2Stream;
+  /** The caller has given it up: it is reset when it may be. */
+  giveUp(): void;
+}
+
+/** The connection to one broker over node:http2: opened by the first request, and again when it is lost or the broker wants another one. */
+export interface NodeSession {
+  /** Begins a POST. Rejects with a {@link CallFailure} if it never left. */
+  request(path: string, header: OutgoingHttpHeaders, signal?: AbortSignal): Promise<NodeRequest>;
+  /** Whether the server has ever spoken HTTP/2. */
+  spokeHttp2(): boolean;
+  /** Whether the latest connection stands, and the server takes calls on it. */
+  connected(): boolean;
+  /** Ends the connection and every call on it. */
+  close(): void;
+}
+
+interface Dialled {
+  /** Resolves when the connection stands; rejects with a {@link CallFailure} when it cannot be made. */
+  readonly ready: Promise<Connected>;
+  session: ClientHttp2Session | undefined;
+  /** The server takes no more calls on it, or there never was one; those that run go on. */
+  leaving: boolean;
+  /** Keeps the process alive until the returned function is called. Idle connections and handshakes do not. */
+  retain(): () => void;
+  /** Ends it at once. */
+  destroy(): void;
+}
+
+interface Connected {
+  readonly session: ClientHttp2Session;
+  readonly spaceReset: ReturnType<typeof spaceResets>;
+}
+
+export function createNodeSession(url: string, options: DialOptions = {}): NodeSession {
+  const { host } = new URL(url);
+  const all = new Set<Dialled>();
+  let current: Dialled | undefined;
+  let spoke = false;
+  let closed = false;
+
+  function dial(): Dialled {
+    const abandoned = new AbortController();
+    const { signal } = abandoned;
+    let resolve: (connected: Connected) => void = () => {};
+    let reject: (failure: CallFailure) => void = () => {};
+    const ready = new Promise<Connected>((...both) => {
+      [resolve, reject] = both;
+    });
+    const sockets: Socket[] = [];
+    let retained = 0;
+    const dialled: Dialled = { ready, session: undefined, leaving: false, retain, destroy: () => abandoned.abort() };
+    const end = () => {
+      all.delete(dialled);
+      dialled.leaving = true;
+    };
+
+    function updateRef(): void {
+      // Once the session is connected, some runtimes no longer go by its socket.
+      const { session } = dialled;
+      for (const handle of session && !session.connecting ? [session, ...sockets] : sockets) {
+        if (!handle.destroyed) {
+          retained > 0 ? handle.ref() : handle.unref();
+        }
+      }
+    }
+
+    function retain(): () => void {
+      let isHeld = true;
+      if (++retained === 1) {
+        updateRef();
+      }
+      return () => {
+        if (isHeld && --retained === 0) {
+          updateRef();
+        }
+        isHeld = false;
+      };
+    }
+
+    function onSocket(socket: Socket): void {
+      sockets.push(socket);
+      updateRef();
+    }
+
+    function take(socket: Socket): void {
+      // In MB. With the usual 10, Node itself refuses large messages that are sent at the same time.
+      const session = connect(url, { createConnection: () => socket, maxSessionMemory: 1_000 });
+      const connected: Connected = { session, spaceReset: spaceResets(session) };
+      let failure: unknown;
+      dialled.session = session;
+      socket.on("error", () => {});
+      session.once("connect", () => {
+        updateRef();
+        resolve(connected);
+      });
+      // For as long as the session lives: an error without a listener ends the process.
+      session.on("error", (error) => {
+        failure ??= error;
+        reject(dialFailure(url, failure));
+      });
+      session.once("close", () => {
+        end();
+        reject(dialFailure(url, failure ?? new Error("the connection was closed")));
+      });
+      session.on("remoteSettings", ({ maxConcurrentStreams = Number.POSITIVE_INFINITY }) => {
+        spoke = true;
+        options.onMaxStreams?.(maxConcurrentStreams);
+      });
+      session.once("goaway", () => {
+        dialled.leaving = true;
+      });
+      signal.addEventListener("abort", () => {
+        session.destroy();
+        // Destroying a session before it has met its peer leaves the socket open in some runtimes.
+        socket.destroy();
+      });
+    }
+
+    all.add(dialled);
+    openSocket(url, options, { signal, onSocket, take }).catch(reject);
+    ready.catch(end);
+    return dialled;
+  }
+
+  function usable({ leaving, session }: Dialled): boolean {
+    return !leaving && !session?.closed && !session?.destroyed;
+  }
+
+  function track(stream: ClientHttp2Stream, { spaceReset }: Connected, release: () => void): NodeRequest {
+    const reset = spaceReset(stream);
+    stream.once("response", () => {
+      spoke = true;
+    });
+    stream.once("close", release);
+    return {
+      stream,
+      giveUp() {
+        release();
+        reset();
+      },
+    };
+  }
+
+  return {
+    async request(path, header, signal) {
+      for (let attempt = 1; ; attempt++) {
+        if (closed) {
+          throw new CallFailure("aborted", `the connection to ${url} was closed`);
+        }
+        if (!current || !usable(current)) {
+          current = dial();
+        }
+        const dialled = current;
+        const release = dialled.retain();
+        const connected = await unlessAborted(dialled.ready, signal).catch((reason) => {
+          release();
+          throw signal?.aborted ? new CallFailure("aborted", "the call was given up before it began") : reason;
+        });
+        try {
+          // Left to itself, Node (24) leaves out the brackets of IPv6.
+          const own = { ":authority": host, ":method": "POST", ":path": path };
+          return track(connected.session.request({ ...header, ...own }), connected, release);
+        } catch (reason) {
+          release();
+          // The session ended between two turns of the event loop; nothing was sent on it.
+          if (usable(dialled) || attempt === 3) {
+            const kind = spoke ? "refused" : "silent";
+            throw new CallFailure(kind, `${url} closed the connection (${plainWords(reason)}); ${notHttp2Hint(url)}`, {
+              cause: reason,
+            });
+          }
+        }
+      }
+    },
+    spokeHttp2: () => spoke,
+    connected: () => current?.session !== undefined && !current.session.connecting && usable(current),
+    close() {
+      closed = true;
+      for (const dialled of all) {
+        dialled.destroy();
+      }
+    },
+  };
+}

@@ -1,0 +1,45 @@
+import type { HeaderFields } from "../http2/fields.ts";
+
+/** §8.3.1, and what gRPC over HTTP/2 wants of every request. */
+export function requestFields(protocol: string, host: string, path: string, timeout: string | null): HeaderFields {
+  const scheme = protocol.slice(0, -1);
+  return [
+    ":method",
+    "POST",
+    ":scheme",
+    scheme,
+    ":path",
+    path,
+    ":authority",
+    host,
+    ...(timeout ? ["grpc-timeout", timeout] : []),
+    "te",
+    "trailers",
+  ];
+}
+
+/** Without those of {@link requestFields}. */
+export function toFields(header: Headers): string[] {
+  const fields: string[] = [];
+  header.forEach((value, name) => {
+    if (name !== "te" && name !== "grpc-timeout") {
+      fields.push(name, value);
+    }
+  });
+  return fields;
+}
+
+export function toHeaders(fields: HeaderFields): Headers {
+  const header = new Headers();
+  copyInto(header, fields);
+  return header;
+}
+
+export function copyInto(header: Headers, fields: HeaderFields): void {
+  for (let i = 0; i < fields.length; i += 2) {
+    const name = fields[i] as string;
+    if (!name.startsWith(":")) {
+      header.append(name, fields[i + 1] as string);
+    }
+  }
+}

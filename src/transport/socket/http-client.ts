@@ -1,0 +1,95 @@
+import {
+  getAbortSignalReason,
+  type UniversalClientFn,
+  type UniversalClientResponse,
+} from "@connectrpc/connect/protocol";
+import { toConnectError } from "../connect/connect-errors.ts";
+import { prepareFields } from "../http2/hpack/encoder.ts";
+import { copyInto, requestFields, toFields, toHeaders } from "./header-fields.ts";
+import { createIncomingAnswer } from "./incoming-answer.ts";
+import { type SocketRequest, startRequest } from "./request.ts";
+import type { SocketSession } from "./session.ts";
+
+/** Connect's idea of an HTTP client, over our own connection: for every call that has no way of its own. */
+export function createHttpClient(session: SocketSession, url: string): UniversalClientFn {
+  const { host, protocol } = new URL(url);
+  return async ({ url: to, header, body, signal }) => {
+    const fields = requestFields(protocol, host, new URL(to).pathname, header.get("grpc-timeout"));
+    const head = { prepared: prepareFields(fields), rest: toFields(header) };
+    return new Promise<UniversalClientResponse>((resolve, reject) => {
+      const incoming = createIncomingAnswer(url, () => running.cancel());
+      let answered = false;
+      const fail = (failure: unknown) => {
+        signal?.removeEventListener("abort", abort);
+        incoming.fail(failure);
+        reject(failure);
+      };
+      const finish = () => {
+        signal?.removeEventListener("abort", abort);
+        incoming.end();
+      };
+      const abort = () => {
+        running.cancel();
+        fail(getAbortSignalReason(signal as AbortSignal));
+      };
+      const running = startRequest(session, {
+        head,
+        body: undefined,
+        onHeaders(fields, end) {
+          if (answered) {
+            copyInto(incoming.trailer, fields);
+          } else {
+            answered = true;
+            const [, status] = fields;
+            resolve(incoming.begin(Number(status), toHeaders(fields), (bytes) => running.consume(bytes)));
+          }
+          if (end) {
+            finish();
+          }
+        },
+        onData(bytes, end) {
+          incoming.push(bytes);
+          if (end) {
+            finish();
+          }
+        },
+        onDrain: () => outgoing.drained(),
+        onFailure: (failure) => fail(toConnectError(failure)),
+      });
+      const outgoing = sendBody(body, running, (reason) => {
+        running.cancel();
+        fail(reason);
+      });
+      if (signal?.aborted) {
+        abort();
+      } else {
+        signal?.addEventListener("abort", abort, { once: true });
+      }
+    });
+  };
+}
+
+/** Sends a body as fast as the peer takes it. */
+function sendBody(
+  body: AsyncIterable<Uint8Array> | undefined,
+  running: SocketRequest,
+  onError: (reason: unknown) => void,
+): { drained(): void } {
+  let resume: (() => void) | undefined;
+  async function send(): Promise<void> {
+    for await (const chunk of body ?? []) {
+      const drained = new Promise<void>((resolve) => {
+        resume = resolve;
+      });
+      running.write(chunk, false);
+      await drained;
+    }
+    running.write(undefined, true);
+  }
+  void send().catch(onError);
+  return {
+    drained() {
+      resume?.();
+    },
+  };
+}

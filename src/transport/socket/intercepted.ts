@@ -1,0 +1,26 @@
+import type { CreateStreamingTransport } from "../broker-transport.ts";
+import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
+import { transportOver } from "../connect/transport-over.ts";
+import { inTurns } from "../connect/turns.ts";
+import type { Dial } from "../dial/byte-stream.ts";
+import type { BrokerTransportOptions } from "../transport-options.ts";
+import { createHttpClient } from "./http-client.ts";
+import { socketSessions } from "./transport.ts";
+
+/** Connect's gRPC over our own HTTP/2 connection. The first call opens it. */
+export function socketConnect(dial: Dial): (url: string, options: BrokerTransportOptions) => ConnectTransport {
+  const sessions = socketSessions(dial);
+  return (url, options) => {
+    const session = sessions(url, options);
+    return transportOver("grpc", url, options, {
+      httpClient: createHttpClient(session, url),
+      close: session.close,
+    });
+  };
+}
+
+/** The transport `"socket"`, with interceptors around every call. */
+export function interceptedSocket(dial: Dial): CreateStreamingTransport {
+  const create = socketConnect(dial);
+  return inTurns((url, options) => overConnect(create(url, options), url));
+}

@@ -1,0 +1,56 @@
+import type { CallFailure } from "../call-failure.ts";
+import type { HeaderFields } from "../http2/fields.ts";
+import { type Peer, type RequestHead, SocketCall, type SocketSession } from "./call.ts";
+
+/** A request, and the listener for its response. */
+export interface SocketRequestOptions {
+  readonly head: RequestHead;
+  /** `undefined` where it comes piece by piece. */
+  readonly body: Uint8Array | undefined;
+  onHeaders(fields: HeaderFields, end: boolean): void;
+  onData(bytes: Uint8Array, end: boolean): void;
+  onDrain?(): void;
+  onFailure(failure: CallFailure): void;
+}
+
+/** Begins a plain HTTP/2 request, for a caller that speaks gRPC itself. */
+export function startRequest(session: SocketSession, options: SocketRequestOptions): SocketRequest {
+  return new SocketRequest(session, options).begin();
+}
+
+export class SocketRequest extends SocketCall {
+  readonly #listener: SocketRequestOptions;
+
+  constructor(session: SocketSession, options: SocketRequestOptions) {
+    super(session, options.head, options.body);
+    this.#listener = options;
+  }
+
+  /** More of a body that comes piece by piece. */
+  write(bytes: Uint8Array | undefined, end: boolean): void {
+    if (this.stream) {
+      this.peer?.connection.write(this.stream, bytes, end);
+    }
+  }
+
+  /** The caller does not wait for what the broker says next, though the call goes on (1), or does so again (-1). */
+  rest(by: number): void {
+    (this.peer as Peer).resting += by;
+  }
+
+  onDrain(): void {
+    this.#listener.onDrain?.();
+  }
+
+  protected gotHeaders(fields: HeaderFields, end: boolean): void {
+    this.#listener.onHeaders(fields, end);
+  }
+
+  protected gotData(bytes: Uint8Array, end: boolean): void {
+    this.#listener.onData(bytes, end);
+  }
+
+  protected failed(failure: CallFailure): void {
+    this.#listener.onFailure(failure);
+  }
+}

@@ -1,0 +1,22 @@
+import { isRuntimeBefore, runtimeVersion } from "../../lib/runtime-version.ts";
+import { dialNode } from "../dial/node.ts";
+import { checkDialOptions as dials } from "../dial/node-socket.ts";
+import { dialOldDeno, isOldDeno } from "../dial/old-deno.ts";
+import { lazily } from "../lazy-transport.ts";
+import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
+import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect.ts";
+
+const node = lazily(async () => (await import("../node/transport.ts")).createNodeTransport);
+const socket: BuiltInTransport = socketWithConnect({ dials }, isOldDeno ? dialOldDeno : dialNode);
+
+/** What Node, Deno and Bun have. */
+export const nodeTransports: TransportTable = {
+  auto: socket,
+  // Older versions of Deno throw uncaught exceptions from node:http2, or never connect.
+  node: isRuntimeBefore("Deno", "2.7.14")
+    ? `it requires Deno 2.7.14 or later, and this is Deno ${runtimeVersion.Deno}; use the default transport`
+    : { create: node, intercepted: node, dials },
+  socket,
+  fetch: fetchWithConnect,
+  adapt: adaptLazily,
+};

@@ -1,0 +1,38 @@
+import type { Dial } from "../dial/byte-stream.ts";
+import { checkTls } from "../dial/check-tls.ts";
+import { currentTls } from "../dial/current-tls.ts";
+import { streamingFetchTransport } from "../fetch/stream.ts";
+import { builtInFetch } from "../fetch/transport.ts";
+import { lazily } from "../lazy-transport.ts";
+import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
+import { streamingSocketTransport } from "../socket/stream.ts";
+
+// What the entry points with everything have. Connect is loaded by the first call that needs it: it and protobuf-es take longer to load than
+// all the rest of the library.
+
+/** The transport `"fetch"`, with streams and interceptors. */
+export const fetchWithConnect: BuiltInTransport = {
+  ...builtInFetch,
+  create: streamingFetchTransport,
+  intercepted: lazily(async () => (await import("../fetch/intercepted.ts")).interceptedFetch),
+};
+
+/** The transport `"socket"`, over sockets that are dialled like this, with streams and interceptors. */
+export function socketWithConnect({ dials }: Pick<BuiltInTransport, "dials">, dial: Dial): BuiltInTransport {
+  return {
+    create: streamingSocketTransport(dial),
+    intercepted: lazily(async () => (await import("../socket/intercepted.ts")).interceptedSocket(dial)),
+    dials,
+  };
+}
+
+/** A transport of the user's own is made with the TLS settings of the moment, and made again after a failure. */
+export const adaptLazily: TransportTable["adapt"] = (create, { tls }) => {
+  if (tls && typeof tls !== "function") {
+    checkTls(tls);
+  }
+  return lazily(async (url, options) => {
+    const [{ adapted }, current] = await Promise.all([import("../connect/translate.ts"), currentTls(url, options)]);
+    return () => adapted(create)(url, { tls: current, interceptors: options.interceptors });
+  });
+};

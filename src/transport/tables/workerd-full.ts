@@ -1,0 +1,15 @@
+import { dialWorkerd } from "../dial/workerd.ts";
+import type { TransportTable } from "../select-transport.ts";
+import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect.ts";
+import { workerdSocket, workerdTransports } from "./workerd.ts";
+
+const socket = socketWithConnect(workerdSocket, dialWorkerd);
+
+/** What Cloudflare Workers have, and what takes Connect. */
+export const fullWorkerdTransports: TransportTable = {
+  ...workerdTransports,
+  auto: socket,
+  socket,
+  fetch: fetchWithConnect,
+  adapt: adaptLazily,
+};

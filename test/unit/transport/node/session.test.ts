@@ -1,0 +1,87 @@
+import { once } from "node:events";
+import { createServer, type Http2Server, type ServerHttp2Stream } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { createNodeSession, type NodeSession } from "../../../../src/transport/node/session.ts";
+
+describe("calls that are given up over node:http2", () => {
+  let server: Http2Server;
+  let session: NodeSession;
+  /** What the server was asked and has not answered, and what of that was reset. */
+  let taken: ServerHttp2Stream[];
+  let reset: number;
+
+  async function serve(settings = {}) {
+    server = createServer({ settings });
+    server.on("stream", (stream) => {
+      taken.push(stream);
+      stream.on("error", () => {});
+      stream.once("aborted", () => reset++);
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    session = createNodeSession(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  }
+
+  beforeEach(() => {
+    taken = [];
+    reset = 0;
+  });
+  afterEach(() => {
+    session.close();
+    server.close();
+  });
+
+  async function call() {
+    const request = await session.request("/", {});
+    request.stream.on("error", () => {});
+    request.stream.end("a message");
+    return request;
+  }
+
+  const calls = (count: number) => Promise.all(Array.from({ length: count }, call));
+
+  test("are reset 16 at a time, until the server has come to them", async () => {
+    await serve();
+    const given = await calls(100);
+    const last = await call();
+    await expect.poll(() => taken.length).toBe(101);
+    given.forEach(({ giveUp }) => void giveUp());
+    await expect.poll(() => reset).toBe(16);
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    expect(reset).toBe(16);
+    taken.at(-1)?.respond({}, { endStream: true });
+    await once(last.stream, "response");
+    await expect.poll(() => reset).toBe(100);
+  });
+
+  test("are over when their answers come first, which are read to their ends", async () => {
+    await serve();
+    const given = await calls(40);
+    await expect.poll(() => taken.length).toBe(40);
+    const closed = given.map(({ stream, giveUp }) => {
+      giveUp();
+      return once(stream, "close");
+    });
+    await expect.poll(() => reset).toBe(16);
+    taken.filter(({ aborted }) => !aborted).forEach((stream) => void stream.end("an answer"));
+    await Promise.all(closed);
+    expect(reset).toBe(16);
+  });
+
+  test("never leave, if they had to wait for others", async () => {
+    await serve({ maxConcurrentStreams: 1 });
+    const first = await call();
+    await expect.poll(() => taken.length).toBe(1);
+    const given = await calls(10);
+    const closed = given.map(({ stream, giveUp }) => {
+      giveUp();
+      return once(stream, "close");
+    });
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    taken[0]?.respond({}, { endStream: true });
+    await once(first.stream, "response");
+    await Promise.all(closed);
+    await call();
+    await expect.poll(() => taken.length).toBe(2);
+  });
+});
