@@ -1,4 +1,4 @@
-import { type ConnectOptions, connect, type Producer, type TransportName } from "../src/index.ts";
+import { type ConnectOptions, connect, type Producer, type TransportName } from "../src/entries/main.ts";
 import { producerFor, ways } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";

@@ -1,8 +1,9 @@
 import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { environment } from "../scripts/run.ts";
 import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
-import type { TransportName } from "../src/index.ts";
+import type { TransportName } from "../src/entries/main.ts";
 import { freshTopic } from "./loads.ts";
 import { build, withBroker } from "./servers.ts";
 import { median } from "./table.ts";
@@ -30,8 +31,12 @@ interface ColdRow {
   readonly transport: TransportName;
 }
 
-/** The library as the users of a runtime get it: npm's has compiled files for Node and Bun, and JSR's has not. */
-const entries: Record<Runtime, string> = { node: "dist/src/index.js", deno: "src/index.ts", bun: "src/index.js" };
+/** The main entry point of a checkout as users get it: compiled from npm for Node and Bun, as sources from JSR for Deno. */
+function entryOf(root: string, runtime: Runtime): string {
+  const { exports } = JSON.parse(readFileSync(`${root}/${runtime === "deno" ? "deno" : "package"}.json`, "utf8"));
+  const main = exports["."];
+  return pathToFileURL(`${root}/${runtime === "deno" ? main : (main[runtime] ?? main.default)}`).href;
+}
 
 /** Prints how long a fresh process of each runtime takes to its first acknowledged message. */
 export async function cold({ rounds, transports, rows: wanted, json, against }: ColdOptions): Promise<void> {
@@ -78,7 +83,7 @@ function besides(mine: readonly Cold[], theirs: readonly Cold[]): string {
 
 async function coldStart({ runtime, transport }: ColdRow, url: string, root: string): Promise<Cold> {
   const [command, ...options] = commandOf(runtime);
-  const entry = pathToFileURL(`${root}/${entries[runtime]}`).href;
+  const entry = entryOf(root, runtime);
   const args = [...options, "bench/cold-start.mjs", entry, url, transport, freshTopic()];
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();

@@ -1,4 +1,4 @@
-import { connect, type Danube, type Subscription, type Telemetry } from "../src/index.ts";
+import { connect, type Danube, type Subscription, type Telemetry } from "../src/entries/main.ts";
 import type { Feed, Feeder } from "./feed.ts";
 import { freshTopic, type Load, payload } from "./loads.ts";
 import { measure, type Row } from "./row.ts";

@@ -4,7 +4,7 @@
 // asks for so many messages as `feed.ts` has in a step.
 import { createServer, type Socket } from "node:net";
 import process from "node:process";
-import { connect } from "../src/index.ts";
+import { connect } from "../src/entries/main.ts";
 import { step } from "./feed.ts";
 import { payload } from "./loads.ts";
 

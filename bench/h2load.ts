@@ -9,7 +9,7 @@ import {
   StreamMessageSchema,
 } from "../gen/danube/danube_api_pb.ts";
 import { run } from "../scripts/run.ts";
-import { type ConnectOptions, connect } from "../src/index.ts";
+import { type ConnectOptions, connect } from "../src/entries/main.ts";
 import { prefixed } from "../src/transport/grpc/messages.ts";
 import { nodeConnect } from "../src/transport/node/transport.ts";
 import { freshTopic, payload } from "./loads.ts";

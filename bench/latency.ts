@@ -1,4 +1,4 @@
-import { connect, type Danube } from "../src/index.ts";
+import { connect, type Danube } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
 import { freshTopic, payload } from "./loads.ts";
 import { inTurn } from "./rounds.ts";

@@ -1,4 +1,4 @@
-import type { Danube, Producer, ProducerOptions } from "../src/index.ts";
+import type { Danube, Producer, ProducerOptions } from "../src/entries/main.ts";
 
 // What rows do with a producer. Needs nothing of Node: it is done in Workers too.
 

@@ -1,5 +1,5 @@
 import { connect as connectNats } from "@nats-io/transport-node";
-import { connect } from "../src/index.ts";
+import { connect } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
 import { ourLatency } from "./latency.ts";
 import { freshTopic, payload } from "./loads.ts";

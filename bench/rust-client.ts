@@ -1,5 +1,5 @@
 import { run } from "../scripts/run.ts";
-import type { TransportName } from "../src/index.ts";
+import type { TransportName } from "../src/entries/main.ts";
 import { cargo } from "./cargo.ts";
 import { clientRows } from "./client-rows.ts";
 import { payload } from "./loads.ts";

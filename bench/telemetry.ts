@@ -10,8 +10,8 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import { connect, type Producer, type Telemetry } from "../src/index.ts";
-import { openTelemetry } from "../src/otel/index.ts";
+import { connect, type Producer, type Telemetry } from "../src/entries/main.ts";
+import { openTelemetry } from "../src/entries/otel.ts";
 import { consumerRow } from "./consumer-rows.ts";
 import { type Feeder, withFeeder } from "./feed.ts";
 import { producerFor, ways } from "./loads.ts";

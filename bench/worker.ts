@@ -1,5 +1,5 @@
 // A Worker that sends for as long as a request asks for, and answers with what came of it.
-import { connect } from "../src/workers.ts";
+import { connect } from "../src/entries/edge.ts";
 import { startLoad, type Way, ways } from "./loads.ts";
 
 /** What a request asks for. */

@@ -8,12 +8,12 @@ import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from "@m
 
 /** The entry points for Workers and browsers export the same names as the main one, which `npm run checks` verifies. */
 const entryPoints: Readonly<Record<string, string>> = {
-  client: "dist/src/index.d.ts",
-  admin: "dist/src/admin/index.d.ts",
-  avro: "dist/src/schema/avro.d.ts",
-  otel: "dist/src/otel/index.d.ts",
-  protobuf: "dist/src/schema/protobuf.d.ts",
-  testing: "dist/src/testing/index.d.ts",
+  client: "dist/src/entries/main.d.ts",
+  admin: "dist/src/entries/admin.d.ts",
+  avro: "dist/src/entries/avro.d.ts",
+  otel: "dist/src/entries/otel.d.ts",
+  protobuf: "dist/src/entries/protobuf.d.ts",
+  testing: "dist/src/entries/testing.d.ts",
 };
 
 const compilerOptions = {

@@ -31,7 +31,7 @@ export const bundles: readonly Bundle[] = [
   {
     name: "a Worker that publishes bytes",
     condition: "workerd",
-    program: `import { connect } from "@danube-messaging/client";
+    program: `import { connect } from "@danube-messaging/client/edge";
       const danube = connect({ brokers: ["https://broker.example:6650"] });
       export default {
         async fetch(request) {

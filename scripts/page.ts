@@ -1,7 +1,7 @@
 // npm run page: examples/browser with all that it wants: an embedded cluster, the real Envoy in front of it, and the page.
 // PORT is where the page is served, 8080 otherwise.
 import { originOf, servePage } from "../examples/browser/serve.ts";
-import { startBroker } from "../src/testing/index.ts";
+import { startBroker } from "../src/entries/testing.ts";
 import { freePort, startGrpcWebEnvoy } from "../test/interop/programs.ts";
 import { pathOf } from "./programs.ts";
 

@@ -1,6 +1,6 @@
 import type { DanubeError } from "./errors.ts";
 import { callAside } from "./lib/user-callbacks.ts";
-import type { Generation } from "./protocol/generation.ts";
+import type { Generation } from "./wire/generation.ts";
 
 /**
  * Something that needs your attention, although the call continues. A client raises each warning once. Only these come

@@ -32,16 +32,13 @@ export const optionsFor = (condition: Condition): BuildOptions & { metafile: tru
   logLevel: "silent",
 });
 
-const built = (path: string) => new URL(`../dist/src/${path}.js`, import.meta.url);
+const built = (entry: string) => new URL(`../dist/src/entries/${entry}.js`, import.meta.url);
 
-/**
- * For `instead`: the package with all that it has, which the contract is about, where its name alone leads to the small one. (A name in
- * the place of another one takes those below it with it.)
- */
-export const withAll = (kind: "workers" | "web"): Readonly<Record<string, URL>> => ({
-  "@danube-messaging/client/avro": built("schema/avro"),
-  "@danube-messaging/client/protobuf": built("schema/protobuf"),
-  "@danube-messaging/client": built(`${kind}-full`),
+/** For `instead`: resolves the package's own name to this entry point. An alias also covers the paths below it. */
+export const withEntry = (entry: "edge" | "edge-full" | "web" | "web-full"): Readonly<Record<string, URL>> => ({
+  "@danube-messaging/client/avro": built("avro"),
+  "@danube-messaging/client/protobuf": built("protobuf"),
+  "@danube-messaging/client": built(entry),
 });
 
 /** Bundles a file for a runtime. `instead`: files for specifiers. */

@@ -22,42 +22,59 @@ function importsOf(file: string): Import[] {
   }));
 }
 
-/** Which folders of src/ may import a runtime's own modules, and which may import which others. */
+/** The folders and files of src/, from the bottom up. Each imports only those before it. */
+const layerOrder = [
+  "globals.d.ts",
+  "lib",
+  "wire",
+  "transport",
+  "errors.ts",
+  "events.ts",
+  "schema",
+  "cluster",
+  "protocol",
+  "registry",
+  "context.ts",
+  "admin",
+  "producer",
+  "consumer",
+  "tasks",
+  "client",
+  "otel",
+  "testing",
+  "entries",
+  "cli",
+];
+
+const layerOf = (file: string) => layerOrder.indexOf(file.split("/")[1] ?? "");
+
+const forbidden: [from: RegExp, to: RegExp, why: string][] = [
+  [/^src\/transport\/(?!tables\/)/, /^src\/transport\/tables\//, "the tables select the transports"],
+  [/^src\/transport\/(?!socket\/|tables\/)/, /^src\/transport\/socket\//, "transports are independent"],
+  [/^src\/transport\/(?!node\/|tables\/)/, /^src\/transport\/node\//, "transports are independent"],
+  [/^src\/transport\/(?!fetch\/|tables\/)/, /^src\/transport\/fetch\//, "transports are independent"],
+  [
+    /^src\/(?!protocol\/|testing\/|client\/builds\/)/,
+    /^src\/protocol\/(v0-|features)/,
+    "only protocol/ knows broker versions",
+  ],
+];
+
+/** Imports between the folders of src/ run one way, and few folders import a runtime's own modules. */
 export function layers(): void {
-  const runtimeRooms = /^src\/(transport|testing|cli)\//;
-  // What every entry loads, of which some are to be small.
-  const lean = /^src\/(cluster|lib|producer|protocol|transport|wire|schema\/(?!(evolution\/)?protobuf))/;
-  const forbidden: [from: RegExp, to: RegExp, why: string][] = [
-    [
-      /^src\/(transport|connect-rpc)\//,
-      /^src\/(cluster|producer|consumer|testing|cli)\//,
-      "a transport knows no topic",
-    ],
-    [/^src\/lib\//, /^src\/(?!lib\/)/, "lib/ stands alone"],
-    [/^src\/wire\//, /^src\/(?!wire\/|lib\/)/, "what stands on the wire is only that"],
-    [lean, /^src\/connect-rpc\//, "Connect is put in by the entries"],
-    [/^src\/cluster\//, /^src\/(producer|consumer|schema|testing|cli)\//, "the way to a broker knows no client of it"],
-    [/^src\/schema\//, /^src\/(producer|consumer|testing|cli)\//, "a schema knows nobody who uses it"],
-    [/^src\/protocol\//, /^src\/(producer|consumer|testing|cli)\//, "a dialect knows nobody who speaks it"],
-    [/^src\/producer\//, /^src\/consumer\//, "who only publishes loads nothing of a consumer"],
-    [
-      /^src\/(?!wire\/|connect-rpc\/|testing\/|cluster\/error-trailer\.ts$)/,
-      /^gen\/danube_0_/,
-      "the messages of older brokers have their types in wire/",
-    ],
-    [/^src\/(?!protocol\/|testing\/)/, /^src\/protocol\/(v0-|features)/, "nothing else asks which generation it is"],
-    [/^src\/(?!testing\/|cli\/)/, /^src\/(testing|cli)\//, "the library does not need its test kit or its command"],
-  ];
   for (const file of filesMatching("src/**/*.ts")) {
-    for (const { types, specifier, target } of importsOf(file)) {
-      if (lean.test(file) && !types && /^@(connectrpc|bufbuild)\//.test(specifier)) {
-        throw new Error(`${file} loads ${specifier}: with it every bundle would be three times as large`);
+    if (layerOf(file) === -1) {
+      throw new Error(`${file} is in no layer; add its folder to scripts/checks/imports.ts and architecture.md`);
+    }
+    for (const { specifier, target = "" } of importsOf(file)) {
+      if (specifier.startsWith("node:") && !/^src\/(transport|testing|cli)\//.test(file)) {
+        throw new Error(`${file} imports ${specifier}: only transport/, testing/ and cli/ may depend on a runtime`);
       }
-      if (specifier.startsWith("node:") && !runtimeRooms.test(file)) {
-        throw new Error(`${file} imports ${specifier}: only transports, the test kit and the command know a runtime`);
+      if (target.startsWith("src/") && layerOf(target) > layerOf(file)) {
+        throw new Error(`${file} imports ${target}, which is in a higher layer`);
       }
       for (const [from, to, why] of forbidden) {
-        if (target !== undefined && from.test(file) && to.test(target)) {
+        if (from.test(file) && to.test(target)) {
           throw new Error(`${file} imports ${target}: ${why}`);
         }
       }
@@ -111,30 +128,31 @@ function loadedBy(entry: string): { files: Set<string>; packages: Set<string> } 
 }
 
 export function weight(): void {
-  const { files, packages } = loadedBy("src/index.ts");
+  const { files, packages } = loadedBy("src/entries/main.ts");
   const heavy = [
+    ...[...packages].filter((name) => /^@(connectrpc|bufbuild)\//.test(name)),
     ...Object.keys(manifest().peerDependencies).filter((name) => packages.has(name)),
-    ...["src/schema/avro.ts", "src/schema/protobuf.ts"].filter((file) => files.has(file)),
+    ...["src/schema/avro/avro.ts", "src/schema/protobuf/protobuf.ts"].filter((file) => files.has(file)),
   ];
-  if (heavy.length > 0 || !files.has("src/schema/json.ts")) {
-    throw new Error(`src/index.ts loads ${heavy.join(", ")} (of ${files.size} files)`);
+  if (heavy.length > 0 || !files.has("src/schema/json/json.ts")) {
+    throw new Error(`src/entries/main.ts loads ${heavy.join(", ")} (of ${files.size} files)`);
   }
 }
 
 /** The entries beside the main one, and the modules of a runtime that each may load. */
 const otherEntries: Record<string, readonly string[]> = {
-  workers: ["cloudflare:sockets"],
+  edge: ["cloudflare:sockets"],
   web: [],
-  "workers-full": ["cloudflare:sockets"],
+  "edge-full": ["cloudflare:sockets"],
   "web-full": [],
 };
 
 export async function entries(): Promise<void> {
   const names = Object.keys(otherEntries);
   for (const name of names) {
-    const { files, packages } = loadedBy(`src/${name}.ts`);
+    const { files, packages } = loadedBy(`src/entries/${name}.ts`);
     const own = [...packages].filter((specifier) => specifier.includes(":"));
-    same(`the modules of a runtime that src/${name}.ts loads`, own, otherEntries[name]);
+    same(`the modules of a runtime that src/entries/${name}.ts loads`, own, otherEntries[name]);
     const globals = [...files].filter((file) =>
       /\b(Buffer|process|setImmediate|require)\b[.(]/.test(
         readFileSync(file, "utf8").replace(/^ *(\/\/|\/?\*).*$/gm, ""),
@@ -143,13 +161,13 @@ export async function entries(): Promise<void> {
     const connect = [...packages].filter((specifier) => /^@(connectrpc|bufbuild)\//.test(specifier));
     // The full ones load Connect by the first call that needs it.
     const right = connect.length === 0 && files.has("src/transport/tables/with-connect.ts") === name.endsWith("-full");
-    if (!right || globals.length > 0 || !files.has("src/client.ts")) {
+    if (!right || globals.length > 0 || !files.has("src/client/create-client.ts")) {
       throw new Error(
-        `src/${name}.ts loads ${[...packages].join(", ")}; Node's own words are in ${globals.join(", ")}`,
+        `src/entries/${name}.ts loads ${[...packages].join(", ")}; Node's own words are in ${globals.join(", ")}`,
       );
     }
   }
-  const sources = ["index", ...names].map((name) => `src/${name}.ts`);
+  const sources = ["main", ...names].map((name) => `src/entries/${name}.ts`);
   const { output } = await run("deno", ["doc", "--quiet", "--json", ...sources]);
   const { nodes } = JSON.parse(output.slice(output.indexOf("{"))) as {
     nodes: Record<string, { symbols: { name: string }[] }>;
@@ -159,9 +177,9 @@ export async function entries(): Promise<void> {
     return node?.symbols.map(({ name }) => name).sort();
   });
   for (const [i, other] of others.entries()) {
-    same(`the exports of src/index.ts and ${sources[i + 1]}`, main, other);
+    same(`the exports of src/entries/main.ts and ${sources[i + 1]}`, main, other);
   }
   if (!main?.includes("connect")) {
-    throw new Error(`deno doc does not find connect in src/index.ts: ${main}`);
+    throw new Error(`deno doc does not find connect in src/entries/main.ts: ${main}`);
   }
 }

@@ -43,7 +43,7 @@ export function manifests(): void {
     Object.keys(jsr.exports),
   );
   same("what Deno loads from npm, and the default", targetOf(npm, ".", "deno"), targetOf(npm, ".", "default"));
-  same("what Workers load, and /edge", targetOf(npm, ".", "workerd"), targetOf(npm, "./edge", "default"));
+  same("what Workers load, and /edge/full", targetOf(npm, ".", "workerd"), targetOf(npm, "./edge/full", "default"));
   for (const condition of ["edge-light", "browser"]) {
     same(`what ${condition} loads, and /web`, targetOf(npm, ".", condition), targetOf(npm, "./web", "default"));
   }

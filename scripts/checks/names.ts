@@ -42,7 +42,7 @@ export function typesHaveOwnNames(): void {
 }
 
 /** Files that stand alone so that an entry, a bundler or a maintainer can leave them out. */
-const apart = /\/(rules\/|transports-|open-reader|index\.ts|version\.ts)/;
+const apart = /\/(rules\/|entries\/|tables\/|open-reader|index\.ts|version\.ts)/;
 const fewLines = 15;
 
 export function smallFilesHaveSeveralUsers(): void {

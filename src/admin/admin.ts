@@ -1,6 +1,6 @@
-import type { Dispatch, Intent } from "../producer/dispatch.ts";
-import type { Position } from "../topic-admin/seek.ts";
+import type { Dispatch, Intent } from "../protocol/dispatch.ts";
 import type { BrokerDiagnosis } from "../wire/topic-admin.ts";
+import type { Position } from "./seek.ts";
 
 /**
  * The administration of a cluster, made by `connectAdmin`. Calls reject with a `DanubeError`: `UNAVAILABLE`, `TIMEOUT`,

@@ -3,12 +3,12 @@
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { checkPosition, offsetOfPartitions, publishTimeOf, seek } from "../topic-admin/seek.ts";
 import { explainConsumerStall, getTimeRange } from "../wire/topic-admin.ts";
 import type { AdminSubscriptions, AdminTopics, PeekedMessage, ReplayResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { type OwnedPart, ownedParts } from "./owners.ts";
+import { checkPosition, offsetOfPartitions, publishTimeOf, seek } from "./seek.ts";
 
 const { getSubscriptionFailurePolicy, peekMessages, replayDlq } = TopicAdmin.method;
 /** Messages in one call, at most. */

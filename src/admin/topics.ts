@@ -4,7 +4,7 @@ import { maxPartitions, namesAtBrokers } from "../cluster/topic-shape.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import { sleep } from "../lib/sleep.ts";
-import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../producer/dispatch.ts";
+import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { AdminTopics, CreateTopicOptions, IntentTopicOptions, TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";

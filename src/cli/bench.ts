@@ -1,4 +1,4 @@
-import type { Danube } from "../index.ts";
+import type { Danube } from "../entries/main.ts";
 import { flood, type Load, onSchedule, smallestSize, watchArrivals } from "./bench/loads.ts";
 import { asJson, asText, type Report } from "./bench/report.ts";
 import { self } from "./called.ts";

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
+import type { ConnectOptions } from "../client/options.ts";
 import { listedIn, resolveSeeds } from "../cluster/seed-urls.ts";
-import { connect, type Danube } from "../index.ts";
-import type { ConnectOptions } from "../options.ts";
-import { generations } from "../protocol/generation.ts";
+import { connect, type Danube } from "../entries/main.ts";
 import type { TlsOptions } from "../transport/transport-options.ts";
+import { generations } from "../wire/generation.ts";
 import type { Values } from "./options.ts";
 import { tellTrouble } from "./trouble.ts";
 import { checked, oneOf, UsageError } from "./usage.ts";

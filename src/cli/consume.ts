@@ -1,9 +1,9 @@
 import process from "node:process";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
-import { subscriptionTypes } from "../consumer/subscription-type.ts";
 import { isDanubeError } from "../errors.ts";
 import { timeLimit } from "../lib/time-limit.ts";
+import { subscriptionTypes } from "../protocol/subscription-type.ts";
 import { type Command, command } from "./command.ts";
 import { connectionOptions, connectTo } from "./connection.ts";
 import { fields, formatOf, jsonLine, officialLine, visible } from "./consume/format.ts";

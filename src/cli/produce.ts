@@ -1,5 +1,5 @@
 import { access } from "node:fs/promises";
-import { brokerMessageLimit } from "../options.ts";
+import { brokerMessageLimit } from "../client/options.ts";
 import type { ProducerOptions } from "../producer/options.ts";
 import { bytes } from "../schema/plain.ts";
 import type { Schema } from "../schema/schema.ts";

@@ -14,7 +14,7 @@ import {
 } from "@bufbuild/protobuf";
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import * as wellKnown from "@bufbuild/protobuf/wkt";
-import { isDescriptorSet } from "../schema/evolution/protobuf.ts";
+import { isDescriptorSet } from "../schema/protobuf/evolution.ts";
 import { withPackage } from "./optional-package.ts";
 import { UsageError } from "./usage.ts";
 

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { readFile } from "node:fs/promises";
 import process from "node:process";
-import { connect, type Message } from "../index.ts";
+import { connect, type Message } from "../entries/main.ts";
 import { now } from "../lib/time.ts";
 import { startBroker } from "../testing/start.ts";
 import { type Command, command } from "./command.ts";

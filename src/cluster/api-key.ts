@@ -1,5 +1,4 @@
-import { isAnswer } from "../protocol/other-generation.ts";
-import { CallFailure } from "../transport/call-failure.ts";
+import { CallFailure, isAnswer } from "../transport/call-failure.ts";
 import { authenticate } from "../wire/danube.ts";
 import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";

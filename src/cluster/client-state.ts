@@ -1,8 +1,8 @@
 import { createEventLog, type EventLog } from "../events.ts";
-import type { ResolvedOptions } from "../options.ts";
-import { newest, type ProtocolState } from "../protocol/protocol.ts";
+import { newest, type ProtocolState } from "../wire/generation.ts";
 import { type AddressResolver, createAddressResolver } from "./address-resolver.ts";
 import type { TokenState } from "./credentials.ts";
+import type { ClusterOptions } from "./options.ts";
 import { createSeeds, type Seeds } from "./seeds.ts";
 import { createTokenForm, type TokenForm } from "./token-form.ts";
 import type { CreationState } from "./topic-creations.ts";
@@ -21,7 +21,7 @@ export interface ClientState {
   readonly protocolState: ProtocolState;
 }
 
-export function createClientState(options: ResolvedOptions): ClientState {
+export function createClientState(options: ClusterOptions): ClientState {
   const { onEvent, seeds, apiKey } = options;
   return {
     events: createEventLog(onEvent),

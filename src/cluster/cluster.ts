@@ -1,13 +1,13 @@
 import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
 import { createSweeper, type Sweeper } from "../lib/sweeper.ts";
-import type { ResolvedOptions } from "../options.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { apiKeyTokens } from "./api-key.ts";
 import { type BrokerClient, createBrokerClient } from "./broker-client.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
 import { createCredentials, type Tokens, tokensOf } from "./credentials.ts";
 import { createLookup } from "./lookup.ts";
+import type { ClusterOptions } from "./options.ts";
 import { createOutageWatch, type OutageWatch } from "./outage-watch.ts";
 import { createOwnership, type Ownership } from "./ownership.ts";
 import type { Seeds } from "./seeds.ts";
@@ -29,22 +29,28 @@ export interface Cluster {
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
   readonly attemptTimeoutMs: number;
+  /** Closes all connections and stops the sweeper. Idempotent. */
+  close(): void;
 }
 
 /** How often what is unused is looked for, in milliseconds. */
 const sweepMs = 60_000;
 
-/** Puts the parts together. Does no I/O. `clientState`: shared with other clients of the same options. */
+/** Does no I/O. The requests of a Worker share `clientState`. `onConnect` is called before each new connection. */
 export function createCluster(
-  options: ResolvedOptions,
+  options: ClusterOptions,
   createTransport: CreateTransport,
   clientState: ClientState = createClientState(options),
+  onConnect?: () => void,
 ): Cluster {
   const { tls, proxy, interceptors, backoff, attemptTimeoutMs, createTimeoutMs, sendTimeoutMs } = options;
   const { seeds, events, tokenState, addressing, tokenForm: form, creationState } = clientState;
   const sweeper = createSweeper(sweepMs);
   const brokers: BrokerClient = createBrokerClient({
-    createTransport,
+    createTransport(url, transportOptions) {
+      onConnect?.();
+      return createTransport(url, transportOptions);
+    },
     // What a dial waits for is told before the time of the calls is over.
     transportOptions: {
       tls,
@@ -85,5 +91,9 @@ export function createCluster(
     sweeper,
     backoff,
     attemptTimeoutMs,
+    close() {
+      brokers.close();
+      sweeper.close();
+    },
   };
 }

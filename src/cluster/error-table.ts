@@ -1,6 +1,5 @@
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../errors.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { undecodable } from "../protocol/other-generation.ts";
 import { CallFailure, type FailureKind } from "../transport/call-failure.ts";
 import {
   Aborted,
@@ -19,6 +18,9 @@ import {
   Unimplemented,
 } from "../wire/code.ts";
 import { nameHint } from "./topic-name.ts";
+
+/** What the brokers' Protobuf decoder says of a request that it cannot read. */
+export const undecodable: RegExp = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
 // What each failure of each call means, and what recovery does about it. Brokers overload UNAVAILABLE,
 // PERMISSION_DENIED and ALREADY_EXISTS, so some rows go by the text, without regard to case or to what stands

@@ -4,7 +4,7 @@ import { now } from "../lib/time.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 
 /** Of a topic that is in the brokers' records, and is to be looked up to be found. */
-export const isRecorded: RegExp = /metadata was created/i;
+const isRecorded: RegExp = /metadata was created/i;
 
 /**
  * Lets one of a client's producers at a time create a topic. Brokers up to 0.15.1 that are asked twice before they have
@@ -18,6 +18,8 @@ export interface TopicCreations {
   attempt<T>(topic: string, work: () => Promise<T>, signal: AbortSignal): Promise<T>;
   /** A broker serves it: what is to be found of it is found. */
   served(topic: string): void;
+  /** Runs `work`, which receives a growing set of the topics and partitions that this client creates meanwhile. */
+  track<T>(work: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
 }
 
 /** Until when no other call creates a topic, in milliseconds since 1970: plain, for the requests of a Worker to share. */
@@ -32,6 +34,7 @@ const sweepFrom = 16;
 
 export function createTopicCreations(creationState: CreationState = new Map()): TopicCreations {
   const underWay = new Map<string, Promise<unknown>>();
+  const trackers = new Set<Set<string>>();
 
   // With so many, those whose time is over are looked for: not each time, for many topics may be created at once.
   let sweepAt = sweepFrom;
@@ -47,6 +50,12 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
       sweepAt = Math.max(sweepFrom, 2 * creationState.size);
     }
     creationState.set(topic, at + ms);
+  }
+
+  function onCreated(topic: string): void {
+    for (const created of trackers) {
+      created.add(topic);
+    }
   }
 
   return {
@@ -67,10 +76,12 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
         try {
           const created = await creation;
           creationState.delete(topic);
+          onCreated(topic);
           return created;
         } catch (reason) {
           if (reason instanceof CallFailure && isRecorded.test(reason.message)) {
             reserve(topic, settleMs);
+            onCreated(topic);
           } else {
             creationState.delete(topic);
           }
@@ -82,5 +93,10 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
       throw new CallFailure("refused", `${topic} is being created`);
     },
     served: (topic) => void creationState.delete(topic),
+    track(work) {
+      const created = new Set<string>();
+      trackers.add(created);
+      return work(created).finally(() => trackers.delete(created));
+    },
   };
 }

@@ -1,15 +1,16 @@
-import type { Danube } from "../danube.ts";
 import { closedError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { delay } from "../lib/sleep.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Producer } from "../producer/producer.ts";
-import type { Codec } from "../protocol/dialect.ts";
+import type { Producers } from "../producer/producers.ts";
+import type { Codec } from "../schema/encode.ts";
 import type { DeliveredMessage } from "../wire/consumer.ts";
 import { deadLetterAttributes } from "./dead-letter.ts";
 import { type Delivery, publicId } from "./delivery.ts";
 import type { Message } from "./message.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
+import type { Subscribe } from "./subscription.ts";
 
 /** Takes care of messages that could not be handled, as the option `deadLetter` has it. */
 export interface DeadLetters<T> {
@@ -25,7 +26,7 @@ const keeper = "danube-js";
 const countEveryMs = 60_000;
 
 export function createDeadLetters<T>(
-  danube: Pick<Danube, "createProducer" | "subscribe">,
+  client: { readonly producers: Producers; readonly subscribe: Subscribe },
   events: EventLog,
   { topic: from, subscription, deadLetter }: ResolvedSubscribeOptions,
 ): DeadLetters<T> | undefined {
@@ -47,10 +48,11 @@ export function createDeadLetters<T>(
   async function createProducer(key: string, message: DeliveredMessage): Promise<Producer<Uint8Array>> {
     try {
       const options = { topic, subscription: readers, name: keeper, create: { dispatch: "reliable" } } as const;
-      prepared ??= danube.subscribe(options).then((kept) => kept.close());
+      prepared ??= client.subscribe(options).then((kept) => kept.close());
       await prepared;
       const name = `${keeper}-${readers}`;
-      return await danube.createProducer({ topic, name, schema: asWritten(message), order: "none" });
+      const { producer } = await client.producers.create({ topic, name, schema: asWritten(message), order: "none" });
+      return producer;
     } catch (error) {
       prepared = undefined;
       producers.delete(key);

@@ -1,12 +1,10 @@
 import { DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
-import { callAs } from "../lib/caller-context.ts";
 import { EndSignal } from "../lib/end-signal.ts";
 import { expireAfter } from "../lib/expiry.ts";
 import { sleep } from "../lib/sleep.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { skipExpired } from "../tasks/deadlines.ts";
-import type { Tasks } from "../tasks/tasks.ts";
+import { callAs } from "./caller-context.ts";
 import type { DeadLetters } from "./dead-letters.ts";
 import { type Delivery, type DeliverySource, publicId } from "./delivery.ts";
 import { type InFlightListener, InFlightMessage } from "./in-flight-message.ts";
@@ -15,6 +13,8 @@ import { Reader } from "./reader.ts";
 import { ReceiveQueue } from "./receive-queue.ts";
 import { ReceivedMessage } from "./received-message.ts";
 import type { ReadOptions } from "./subscription.ts";
+import { skipExpired } from "./tasks/deadlines.ts";
+import type { Tasks } from "./tasks/tasks.ts";
 
 export const defaultRetries = 3;
 /** Messages of a non-reliable topic, whose broker does not wait for its consumers. */

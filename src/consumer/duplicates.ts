@@ -1,8 +1,8 @@
-import { createSequenceSet } from "../lib/sequence-set.ts";
 import { deduplicationAttribute } from "../producer/deduplication-id.ts";
+import { getsAll } from "../protocol/subscription-type.ts";
 import type { Delivery, DeliverySource } from "./delivery.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
-import { getsAll } from "./subscription-type.ts";
+import { createSequenceSet } from "./sequence-set.ts";
 
 /** 16 million messages of one producer, or 16,384 producers of a thousand: 2 MiB, and as much again for their names. */
 const handled = createSequenceSet(16_384);

@@ -1,6 +1,6 @@
-import { LoopResult } from "../lib/caller-context.ts";
 import { now } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
+import { LoopResult } from "./caller-context.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { InFlightMessage } from "./in-flight-message.ts";

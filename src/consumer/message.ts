@@ -1,6 +1,7 @@
-import type { Contents } from "../tasks/contents.ts";
-import type { ReplyOptions } from "../tasks/requester.ts";
+import type { SendOptions } from "../producer/options.ts";
+import type { Schema } from "../schema/schema.ts";
 import type { DeadLetter } from "./dead-letter.ts";
+import type { Contents } from "./tasks/contents.ts";
 
 /** When and why a message is to come again; see {@link Message.nack}. */
 export interface NackOptions {
@@ -51,4 +52,10 @@ export interface Message<T = Uint8Array> {
   readonly ack: () => void;
   /** The message is not handled: it comes again. The client keeps it until then, the broker is not told. */
   readonly nack: (options?: NackOptions) => void;
+}
+
+/** Options of `message.reply`. */
+export interface ReplyOptions<R = unknown> extends Pick<SendOptions, "attributes"> {
+  /** Encodes the reply. Nothing is registered. Default: bytes and strings as they are, other values as JSON. */
+  schema?: Schema<R, unknown> | undefined;
 }

@@ -2,13 +2,8 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
 import { withinTime } from "../cluster/within-time.ts";
-import type { Danube } from "../danube.ts";
-import { checkDispatch, warnOfClose, watchAcks, watchKeys } from "../diagnostics/advice.ts";
-import { explain } from "../diagnostics/explain.ts";
-import { type Finding, findingsOf } from "../diagnostics/findings.ts";
 import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
-import { messagesOfCaller } from "../lib/caller-context.ts";
 import { checkInteger, checkOptions } from "../lib/check.ts";
 import { isPlain } from "../lib/cross-realm.ts";
 import { expireAfter } from "../lib/expiry.ts";
@@ -16,15 +11,18 @@ import { lockstepStream } from "../lib/lockstep-stream.ts";
 import { delay } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
-import { schemaAsWritten } from "../schema/before-registry.ts";
+import type { Producers } from "../producer/producers.ts";
 import { prepare } from "../schema/encode.ts";
-import { createPayloadDecoder } from "../schema/payload-decoder.ts";
-import { createWriterSchemas, type WriterSchemas } from "../schema/writer-schemas.ts";
-import { forgetCheckpoint } from "../tasks/checkpoint.ts";
-import type { Tasks } from "../tasks/tasks.ts";
-import { deleteTemporary } from "../topic-admin/delete-subscription.ts";
+import { messagesOfCaller } from "./caller-context.ts";
 import { createDeadLetters, type DeadLetters } from "./dead-letters.ts";
+import { schemaAsWritten } from "./decoding/before-registry.ts";
+import { createPayloadDecoder } from "./decoding/payload-decoder.ts";
+import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
+import { deleteTemporary } from "./delete-subscription.ts";
 import type { Delivery } from "./delivery.ts";
+import { checkDispatch, warnOfClose, watchAcks, watchKeys } from "./diagnostics/advice.ts";
+import { explain } from "./diagnostics/explain.ts";
+import { type Finding, findingsOf } from "./diagnostics/findings.ts";
 import { Dispatcher, type DispatcherHost } from "./dispatcher.ts";
 import { Duplicates } from "./duplicates.ts";
 import { batchesOf, messagesOf } from "./loops.ts";
@@ -33,21 +31,27 @@ import { createPartitionConsumer } from "./partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionListener, PartitionOptions } from "./partition/ports.ts";
 import type { createRepairedConsumer } from "./repair/repaired-consumer.ts";
 import { run } from "./run.ts";
-import type { StopSubscriptionOptions, Subscription, SubscriptionStatus } from "./subscription.ts";
+import type { StopSubscriptionOptions, Subscribe, Subscription, SubscriptionStatus } from "./subscription.ts";
+import type { CancelWatch } from "./tasks/cancel-watch.ts";
+import { forgetCheckpoint } from "./tasks/checkpoint.ts";
+import type { Tasks } from "./tasks/tasks.ts";
 import { TopicConsumers } from "./topic-consumers.ts";
 
 /** The parts that the subscriptions of a client share. */
-export interface SubscriptionContext extends Pick<PartitionOptions, "lock" | "clientClosing" | "telemetry"> {
-  cluster: Cluster;
-  tasks: Tasks;
-  danube: Pick<Danube, "createProducer" | "subscribe">;
-  /** The subscriptions that are open. */
-  open: Set<Pick<Subscription, "close" | "status"> & { findings(stuckAfterMs: number): Finding[] }>;
-  /** The client's connections are needed until this has settled. */
-  tidy(work: Promise<unknown>): void;
-  /** In runtimes that have an administration of brokers. */
-  repaired?: typeof createRepairedConsumer | undefined;
+export interface SubscriptionContext extends Pick<PartitionOptions, "lock" | "clientClosing" | "onAcknowledge"> {
+  readonly cluster: Cluster;
+  readonly tasks: Tasks;
+  readonly producers: Producers;
+  readonly subscribe: Subscribe;
+  readonly open: Set<TrackedSubscription>;
+  /** Keeps the client's connections open until `work` has settled. */
+  keepOpenUntil(work: Promise<unknown>): void;
+  /** Only on runtimes that have the admin API. */
+  readonly createRepairedConsumer?: typeof createRepairedConsumer | undefined;
 }
+
+/** An open subscription, as its client sees it. */
+export type TrackedSubscription = Pick<OpenSubscription<unknown>, "options" | "close" | "status" | "findings">;
 
 const defaultCloseMs = 20_000;
 /** The least time for each last step of `close`: aborted handlers, acknowledgements, the end of the streams. */
@@ -70,7 +74,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   readonly #dispatcher = new Dispatcher<T>(this);
   readonly #writers: WriterSchemas | undefined;
   #duplicates: Duplicates | undefined;
-  #cancels: ReturnType<Tasks["watch"]> | undefined;
+  #cancels: CancelWatch | undefined;
   #arrived = 0;
   #missed = 0;
   /** From `stop()` until the program reads again. */
@@ -81,13 +85,13 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.context = context;
     this.events = context.cluster.events;
     this.options = options;
-    this.deadLetters = createDeadLetters<T>(context.danube, this.events, options);
+    this.deadLetters = createDeadLetters<T>(context, this.events, options);
     this.#writers = createWriterSchemas(context.cluster, options.schema);
   }
 
   /** Resolves when the streams of all partitions are open. */
   async open(): Promise<Subscription<T>> {
-    const { cluster, tidy, open, clientClosing: closing } = this.context;
+    const { cluster, keepOpenUntil, open, clientClosing: closing } = this.context;
     const { topic, schema, deadLetter, ack, create, createTimeoutMs: timeoutMs, signal } = this.options;
     try {
       await withinTime(cluster, { name: `subscribe to ${topic}`, timeoutMs, closing, signal }, async (signal) => {
@@ -105,7 +109,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       }
     } catch (error) {
       // In the background: a caller that gave up does not wait for brokers. Messages that come meanwhile are for the next subscription.
-      tidy(this.#consumers.close().then(() => this.#leave()));
+      keepOpenUntil(this.#consumers.close().then(() => this.#leave()));
       this.#withDuplicates().pause(true);
       const { cause } = error as DanubeError;
       throw isDanubeError(cause) && cause.code === "TOPIC_NOT_FOUND" ? cause : error;
@@ -117,11 +121,11 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     if (ack === "manual") {
       void this.#consumers.following.during((signal) => watchAcks(this.#dispatcher, signal));
     }
-    return this.#asGiven();
+    return this.#publicObject();
   }
 
-  /** As the program gets it: every member may be taken out of the object. */
-  #asGiven(): Subscription<T> {
+  /** What `subscribe` resolves with. Its members do not use `this`, so that callers can destructure it. */
+  #publicObject(): Subscription<T> {
     const { topic, subscription, name } = this.options;
     const [dispatcher, consumers] = [this.#dispatcher, this.#consumers];
     return {
@@ -146,21 +150,24 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   }
 
   consumerOf(partition: number | undefined): PartitionConsumer {
-    const { cluster, lock, clientClosing, telemetry, repaired } = this.context;
+    const { cluster, lock, clientClosing, onAcknowledge, createRepairedConsumer } = this.context;
     const { topic, subscription, isNameUnique, type, keys, admin, sharedStorage } = this.options;
     const topicName = nameAtBroker(topic, partition);
     const name = partition === undefined ? this.options.name : `${this.options.name}-${partition}`;
     const names = { topic, partition, topicName, subscription, name };
-    const options = { isNameUnique, type, keys, lock, clientClosing, telemetry, listener: this, ...names };
-    if (admin && !repaired) {
+    const options = { isNameUnique, type, keys, lock, clientClosing, onAcknowledge, listener: this, ...names };
+    if (admin && !createRepairedConsumer) {
       this.events.warn("ADMIN_FAILED", `${topic}: "admin" repairs subscriptions on Node, Deno and Bun only`);
     }
-    return (admin && repaired?.(cluster, options, admin, sharedStorage)) ?? createPartitionConsumer(cluster, options);
+    return (
+      (admin && createRepairedConsumer?.(cluster, options, admin, sharedStorage)) ??
+      createPartitionConsumer(cluster, options)
+    );
   }
 
   onDelivery(delivery: Delivery): void {
     this.#arrived++;
-    this.#cancels ??= this.context.tasks.watch();
+    this.#cancels ??= this.context.tasks.createCancelWatch();
     this.#cancels.add(delivery);
     if (this.#writers) {
       this.#writers.whenKnown(delivery.message, () => this.#withDuplicates().admit(delivery));
@@ -222,7 +229,9 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       this.#stop();
       this.#closed = this.#finish(timeoutMs);
       // These go on beyond the time of close().
-      this.context.tidy(this.#closed.then(() => Promise.all([this.deadLetters?.close?.(), this.#consumers.close()])));
+      this.context.keepOpenUntil(
+        this.#closed.then(() => Promise.all([this.deadLetters?.close?.(), this.#consumers.close()])),
+      );
     }
     await this.#closed;
   }
@@ -246,7 +255,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       const { signal } = this.#pause;
       const left = this.#consumers.each((one) => one.leave(signal, () => this.#dispatcher.inFlight.size > 0));
       if (isKeyShared) {
-        this.context.tidy(this.#drain(left));
+        this.context.keepOpenUntil(this.#drain(left));
       }
     }
   }

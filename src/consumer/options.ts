@@ -1,8 +1,11 @@
 import type { Admin } from "../admin/admin.ts";
+import { checkAdmin } from "../admin/check-admin.ts";
+import { checkPosition, type Position } from "../admin/seek.ts";
 import { checkTopic } from "../cluster/topic-name.ts";
 import { maxPartitions } from "../cluster/topic-shape.ts";
 import {
   checkBoolean,
+  checkGiven,
   checkInteger,
   checkNonEmptyString,
   checkOneOf,
@@ -10,12 +13,11 @@ import {
   checkSignal,
   describe,
 } from "../lib/check.ts";
-import { type Dispatch, dispatchOfIntent, type Intent } from "../producer/dispatch.ts";
-import { checkDecoder } from "../schema/payload-decoder.ts";
+import { type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
+import { getsAll, type SubscriptionType, subscriptionTypes } from "../protocol/subscription-type.ts";
 import type { PayloadDecoder } from "../schema/schema.ts";
-import { checkPosition, type Position } from "../topic-admin/seek.ts";
+import { checkDecoder } from "./decoding/payload-decoder.ts";
 import type { Message } from "./message.ts";
-import { getsAll, type SubscriptionType, subscriptionTypes } from "./subscription-type.ts";
 
 /** The part of a topic's partitions that is this process': those whose number leaves `share` when it is divided by `of`. */
 export interface PartitionShare {
@@ -102,12 +104,42 @@ export function resolveSubscribeOptions<T>(
   defaults: { createTimeoutMs: number },
 ): ResolvedSubscribeOptions {
   const given = (options ?? {}) as SubscribeOptions<unknown>;
-  const { topic, subscription, type = "shared", partitions, schema, ack = "auto", deadLetter, create, signal } = given;
-  const { createTimeoutMs = defaults.createTimeoutMs, admin, sharedStorage = false, from = "next" } = given;
-  const { name = getsAll(type) ? subscription : `${subscription}-${crypto.randomUUID()}`, keys = [] } = given;
-  const { temporary = false } = given;
-  const consumer = { temporary, topic, subscription, type, name, keys, partitions, schema, ack, deadLetter };
-  const all = { ...consumer, from, admin, sharedStorage, create, createTimeoutMs, signal };
+  const {
+    topic,
+    subscription,
+    type = "shared",
+    name = getsAll(type) ? subscription : `${subscription}-${crypto.randomUUID()}`,
+    keys = [],
+    partitions,
+    schema,
+    ack = "auto",
+    deadLetter,
+    from = "next",
+    temporary = false,
+    admin,
+    sharedStorage = false,
+    create,
+    createTimeoutMs = defaults.createTimeoutMs,
+    signal,
+  } = given;
+  const all = {
+    topic,
+    subscription,
+    type,
+    name,
+    keys,
+    partitions,
+    schema,
+    ack,
+    deadLetter,
+    from,
+    temporary,
+    admin,
+    sharedStorage,
+    create,
+    createTimeoutMs,
+    signal,
+  };
   checkOptions("the options of subscribe()", options, Object.keys(all satisfies Record<keyof typeof given, unknown>));
   checkTopic(topic);
   checkNonEmptyString("subscription", subscription);
@@ -123,7 +155,11 @@ export function resolveSubscribeOptions<T>(
   if (deadLetter !== undefined && typeof deadLetter !== "function") {
     checkDeadLetter(deadLetter, topic);
   }
-  checkAdmin(admin, sharedStorage);
+  checkGiven(checkAdmin, { admin });
+  checkBoolean("sharedStorage", sharedStorage);
+  if (sharedStorage && !admin) {
+    throw new TypeError('"sharedStorage" needs "admin"');
+  }
   if (schema !== undefined) {
     checkDecoder(schema);
   }
@@ -151,16 +187,6 @@ function checkKeys(keys: readonly string[], type: SubscriptionType): void {
     throw new TypeError('"keys" must be an array of keys or patterns, or be left out');
   }
   [...keys].forEach((key, i) => void checkNonEmptyString(`keys[${i}]`, key));
-}
-
-export function checkAdmin(admin: Admin | undefined, sharedStorage: boolean = false): void {
-  if (admin !== undefined && typeof admin?.subscriptions?.unsubscribe !== "function") {
-    throw new TypeError(`"admin" must be what connectAdmin() gives, not ${describe(admin)}`);
-  }
-  checkBoolean("sharedStorage", sharedStorage);
-  if (sharedStorage && !admin) {
-    throw new TypeError('"sharedStorage" needs "admin"');
-  }
 }
 
 function checkDeadLetter(deadLetter: unknown, topic: string): void {

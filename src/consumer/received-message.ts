@@ -1,13 +1,13 @@
 import { toBase64 } from "../lib/base64.ts";
 import { checkInteger, checkOptions, checkString } from "../lib/check.ts";
-import type { DecodePayload } from "../schema/payload-decoder.ts";
-import { checkpointOf } from "../tasks/checkpoint.ts";
-import type { Contents } from "../tasks/contents.ts";
-import type { Tasks } from "../tasks/tasks.ts";
 import { attribute } from "../wire/tasks.ts";
 import { type DeadLetter, readDeadLetter } from "./dead-letter.ts";
+import type { DecodePayload } from "./decoding/payload-decoder.ts";
 import { type Delivery, offsetOf, publicId } from "./delivery.ts";
 import type { Message, NackOptions } from "./message.ts";
+import { checkpointOf } from "./tasks/checkpoint.ts";
+import type { Contents } from "./tasks/contents.ts";
+import type { Tasks } from "./tasks/tasks.ts";
 
 /** The in-flight message, which hears what the program says. */
 export interface Attempt<T> {

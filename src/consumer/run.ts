@@ -1,14 +1,14 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { callAs } from "../lib/caller-context.ts";
 import { checkFunction, checkInteger, checkOneOf } from "../lib/check.ts";
 import { createInFlightWindow, type InFlightItem } from "../lib/in-flight.ts";
 import { sleep } from "../lib/sleep.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
-import { skipExpired } from "../tasks/deadlines.ts";
+import { callAs } from "./caller-context.ts";
 import { type Delivery, publicId } from "./delivery.ts";
 import { type Dispatcher, defaultRetries, retryDelayMs } from "./dispatcher.ts";
 import { checkReadOptions } from "./reader.ts";
 import type { Handler, HandlerContext, RunOptions, RunResult } from "./subscription.ts";
+import { skipExpired } from "./tasks/deadlines.ts";
 
 /** Messages of other keys are looked for behind so many that wait for theirs. */
 const maxWaiting = 1_000;

@@ -1,7 +1,8 @@
 import type { DanubeError } from "../errors.ts";
+import type { SubscriptionType } from "../protocol/subscription-type.ts";
 import type { BrokerDiagnosis } from "../wire/topic-admin.ts";
 import type { Message } from "./message.ts";
-import type { SubscriptionType } from "./subscription-type.ts";
+import type { SubscribeOptions } from "./options.ts";
 
 /** When reading ends. Without any of them it goes on until `stop()` or `close()`. */
 export interface ReadOptions {
@@ -198,3 +199,6 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   /** `close()`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
+
+/** `Danube.subscribe`, for the parts of a client that use it. */
+export type Subscribe = <T = Uint8Array>(options: SubscribeOptions<T>) => Promise<Subscription<T>>;

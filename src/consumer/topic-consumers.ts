@@ -1,17 +1,17 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import type { TopicShape } from "../cluster/topic-shape.ts";
-import type { Danube } from "../danube.ts";
 import { DanubeError } from "../errors.ts";
 import { EndSignal } from "../lib/end-signal.ts";
 import type { KeyedLock } from "../lib/keyed-lock.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
-import { createWithIntent } from "../topic-admin/intents.ts";
-import { setStartPosition } from "../topic-admin/start-position.ts";
+import { createWithIntent } from "../producer/intents.ts";
+import type { Producers } from "../producer/producers.ts";
 import type { CallFailure } from "../transport/call-failure.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { PartitionConsumer } from "./partition/ports.ts";
+import { setStartPosition } from "./start-position.ts";
 
 /** How often a subscription looks whether its topic exists, and whether partitions were added. */
 const [missingPollMs, partitionsPollMs] = [500, 60_000];
@@ -25,7 +25,7 @@ let creations = 0;
 
 /** The subscription, as its consumers see it. */
 interface TopicHost {
-  readonly context: { cluster: Cluster; danube: Pick<Danube, "createProducer">; lock: KeyedLock };
+  readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
   consumerOf(partition: number | undefined): PartitionConsumer;
 }
@@ -99,7 +99,7 @@ export class TopicConsumers {
 
   /** How the topic exists, as soon as it does. */
   async #existing(signal: AbortSignal): Promise<TopicShape> {
-    const { cluster, danube, lock } = this.#host.context;
+    const { cluster, producers, lock } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
     const warn = (words: string) => cluster.events.warn("TOPIC_MISSING", `${topic} ${words}`);
     const isFirst = this.#state === "opening";
@@ -116,12 +116,9 @@ export class TopicConsumers {
           warn("is gone, with its messages, since its broker was restarted: it is created again");
         }
         const { intent, ...wanted } = { ...create, topic };
-        // Without an intent, brokers create topics for producers only.
         const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createShare * createTimeoutMs) };
         await lock(`create ${creations++ % maxCreations}`, signal, async () =>
-          intent
-            ? createWithIntent(cluster, { ...wanted, intent }, signal)
-            : (await danube.createProducer(options)).close(),
+          intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : producers.createTopic(options),
         );
         continue;
       }

@@ -1,4 +1,4 @@
-import { canEnterContexts } from "../lib/caller-context.ts";
+import { canEnterContexts } from "../consumer/caller-context.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 
 /** What the SDK for Node keeps its contexts in. */

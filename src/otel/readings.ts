@@ -1,7 +1,7 @@
+import type { Danube } from "../client/danube.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
-import type { Danube } from "../danube.ts";
 import { now } from "../lib/time.ts";
 import { placeAttributes } from "./conventions.ts";
 import type { Measurement, Source } from "./sources.ts";

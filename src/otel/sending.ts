@@ -1,5 +1,5 @@
 import { isDanubeError } from "../errors.ts";
-import type { SentMessage } from "../telemetry.ts";
+import type { SentMessage } from "../producer/hooks.ts";
 import type { OperationEnd } from "./operations.ts";
 import type { Outbox } from "./readings.ts";
 

@@ -1,12 +1,13 @@
 import type { Target } from "../cluster/connection-pool.ts";
 import type { CreatedProducer, Limits, WantedProducer } from "../protocol/dialect.ts";
-import { isAnswer } from "../protocol/other-generation.ts";
-import { newest, type Protocol } from "../protocol/protocol.ts";
-import type { RegistryPart } from "../schema/registry-part.ts";
-import type { ResolvedSchema } from "../schema/resolve.ts";
+import type { Protocol } from "../protocol/protocol.ts";
+import type { RegistryClient } from "../registry/registry-client.ts";
+import type { ResolvedSchema } from "../registry/resolve.ts";
 import type { Schema } from "../schema/schema.ts";
+import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { SchemaReference } from "../wire/danube.ts";
+import { newest } from "../wire/generation.ts";
 
 /** CreateProducer for one producer (of each of its partitions), in whatever dialect the broker understands. */
 export type CreateProducerCall = (target: Target, wanted: WantedProducer, limits: Limits) => Promise<CreatedProducer>;
@@ -15,7 +16,7 @@ export type CreateProducerCall = (target: Target, wanted: WantedProducer, limits
 export function createProducerCall(
   protocol: Protocol,
   schema: Schema<never, unknown>,
-  registry?: RegistryPart,
+  registry?: RegistryClient,
 ): CreateProducerCall {
   let known: ResolvedSchema | undefined;
   return (target, wanted, limits) =>

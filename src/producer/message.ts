@@ -1,6 +1,6 @@
 import { withDigits } from "../lib/bigint-json.ts";
 import { createBufferPool, type PooledBuffer } from "../lib/buffer-pool.ts";
-import type { Codec } from "../protocol/dialect.ts";
+import type { Codec } from "../schema/encode.ts";
 import { encode } from "../schema/encode.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import {

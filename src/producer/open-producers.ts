@@ -1,20 +1,19 @@
-import type { OwnedProducer } from "./create-producer.ts";
 import type { CloseOptions } from "./options.ts";
 import type { ProducerStatus } from "./producer.ts";
+import type { ProducerHandle } from "./producer-handle.ts";
 
-/** What a client has to do with a producer that is open. */
 interface OpenProducer {
   status(): ProducerStatus;
   close(options?: CloseOptions): Promise<void>;
 }
 
 /**
- * The open producers of a client. One that the program has lost is not kept for the client's sake: programs make some in each request and
- * close none. While it has messages, and for a minute or two after, the sweeper holds it.
+ * The open producers of a client, held weakly: some applications create one for each request and close none. The
+ * sweeper keeps a producer alive while it has messages, and for a minute or two afterwards.
  */
 export interface OpenProducers {
-  /** `leave` is called when it is closed, or was lost. `keep`: it is not to be lost. */
-  add(owned: OwnedProducer, leave: () => void, keep: boolean): void;
+  /** `releaseAccess` is called when the producer is closed or garbage-collected. */
+  add(handle: ProducerHandle, releaseAccess: () => void): void;
   all(): OpenProducer[];
 }
 
@@ -22,50 +21,40 @@ interface Reference {
   deref(): OpenProducer | undefined;
 }
 
-/** Tells of producers that the program has lost. Some runtimes have none. */
-export function createLostProducers(): LostProducers {
-  return globalThis.FinalizationRegistry && new FinalizationRegistry<Departure>((depart) => depart());
-}
+/** The unused parameter lets a producer keep its entry alive, through the listener that passes it. */
+type Cleanup = (member?: OpenProducer) => void;
 
-export type LostProducers = FinalizationRegistry<Departure> | undefined;
-
-/** Without `lost` none is lost: in Workers, which tell of it outside of any request, and whose producers go with their request anyway. */
-export function createOpenProducers(lost?: LostProducers): OpenProducers {
+/** With `holdWeakly` false, or without `FinalizationRegistry`, producers stay until they are closed. */
+export function createOpenProducers(holdWeakly: boolean): OpenProducers {
   const members = new Set<Reference>();
+  const collected = holdWeakly && globalThis.FinalizationRegistry ? new FinalizationRegistry(runCleanup) : undefined;
   return {
-    add({ status, producer: { close }, topicProducers, onClosed }, leave, keep) {
+    add({ status, producer: { close }, parts, onClosed }, releaseAccess) {
       const member: OpenProducer = { status, close };
-      const reference: Reference = keep || !lost ? { deref: () => member } : new WeakRef(member);
-      const depart = departure(
-        members,
-        reference,
-        leave,
-        topicProducers.all.map((one) => one.leave),
-      );
+      // An exclusive producer keeps others out until it is closed.
+      const isWeak = collected && parts.options.access !== "exclusive";
+      const reference: Reference = isWeak ? new WeakRef(member) : { deref: () => member };
+      const releases = [releaseAccess, ...parts.topicProducers.all.map(({ leave }) => leave)];
+      const cleanup = createCleanup(members, reference, releases);
       members.add(reference);
-      // Called once more after it was closed, which does nothing.
-      lost?.register(member, depart);
-      onClosed(() => depart(member));
+      // A closed producer is cleaned up again when it is collected, which does nothing.
+      collected?.register(member, cleanup);
+      onClosed(() => cleanup(member));
     },
-    all: () => [...members].flatMap((one) => one.deref() ?? []),
+    all: () => [...members].flatMap((reference) => reference.deref() ?? []),
   };
 }
 
-/** `member`: not looked at, but so the producer, which has who calls this, has the member, which lives as long. */
-type Departure = (member?: OpenProducer) => void;
-
-/** Made where nothing of the producer is in reach, or it would hold it. */
-function departure(
-  members: Set<Reference>,
-  reference: Reference,
-  leave: () => void,
-  leaves: readonly (() => void)[],
-): Departure {
+/** A top-level function, because a closure created in `add` would keep the producer alive. */
+function createCleanup(members: Set<Reference>, reference: Reference, releases: readonly (() => void)[]): Cleanup {
   return () => {
     members.delete(reference);
-    leave();
-    for (const leave of leaves) {
-      leave();
+    for (const release of releases) {
+      release();
     }
   };
+}
+
+function runCleanup(cleanup: Cleanup): void {
+  cleanup();
 }

@@ -1,8 +1,7 @@
 import type { Admin } from "../admin/admin.ts";
+import { checkAdmin } from "../admin/check-admin.ts";
 import { checkTopic } from "../cluster/topic-name.ts";
 import { maxPartitions } from "../cluster/topic-shape.ts";
-import { DanubeError, inFullEntries } from "../errors.ts";
-import { bunBuildHint } from "../lib/bun-build-hint.ts";
 import {
   checkBoolean,
   checkFunction,
@@ -13,11 +12,19 @@ import {
   checkOptions,
   checkSignal,
   checkString,
+  describe,
 } from "../lib/check.ts";
+import {
+  checkDispatch,
+  type Dispatch,
+  dispatchOfIntent,
+  type Intent,
+  type ReliableDispatch,
+} from "../protocol/dispatch.ts";
+import { subscriptionTypes } from "../protocol/subscription-type.ts";
 import { anything } from "../schema/plain.ts";
 import { checkSchema, type Schema } from "../schema/schema.ts";
 import type { Access } from "./access.ts";
-import { checkDispatch, type Dispatch, type Intent, type ReliableDispatch } from "./dispatch.ts";
 import type { Payload } from "./message.ts";
 import { defaultRoute, type Route } from "./routing.ts";
 
@@ -82,8 +89,8 @@ export interface ProducerOptions<T = Payload> {
    */
   dispatch?: Dispatch | ReliableDispatch | undefined;
   /**
-   * Creates the topic with an intent, if it does not exist. That needs Danube 0.17, and the permission `ManageTopic`. In the entry points that have
-   * `subscribe`. With `false`, a topic that does not exist is `TOPIC_NOT_FOUND`, also when it is deleted later.
+   * Creates the topic with an intent, if it does not exist. That needs Danube 0.17, and the permission `ManageTopic`.
+   * With `false`, a topic that does not exist is `TOPIC_NOT_FOUND`, also when it is deleted later.
    */
   create?: { intent: Intent } | false | undefined;
   /**
@@ -91,7 +98,8 @@ export interface ProducerOptions<T = Payload> {
    * nothing for one that comes after them. Those that are missing are created; consumers that run are not disturbed. The topic is reliable then.
    *
    * If the topic was there before, it is up to the brokers whether the client can see what is missing: they tell it from Danube 0.17 on, and earlier ones with
-   * `admin`. Otherwise there is a warning, `SUBSCRIPTION_MISSING`. An empty array says that nothing has to wait. On Node, Deno and Bun.
+   * `admin`. Otherwise there is a warning, `SUBSCRIPTION_MISSING`. An empty array says that nothing has to wait. Not available in the publish-only
+   * entry points.
    */
   subscriptions?: readonly ProducerSubscription[] | undefined;
   /** What `connectAdmin` gives, to look for `subscriptions`. */
@@ -151,7 +159,7 @@ export interface SendOptions {
   signal?: AbortSignal | undefined;
   /** Time limit of this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
   timeoutMs?: number | undefined;
-  /** Consumers skip the message so many milliseconds after this call. This and the next two are in the entry points that have `subscribe`. */
+  /** Consumers skip the message so many milliseconds after this call. */
   ttlMs?: number | undefined;
   /** The piece of work that the message belongs to, for `danube.cancel`. Use a new id for each. */
   task?: string | undefined;
@@ -167,7 +175,9 @@ export interface ResolvedProducerOptions {
   schema: Schema<never, unknown>;
   partitions: number | undefined;
   grow: boolean;
-  create?: ProducerOptions["create"];
+  create: ProducerOptions["create"];
+  subscriptions: ProducerOptions["subscriptions"];
+  admin: Admin | undefined;
   route: Route;
   dispatch: Dispatch | undefined;
   /** For brokers that want it. */
@@ -184,19 +194,33 @@ export interface ResolvedProducerOptions {
   signal: AbortSignal | undefined;
 }
 
-export const sendNames: readonly (keyof SendOptions)[] = ["attributes", "key", "signal", "timeoutMs"];
-
 export function resolveProducerOptions<T>(
   options: ProducerOptions<T>,
   defaults: { createTimeoutMs: number; sendTimeoutMs: number },
 ): ResolvedProducerOptions {
-  // Looked at before it is checked, so that the names of the options stand in one place.
-  const given: ProducerOptions<T> = options ?? {};
-  const { topic, name = "danube-js", dispatch, access = "shared", order = "partition" } = given;
-  const { resend = "always", deduplicate = false, signal } = given;
-  const { maxInFlight = 256, maxQueuedMessages = 65_536, maxQueuedBytes = 64 * 1024 * 1024 } = given;
-  const { createTimeoutMs = defaults.createTimeoutMs, sendTimeoutMs = defaults.sendTimeoutMs } = given;
-  const { schema = anything, partitions, grow = false, route = defaultRoute() } = given;
+  const {
+    topic,
+    name = "danube-js",
+    schema = anything,
+    partitions,
+    grow = false,
+    route = defaultRoute(),
+    dispatch,
+    create,
+    subscriptions,
+    admin,
+    access = "shared",
+    order = "partition",
+    resend = "always",
+    deduplicate = false,
+    maxInFlight = 256,
+    maxQueuedMessages = 65_536,
+    maxQueuedBytes = 64 * 1024 * 1024,
+    createTimeoutMs = defaults.createTimeoutMs,
+    sendTimeoutMs = defaults.sendTimeoutMs,
+    signal,
+    // `checkOptions` rejects missing options, with their names.
+  } = options ?? ({} as typeof options);
   const all = {
     topic,
     name,
@@ -215,21 +239,11 @@ export function resolveProducerOptions<T>(
     createTimeoutMs,
     sendTimeoutMs,
     signal,
-    create: given.create,
-    subscriptions: undefined,
-    admin: undefined,
+    create,
+    subscriptions,
+    admin,
   } satisfies Record<keyof ProducerOptions, unknown>;
   checkOptions("the options of createProducer()", options, Object.keys(all));
-  if (given.create) {
-    throw inFullEntries('"create"');
-  }
-  if (given.subscriptions) {
-    // Where there are some, publish-first/ has taken them out.
-    throw new DanubeError(
-      "UNSUPPORTED",
-      `"subscriptions" needs Node, Deno or Bun; or \`danube subscriptions create\`${bunBuildHint}`,
-    );
-  }
   checkTopic(topic);
   checkNonEmptyString("name", name);
   checkSchema(schema);
@@ -238,28 +252,74 @@ export function resolveProducerOptions<T>(
   }
   checkGiven(checkBoolean, { grow, deduplicate });
   checkFunction("route", route);
-  const retention =
-    (dispatch as Partial<ReliableDispatch> | null | undefined)?.type === "reliable"
-      ? (dispatch as ReliableDispatch)
-      : undefined;
-  if (dispatch !== undefined && !retention) {
-    checkDispatch(dispatch);
-  }
   checkOneOf("access", access, ["shared", "exclusive"]);
   checkOneOf("order", order, ["partition", "key", "none"]);
   checkOneOf("resend", resend, ["always", "never"]);
   checkGiven(checkInteger, { maxInFlight, maxQueuedMessages, maxQueuedBytes, createTimeoutMs, sendTimeoutMs });
   checkGiven(checkSignal, { signal });
-  return {
-    ...all,
-    schema,
-    dispatch: retention?.type ?? (dispatch as Dispatch),
-    retention,
-  };
+  checkGiven(checkSubscriptions, { subscriptions });
+  checkGiven(checkAdmin, { admin });
+  if (create) {
+    checkOptions('"create"', create, ["intent"]);
+  }
+  return { ...all, schema, ...resolveDispatch(options) };
 }
 
+/** An intent implies its dispatch, and `subscriptions` imply reliable dispatch. */
+function resolveDispatch({
+  dispatch: given,
+  create,
+  subscriptions,
+}: Pick<ProducerOptions, "dispatch" | "create" | "subscriptions">): Pick<
+  ResolvedProducerOptions,
+  "dispatch" | "retention"
+> {
+  const retention = typeof given === "object" && given?.type === "reliable" ? given : undefined;
+  let dispatch = retention?.type ?? (given as Dispatch | undefined);
+  if (dispatch !== undefined) {
+    checkDispatch(dispatch);
+  }
+  if (create) {
+    dispatch = dispatchOfIntent(create.intent, dispatch);
+  }
+  if (subscriptions && dispatch === "non-reliable") {
+    throw new TypeError('"subscriptions" needs dispatch "reliable": brokers keep nothing for those of other topics');
+  }
+  return { dispatch: subscriptions?.length ? "reliable" : dispatch, retention };
+}
+
+function checkSubscriptions(name: string, subscriptions: unknown): void {
+  if (!Array.isArray(subscriptions)) {
+    throw new TypeError(`"${name}" must be an array, as [{ name: "billing" }], not ${describe(subscriptions)}`);
+  }
+  const names = new Set<string>();
+  for (const [i, subscription] of subscriptions.entries()) {
+    const path = `${name}[${i}]`;
+    checkOptions(`"${path}"`, subscription, ["name", "type"]);
+    checkNonEmptyString(`${path}.name`, subscription.name);
+    if (subscription.type !== undefined) {
+      checkOneOf(`${path}.type`, subscription.type, subscriptionTypes);
+    }
+    if (names.has(subscription.name)) {
+      throw new TypeError(`"${name}" has ${describe(subscription.name)} twice`);
+    }
+    names.add(subscription.name);
+  }
+}
+
+const sendOptionNames: readonly (keyof SendOptions)[] = [
+  "attributes",
+  "key",
+  "signal",
+  "timeoutMs",
+  "ttlMs",
+  "task",
+  "parent",
+];
+
+/** `withTaskAttributes` validates `ttlMs`, `task` and `parent`. */
 export function checkSendOptions(options: SendOptions): void {
-  checkOptions("the options of send()", options, sendNames);
+  checkOptions("the options of send()", options, sendOptionNames);
   const { attributes, key, signal, timeoutMs } = options;
   if (attributes !== undefined) {
     // What is iterable (a Map, Headers, an array) would lose its entries in silence.

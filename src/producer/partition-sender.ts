@@ -1,5 +1,7 @@
 import { abortable } from "../cluster/abortable.ts";
+import type { BrokerCall } from "../cluster/broker-call.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { brokerUrlOf } from "../cluster/connection-pool.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
 import { recover } from "../cluster/recovery.ts";
 import { DanubeError, withOutcome } from "../errors.ts";
@@ -7,7 +9,8 @@ import { createInFlightWindow } from "../lib/in-flight.ts";
 import { nextMicrotask } from "../lib/next-microtask.ts";
 import { now } from "../lib/time.ts";
 import { maxTimeoutMs } from "../transport/broker-transport.ts";
-import { isFor, readdressed, release, sizeOf } from "./message.ts";
+import type { SendAttemptHook, SentMessage } from "./hooks.ts";
+import { isFor, type MessageId, readdressed, release, sizeOf } from "./message.ts";
 import type { Order, Resend } from "./options.ts";
 import type { MessageSender, QueueEntry } from "./queue-entry.ts";
 import type { BrokerProducer, TopicProducer } from "./topic-producer.ts";
@@ -18,6 +21,7 @@ export interface PartitionSenderOptions {
   resend: Resend;
   maxInFlight: number;
   maxMessageBytes: number;
+  onSendAttempt: SendAttemptHook | undefined;
 }
 
 /**
@@ -34,12 +38,17 @@ export function createPartitionSender(
   topicProducer: TopicProducer,
   options: PartitionSenderOptions,
 ): PartitionSender {
-  const { topic, order, resend, maxInFlight, maxMessageBytes } = options;
+  const { topic, order, resend, maxInFlight, maxMessageBytes, onSendAttempt } = options;
   const { brokers, events, backoff } = cluster;
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
   // Since when messages were given up to a producer that has acknowledged none meanwhile.
   let doubt: { producer: BrokerProducer; since: number } | undefined;
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
+
+  function createCall(entry: QueueEntry): Pick<BrokerCall<unknown>, "begin" | "cancel"> {
+    onSendAttempt?.(describeAttempt(entry));
+    return brokers.call(entry);
+  }
 
   function acknowledged(entry: QueueEntry): void {
     doubt = undefined;
@@ -61,7 +70,7 @@ export function createPartitionSender(
     const producer = topicProducer.current();
     if (producer && isFor(entry.message, producer.address, producer.codec)) {
       entry.producer = producer;
-      const call = brokers.call(entry);
+      const call = createCall(entry);
       // Before it begins: on the way there are functions of the user's, who may give the message up.
       entry.call = call;
       call.begin();
@@ -131,7 +140,7 @@ export function createPartitionSender(
       entry.before = entry.outcome;
       await abortable(entry.signal, (resolve, reject) => {
         entry.told = { acknowledged: resolve, failed: (_, reason) => reject(reason) };
-        return brokers.call(entry);
+        return createCall(entry);
       });
       doubt = undefined;
     }
@@ -182,6 +191,12 @@ export function createPartitionSender(
   }
 
   return { add: window.add, drop: settle, trouble: topicProducer.trouble, timeoutMs, acknowledged, failed };
+}
+
+function describeAttempt({ result, target, message }: QueueEntry): SentMessage {
+  const { topic, partition } = result as MessageId;
+  const { payloadLength: size, attributes } = message.fields;
+  return { topic, partition, url: brokerUrlOf(target), size, attributes };
 }
 
 /** What is known about a message only ever gets less certain: one attempt of unknown outcome stays one. */

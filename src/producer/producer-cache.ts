@@ -1,15 +1,16 @@
 import { type AdvertisedAddress, nameIn } from "../cluster/address-resolver.ts";
 import type { ClientState } from "../cluster/client-state.ts";
 import { directTarget } from "../cluster/connection-pool.ts";
+import type { ClusterOptions } from "../cluster/options.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import { maxPartitions, partitionName } from "../cluster/topic-shape.ts";
 import { printable } from "../lib/printable.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import type { ProducerCache, ResolvedOptions } from "../options.ts";
-import type { Codec } from "../protocol/dialect.ts";
+import type { Codec } from "../schema/encode.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
+import type { ProducerCache } from "./producer-state.ts";
 import { type ProducerStateStore, partitionsTrustMs, type TopicProducersState } from "./producer-state.ts";
 import { hashModulo } from "./routing.ts";
 import type { BrokerProducer, TopicProducerState } from "./topic-producer.ts";
@@ -30,7 +31,7 @@ export interface CacheStore {
 }
 
 /** What is needed of a client. */
-type Options = Pick<ResolvedOptions, "seeds" | "gateway">;
+type Options = Pick<ClusterOptions, "seeds" | "gateway">;
 type KnownToClient = Pick<ClientState, "addressing" | "events">;
 
 /** A producer, as it is kept. */

@@ -1,5 +1,5 @@
 import type { ClientState } from "../cluster/client-state.ts";
-import type { ResolvedOptions } from "../options.ts";
+import type { ClusterOptions } from "../cluster/options.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducerState } from "./topic-producer.ts";
 
@@ -24,7 +24,13 @@ export interface ProducerStateStore {
   save(options: ResolvedProducerOptions, saved: TopicProducersState): void;
 }
 
-/** That of the user's cache, where there is one. */
-export function stateStoreOf(options: ResolvedOptions, clientState: ClientState): ProducerStateStore | undefined {
-  return options.cache?.open(options as never, clientState as never) as ProducerStateStore | undefined;
+/** The result of `cacheIn`, for `ConnectOptions.cache`. */
+export interface ProducerCache {
+  /** Internal. */
+  open(options: never, knowledge: never): unknown;
+}
+
+/** Opens a cache for one client. The casts keep internal types out of the public {@link ProducerCache}. */
+export function openCache(cache: ProducerCache, options: ClusterOptions, clientState: ClientState): ProducerStateStore {
+  return cache.open(options as never, clientState as never) as ProducerStateStore;
 }

@@ -1,7 +1,7 @@
 import type { DanubeError } from "../errors.ts";
-import type { Dispatch } from "./dispatch.ts";
+import type { Dispatch } from "../protocol/dispatch.ts";
 import type { MessageId, Payload } from "./message.ts";
-import type { CloseOptions, SendOptions } from "./options.ts";
+import type { CloseOptions, ProducerOptions, SendOptions } from "./options.ts";
 import type { WritableOptions } from "./writable.ts";
 
 /** A producer of values of type `T`. Its functions do not use `this`, so you can destructure it. */
@@ -71,3 +71,6 @@ export interface ProducerStatus {
     error: DanubeError;
   }[];
 }
+
+/** `Danube.createProducer`, for the parts of a client that use it. */
+export type CreateProducer = <T = Payload>(options: ProducerOptions<T>) => Promise<Producer<T>>;

@@ -1,19 +1,19 @@
+import type { ClientContext } from "../context.ts";
 import type { Deadlines } from "../lib/deadlines.ts";
-import type { ResolvedProducerOptions, SendOptions } from "./options.ts";
+import type { SendAttemptHook } from "./hooks.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
 import { createPartitionSender, type PartitionSender } from "./partition-sender.ts";
 import type { QueueEntry } from "./queue-entry.ts";
 import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
 import { createSendQueue, type SendQueue } from "./send-queue.ts";
 import { createSendRate } from "./send-rate.ts";
 import type { TopicProducer } from "./topic-producer.ts";
-import type { TopicProducerContext } from "./topic-producers.ts";
 
-/** The parts of a producer that its client decides. */
-export interface ProducerContext extends TopicProducerContext {
-  parts?: { sendOptions?(options: SendOptions): SendOptions };
-  maxMessageBytes: number;
-  /** Of all producers: one timer for however many there are. */
-  deadlines: Deadlines<QueueEntry>;
+/** What the producers of one client need to send. */
+export interface SendContext extends ClientContext {
+  /** One timer for the messages of all producers. */
+  readonly deadlines: Deadlines<QueueEntry>;
+  readonly onSendAttempt: SendAttemptHook | undefined;
 }
 
 /** What a producer needs to send: made with its first message, since many producers never have one. */
@@ -28,7 +28,7 @@ export interface SendPipeline {
 const lateShare = 0.25;
 
 export function createSendPipeline(
-  { cluster, maxMessageBytes, deadlines }: ProducerContext,
+  { cluster, options: { maxMessageBytes }, deadlines, onSendAttempt }: SendContext,
   options: ResolvedProducerOptions,
   topicProducers: readonly TopicProducer[],
 ): SendPipeline {
@@ -49,6 +49,7 @@ export function createSendPipeline(
         resend,
         maxInFlight,
         maxMessageBytes,
+        onSendAttempt,
       }),
     ),
   };

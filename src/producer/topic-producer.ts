@@ -6,12 +6,12 @@ import type { Owner } from "../cluster/ownership.ts";
 import { DanubeError } from "../errors.ts";
 import { type SingleFlight, singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
-import type { Codec } from "../protocol/dialect.ts";
+import type { Dispatch, ReliableDispatch } from "../protocol/dispatch.ts";
+import type { Codec } from "../schema/encode.ts";
 import { healthCheck } from "../wire/danube.ts";
 import { ClientProducer, StatusOk } from "../wire/enums.ts";
 import type { Access } from "./access.ts";
 import type { CreateProducerCall } from "./create-producer-call.ts";
-import type { Dispatch, ReliableDispatch } from "./dispatch.ts";
 import type { MessageAddress } from "./message-encoder.ts";
 
 /** A producer as it exists on the topic's owner. */

@@ -1,14 +1,11 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { partitionName, type TopicShape } from "../cluster/topic-shape.ts";
-import { withinTime } from "../cluster/within-time.ts";
+import type { ClientContext } from "../context.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
-import { prepare } from "../schema/encode.ts";
-import type { Schema } from "../schema/schema.ts";
-import type { CreateProducerCall } from "./create-producer-call.ts";
+import { createProducerCall } from "./create-producer-call.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
-import type { ProducerStateStore, TopicProducersState } from "./producer-state.ts";
+import type { TopicProducersState } from "./producer-state.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./topic-producer.ts";
 
 /** The producers of a topic on their owners: one of a plain topic, one of each partition. */
@@ -18,46 +15,27 @@ export interface TopicProducers {
   all: TopicProducer[];
 }
 
-/** What producers are created with. */
-export interface TopicProducerContext {
-  cluster: Cluster;
-  /** How brokers are spoken to about producers with a schema. */
-  createProducerCallOf(schema: Schema<never, unknown>): CreateProducerCall;
-  /** What was known before this client, or this request of a Worker's. */
-  stateStore?: ProducerStateStore | undefined;
+/** Creates the producers on the owners of the topic or its partitions. A missing topic is created with them. */
+export async function createTopicProducers(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const candidates: TopicProducer[] = [];
+  let result: TopicProducers | undefined;
+  try {
+    result = await attach(context, options, candidates, signal);
+    return result;
+  } finally {
+    const kept = new Set(result?.all);
+    releaseTopicProducers({ all: candidates.filter((candidate) => !kept.has(candidate)) });
+  }
 }
 
-/** Creates the producers, and what their schema needs, within the time of `createProducer`. */
-export async function createTopicProducers(
-  context: TopicProducerContext,
-  options: ResolvedProducerOptions,
-  closing: AbortSignal,
-): Promise<TopicProducers> {
-  const { cluster, stateStore } = context;
-  const { topic, createTimeoutMs: timeoutMs, schema, signal } = options;
-  const made: TopicProducer[] = [];
-  let kept: readonly TopicProducer[] = [];
-  try {
-    const limits = { name: `createProducer for ${topic}`, timeoutMs, closing, signal };
-    const topicProducers = await withinTime(cluster, limits, async (signal) => {
-      await unlessAborted(prepare(schema), signal);
-      const saved = await stateStore?.load(options, signal);
-      if (saved) {
-        return resumeTopicProducers(context, options, saved, made);
-      }
-      const created = await attach(context, options, made, signal);
-      stateStore?.save(options, stateOf(created));
-      return created;
-    });
-    kept = topicProducers.all;
-    return topicProducers;
-  } finally {
-    // What came to nothing.
-    for (const topicProducer of made) {
-      if (!kept.includes(topicProducer)) {
-        topicProducer.leave();
-      }
-    }
+/** Releases producers that will not be used. */
+export function releaseTopicProducers({ all }: Pick<TopicProducers, "all">): void {
+  for (const topicProducer of all) {
+    topicProducer.leave();
   }
 }
 
@@ -68,23 +46,27 @@ export function stateOf({ partitions, all }: TopicProducers): TopicProducersStat
 
 /** The producers that are remembered. Does no I/O: what of them is gone, or has moved, is found out by the first message. */
 export function resumeTopicProducers(
-  context: TopicProducerContext,
+  context: ClientContext,
   options: ResolvedProducerOptions,
   { partitions, producers }: TopicProducersState,
-  made: TopicProducer[] = [],
 ): TopicProducers {
-  const one = topicProducerFactory(context, options, made);
+  const one = topicProducerFactory(context, options, []);
   return { partitions, all: producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined)) };
 }
 
 /** Makes the topic producer of a plain topic, or of one of its partitions. */
 function topicProducerFactory(
-  { cluster, createProducerCallOf }: TopicProducerContext,
+  { cluster, protocol, registry }: ClientContext,
   options: ResolvedProducerOptions,
-  made: TopicProducer[],
+  candidates: TopicProducer[],
 ) {
   const { topic, name, dispatch, access, retention, schema } = options;
-  const createOnBroker = createProducerCallOf(schema.warning?.(schema, cluster.events.warn) ?? schema);
+  const withWarnings = schema.warning?.(schema, cluster.events.warn) ?? schema;
+  const createOnBroker = createProducerCall(
+    protocol,
+    withWarnings,
+    schema.subject === undefined ? undefined : registry,
+  );
   return (known: Pick<TopicProducerOptions, "state" | "likely">, partition: number | undefined) => {
     const plain = partition === undefined;
     const names = plain ? { topic, name } : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
@@ -97,20 +79,20 @@ function topicProducerFactory(
       ...(options.create === false && { mustExist: true }),
       ...known,
     });
-    made.push(topicProducer);
+    candidates.push(topicProducer);
     return topicProducer;
   };
 }
 
 async function attach(
-  context: TopicProducerContext,
+  context: ClientContext,
   options: ResolvedProducerOptions,
-  made: TopicProducer[],
+  candidates: TopicProducer[],
   signal: AbortSignal,
 ): Promise<TopicProducers> {
   const { cluster } = context;
   const { topic, partitions, dispatch } = options;
-  const one = topicProducerFactory(context, options, made);
+  const one = topicProducerFactory(context, options, candidates);
   if (partitions === undefined) {
     const plain = one({}, undefined);
     const get = () => plain.get(signal).then(() => 0);

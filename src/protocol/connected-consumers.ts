@@ -1,8 +1,8 @@
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
+import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import { explainConsumerStall } from "../wire/topic-admin.ts";
-import { isAnswer } from "./other-generation.ts";
 
 /** What a broker answers that has no such question, or not for this client: it wants the right ManageTopic. */
 const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];

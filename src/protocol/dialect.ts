@@ -1,8 +1,9 @@
 import type { CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
+import type { Codec, SchemaMark } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import type { SchemaReference } from "../wire/danube.ts";
-import type { Generation } from "./generation.ts";
+import type { Generation } from "../wire/generation.ts";
 
 /** How long a reliable topic keeps its messages, for brokers that are told so with CreateProducer. */
 export interface Retention {
@@ -38,20 +39,8 @@ export interface CreatedProducer {
   readonly mark: SchemaMark | undefined;
 }
 
-/** What makes bytes of the values that `send` is given. */
-export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "decode"> & {
-  /** What messages are marked with that another program has encoded, where their topic need not have the subject. */
-  readonly mark?: SchemaMark | undefined;
-};
-
 /** There is always something that ends it. */
 export type Limits = CallOptions & { signal: AbortSignal };
-
-/** What messages are marked with. */
-interface SchemaMark {
-  readonly schemaId: bigint;
-  readonly version: number;
-}
 
 /** A producer with its schema. */
 interface ProducerRequest extends WantedProducer {

@@ -1,13 +1,13 @@
+import type { Generation, ProtocolState } from "../wire/generation.ts";
 import { createDetectingProtocol } from "./detecting-protocol.ts";
 import type { Dialect } from "./dialect.ts";
-import type { Generation } from "./generation.ts";
 import { createOneGeneration } from "./one-generation.ts";
-import type { Protocol, ProtocolState } from "./protocol.ts";
+import type { Protocol } from "./protocol.ts";
 import { reliableOptionsDialect } from "./v0-4.ts";
 import { plainDispatchDialect } from "./v0-5.ts";
 import { type RegistryDialectOptions, registryDialect } from "./v0-6.ts";
 
-export interface ProtocolOptions extends RegistryDialectOptions {
+interface ProtocolOptions extends RegistryDialectOptions {
   /** Given by the user: nothing is found out then. */
   told: Generation | undefined;
   /** Where several clients share what is believed. */

@@ -1,11 +1,12 @@
 import type { BrokerClient } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import type { CallFailure } from "../transport/call-failure.ts";
+import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 import { listVersions } from "../wire/schema-registry.ts";
 import type { Limits } from "./dialect.ts";
-import { isAnswer, isUnknownCall } from "./other-generation.ts";
+import { isUnknownCall } from "./other-generation.ts";
 
 /** Also what proxies and gRPC itself say. */
 const inconclusive: readonly (number | undefined)[] = [

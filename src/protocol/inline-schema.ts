@@ -6,13 +6,14 @@ import { unlessAborted } from "../lib/single-flight.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import { sameDefinition } from "../schema/definitions.ts";
+import type { Codec } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
-import { CallFailure } from "../transport/call-failure.ts";
+import { CallFailure, isAnswer } from "../transport/call-failure.ts";
 import { getInlineSchema, type InlineSchema, InlineType } from "../wire/before-registry.ts";
 import * as Code from "../wire/code.ts";
-import type { Codec, Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";
-import type { Generation } from "./generation.ts";
-import { isAnswer, onlyLater } from "./other-generation.ts";
+import type { Generation } from "../wire/generation.ts";
+import type { Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";
+import { onlyLater } from "./other-generation.ts";
 
 // Brokers until 0.5 have no registry: a topic has the schema (a name, a type, and for JSON a definition) that it was
 // created with, and tells it to consumers. They compare nothing with it, so that is done here, where they can be asked.

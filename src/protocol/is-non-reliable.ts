@@ -1,8 +1,8 @@
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
+import { isAnswer } from "../transport/call-failure.ts";
 import { createProducer } from "../wire/danube.ts";
 import { AccessShared, DispatchReliable } from "../wire/enums.ts";
-import { isAnswer } from "./other-generation.ts";
 
 /** No subject of a schema registry has this name. */
 const subject = "danube-js: no schema";

@@ -1,7 +1,9 @@
 import { DanubeError } from "../errors.ts";
+import { isAnswer } from "../transport/call-failure.ts";
+import { newest } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
-import { isAnswer, isForeign, isUnknownCall, onlyLater } from "./other-generation.ts";
-import { newest, type Protocol } from "./protocol.ts";
+import { isForeign, isUnknownCall, onlyLater } from "./other-generation.ts";
+import type { Protocol } from "./protocol.ts";
 
 /** One dialect, and nothing is found out. `why`: what is said of a broker that does not understand it. */
 export function createOneGeneration(dialect: Dialect, why: string): Protocol {

@@ -1,9 +1,7 @@
+import { undecodable } from "../cluster/error-table.ts";
 import { isDanubeError } from "../errors.ts";
-import { CallFailure } from "../transport/call-failure.ts";
+import { CallFailure, isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-
-/** What the brokers' Protobuf decoder says of a request that it cannot read. */
-export const undecodable: RegExp = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
 /** Brokers until 0.5, of a request of later ones that they can read, but for what is not in it. */
 const incomplete = /without specifying the schema|dispatch strategy is missing/i;
@@ -24,11 +22,6 @@ function isUnread(reason: unknown): boolean {
     ((reason.status === Code.Internal && undecodable.test(reason.message)) ||
       (reason.status === Code.InvalidArgument && incomplete.test(reason.message)))
   );
-}
-
-/** Whether a broker said so, and not the client or the network. */
-export function isAnswer(reason: unknown): reason is CallFailure {
-  return reason instanceof CallFailure && reason.kind === "status";
 }
 
 /** Whether the broker does not have the call at all. HTTP's 404, which is the same to gRPC, is no broker's word. */

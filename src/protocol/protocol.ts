@@ -1,6 +1,6 @@
 import type { Target } from "../cluster/connection-pool.ts";
+import type { Generation } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
-import type { Generation } from "./generation.ts";
 
 /** The language between a client and its brokers, which is that of one generation or another. */
 export interface Protocol {
@@ -18,11 +18,3 @@ export interface Protocol {
   /** The generation that the cluster is believed to be of. */
   generation(): Generation;
 }
-
-/** The generation that the cluster is believed to be of: plain, for the requests of a Worker to share. */
-export interface ProtocolState {
-  generation: Generation;
-}
-
-/** Until a broker shows otherwise. */
-export const newest: Generation = "0.6";

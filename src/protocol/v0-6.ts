@@ -1,10 +1,10 @@
 import type { BrokerClient } from "../cluster/broker-client.ts";
 import type { EventLog } from "../events.ts";
+import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import { createProducer } from "../wire/danube.ts";
 import { AccessExclusive, AccessShared, DispatchNonReliable, DispatchReliable } from "../wire/enums.ts";
 import type { Dialect } from "./dialect.ts";
-import { isAnswer } from "./other-generation.ts";
 import { warnOfRetention } from "./retention.ts";
 import { createStrictness } from "./strict-dispatch.ts";
 

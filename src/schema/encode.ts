@@ -1,8 +1,19 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { isBytes, isError, isTypeError } from "../lib/cross-realm.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
-import type { Codec } from "../protocol/dialect.ts";
 import type { Schema } from "./schema.ts";
+
+/** What makes bytes of the values that `send` is given. */
+export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "decode"> & {
+  /** What messages are marked with that another program has encoded, where their topic need not have the subject. */
+  readonly mark?: SchemaMark | undefined;
+};
+
+/** What messages are marked with. */
+export interface SchemaMark {
+  readonly schemaId: bigint;
+  readonly version: number;
+}
 
 /** The value does not fit the schema: said here, so nothing was sent. */
 export function rejected(subject: string | undefined, why: string, cause?: unknown): DanubeError {

@@ -1,7 +1,6 @@
 import { checkString, kindOf } from "../lib/check.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
-import { createRegistryPart } from "./registry-part.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
 
 // The schemas that need no definition: the broker knows them by their type alone.
@@ -21,7 +20,6 @@ export function bytes(subject?: string, options: SchemaOptions = {}): Schema<Uin
     subject,
     type: "bytes",
     ...options,
-    ...(subject !== undefined && { registry: createRegistryPart }),
     encode: checked,
     decode: copyOf,
   };
@@ -33,7 +31,6 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
   return {
     subject,
     type: "string",
-    registry: createRegistryPart,
     ...options,
     encode(value) {
       checkString("payload", value);
@@ -55,7 +52,6 @@ export function int64(subject: string, options: SchemaOptions = {}): Schema<bigi
   return {
     subject,
     type: "number",
-    registry: createRegistryPart,
     ...options,
     encode: (value) => eightBytes((view) => view.setBigInt64(0, toInt64(value))),
     decode: (data) => viewOfEight(data).getBigInt64(0),
@@ -73,7 +69,6 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
   return {
     subject,
     type: "number",
-    registry: createRegistryPart,
     ...options,
     encode(value) {
       if (typeof value !== "number") {

@@ -95,7 +95,7 @@ export interface Schema<T, Decoded = T> {
    * JSON for those types, and otherwise Bytes, with the bytes of `encode`. Only `int64()` needs something else.
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
-  /** Internal: see {@link ownSchema}. */
+  /** @deprecated Ignored. */
   readonly registry?: unknown;
   /** Internal: returns the schema with a listener for the warnings of `encode` and `decode`. */
   readonly warning?:

@@ -1,7 +1,7 @@
-import type { OwnClient } from "../client.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { deleteSubscription } from "../consumer/delete-subscription.ts";
 import type { Message } from "../consumer/message.ts";
-import type { Subscription } from "../consumer/subscription.ts";
-import { deleteSubscription } from "../topic-admin/delete-subscription.ts";
+import type { Subscribe, Subscription } from "../consumer/subscription.ts";
 import { attribute } from "../wire/tasks.ts";
 
 /** Brokers up to 0.17 lose messages of a subscription that is more than 256 behind. */
@@ -17,17 +17,17 @@ export class ReplyInbox {
   /** The requesters that use it. */
   users = 0;
   readonly opened: Promise<Subscription>;
-  readonly #cluster: OwnClient["cluster"];
+  readonly #cluster: Cluster;
   readonly #underWay = new Map<string, PendingRequest>();
   readonly #waiting = new Map<string, PendingRequest & { start(): void }>();
   #failure: unknown;
 
   /** `before`: the end of an inbox of the same name, which deletes the subscription. */
-  constructor({ danube, cluster }: OwnClient, topic: string, subscription: string, before: Promise<unknown>) {
+  constructor(cluster: Cluster, subscribe: Subscribe, topic: string, subscription: string, before: Promise<unknown>) {
     this.#cluster = cluster;
     // Shared, since an exclusive subscription would warn of the late replies that brokers skip.
     this.opened = before.then(() =>
-      danube.subscribe({ topic, subscription, name: subscription, create: { dispatch: "reliable" } }),
+      subscribe({ topic, subscription, name: subscription, create: { dispatch: "reliable" } }),
     );
     const take = (reply: Message) => this.#underWay.get(reply.attributes[attribute.correlation] ?? "")?.answer(reply);
     this.opened

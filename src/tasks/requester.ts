@@ -1,6 +1,6 @@
+import type { Contents } from "../consumer/tasks/contents.ts";
 import type { SendOptions } from "../producer/options.ts";
 import type { PayloadDecoder, Schema } from "../schema/schema.ts";
-import type { Contents } from "./contents.ts";
 
 /** Options of `createRequester`. `T`: the type of requests; `R`: that of replies. */
 export interface RequesterOptions<T = unknown, R = Uint8Array> {
@@ -22,12 +22,6 @@ export interface RequestOptions extends Pick<SendOptions, "key" | "attributes" |
   timeoutMs?: number | undefined;
   /** Ends the wait with `CANCELED`. */
   signal?: AbortSignal | undefined;
-}
-
-/** Options of `message.reply`. */
-export interface ReplyOptions<R = unknown> extends Pick<SendOptions, "attributes"> {
-  /** Encodes the reply. Nothing is registered. Default: bytes and strings as they are, other values as JSON. */
-  schema?: Schema<R, unknown> | undefined;
 }
 
 /** The answer to a request. */

@@ -1,4 +1,4 @@
-import type { ConnectOptions } from "../options.ts";
+import type { ConnectOptions } from "../client/options.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
 import { openReaderOver, type Reader, type Reading } from "./reader.ts";
 

@@ -1,3 +1,4 @@
+import { type ConnectOptions, resolveOptions } from "../client/options.ts";
 import { createCluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { withinTime } from "../cluster/within-time.ts";
@@ -6,7 +7,6 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
-import { type ConnectOptions, resolveOptions } from "../options.ts";
 import { selectTransport, type TransportTable } from "../transport/select-transport.ts";
 import type { DeliveredMessage } from "../wire/consumer.ts";
 import { messageInJson } from "./message-in-json.ts";

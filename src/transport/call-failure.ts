@@ -57,3 +57,8 @@ export class CallFailure extends Error {
     this.metadata = options.metadata;
   }
 }
+
+/** Whether a broker said so, and not the client or the network. */
+export function isAnswer(reason: unknown): reason is CallFailure {
+  return reason instanceof CallFailure && reason.kind === "status";
+}

@@ -2,7 +2,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { versionOf } from "../../src/testing/generations.ts";
-import { bundle, withAll } from "../bundle.ts";
+import { bundle, withEntry } from "../bundle.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
 import { clusterCases } from "../contract/cluster.ts";
 import { casesFor, type World } from "../contract/world.ts";
@@ -34,7 +34,7 @@ beforeAll(async () => {
   const broker = await startBroker({ generation, brokers: 3, connectUrl: url });
   closing.push(() => broker.close());
   const { code } = await bundle(new URL("contract-page.ts", import.meta.url), "browser", {
-    ...withAll("web"),
+    ...withEntry("web-full"),
     ...forAvsc,
   });
   const site = await startSite(code);

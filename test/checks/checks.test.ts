@@ -40,7 +40,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "names: no two exported types have the same": typesHaveOwnNames,
   "names: comments say who acts": commentsNameWhoActs,
   "no file of a few lines has one user only": smallFilesHaveSeveralUsers,
-  "the core knows no runtime": layers,
+  "imports between folders run one way, and the core depends on no runtime": layers,
   "no file of src/ imports itself by way of others": noCircles,
   "who sends bytes loads no heavy codec": weight,
   "the entries for Workers and for browsers export what the main one does, and load nothing of Node's": entries,

@@ -1,7 +1,6 @@
 import { everywhereCases } from "../contract/all-cases.ts";
 import { avroCases } from "../contract/avro.ts";
 import { cases } from "../contract/cases.ts";
-import { codecCases } from "../contract/codecs.ts";
 import { compatibilityCases } from "../contract/compatibility.ts";
 import { protocolCases } from "../contract/protocol.ts";
 import { registryCallCases, registryCases } from "../contract/registry.ts";
@@ -39,7 +38,7 @@ const small: readonly Cannot[] = [
   },
   {
     why: "the small entry has no danube.schemas",
-    fails: /(edge|web)\/full|got "UNSUPPORTED"|ownSchema\(\)/,
+    fails: /(edge|web)\/full|got "UNSUPPORTED"/,
     cases: namesOf(
       ...[compatibilityCases, registryCases, registryCallCases, schemaCases, schemaOfTopicCases],
       ...[schemaPolicyCases, schemaVersionCases, topicSchemaCases],
@@ -49,11 +48,6 @@ const small: readonly Cannot[] = [
     why: "the small entry has no subscribe()",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
     cases: everywhereCases.filter((one) => !cases.includes(one)).map(({ name }) => name),
-  },
-  {
-    why: "the small entry needs ownSchema() for custom schemas",
-    fails: /ownSchema\(\)/,
-    cases: namesOf(codecCases).filter((name) => name.startsWith("a codec of the user's own")),
   },
   {
     why: "the small entry has no interceptors, and no brokers before 0.6",

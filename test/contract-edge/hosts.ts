@@ -1,5 +1,5 @@
 import { EdgeRuntime } from "edge-runtime";
-import { bundle, withAll } from "../bundle.ts";
+import { bundle, withEntry } from "../bundle.ts";
 import { serveWorker } from "../workers/workerd.ts";
 import { serveWorkerd } from "./workerd-itself.ts";
 
@@ -21,11 +21,11 @@ const here = (file: string) => new URL(file, import.meta.url);
 // Node's modules, which avsc wants, are neither here nor there.
 const noAvro = { "@danube-messaging/client/avro": here("no-avro.ts") };
 async function worker(entry: Entry) {
-  const all = entry === "full" ? withAll("workers") : {};
+  const all = entry === "full" ? {} : withEntry("edge");
   return (await bundle(here("worker.ts"), "workerd", { ...all, ...noAvro })).code;
 }
 async function edgeFunction(entry: Entry) {
-  const all = entry === "full" ? withAll("web") : {};
+  const all = entry === "full" ? withEntry("web-full") : {};
   return (await bundle(here("function.ts"), "edge-light", { ...all, ...noAvro })).code;
 }
 

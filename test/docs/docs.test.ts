@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { run } from "../../scripts/run.ts";
 import { type Runtime, runOn, runtimes } from "../../scripts/runtimes.ts";
-import { type EmbeddedBroker, startBroker } from "../../src/testing/index.ts";
+import { type EmbeddedBroker, startBroker } from "../../src/entries/testing.ts";
 import { type Block, blocksOf, docsBroker, pages } from "./blocks.ts";
 
 /** Below the package, whose name the blocks import. */

@@ -6,13 +6,13 @@ import { basename } from "node:path";
 import { inject, test } from "vitest";
 import type { Finished } from "../../scripts/run.ts";
 import { runOn } from "../../scripts/runtimes.ts";
-import { connect } from "../../src/index.ts";
+import { connect } from "../../src/entries/main.ts";
 import {
   type AcceptedMessage,
   type EmbeddedBroker,
   startBroker,
   type TopicRetention,
-} from "../../src/testing/index.ts";
+} from "../../src/entries/testing.ts";
 
 const folder = "examples/producer-page";
 /** The page has one name for all its topics. */

@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import process from "node:process";
 import { test } from "vitest";
 import { environment } from "../../scripts/run.ts";
-import { type EmbeddedBroker, startBroker } from "../../src/testing/index.ts";
+import { type EmbeddedBroker, startBroker } from "../../src/entries/testing.ts";
 
 const folder = "examples/workers";
 

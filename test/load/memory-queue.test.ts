@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
-import type { Order } from "../../src/index.ts";
-import { connect } from "../../src/index.ts";
+import type { Order } from "../../src/entries/main.ts";
+import { connect } from "../../src/entries/main.ts";
 import { seeded } from "../unit/support/random.ts";
 import { memoryBroker } from "../unit/support/simulated-brokers.ts";
 import { virtualTime } from "../unit/support/virtual-time.ts";

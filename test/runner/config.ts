@@ -43,11 +43,12 @@ function projectOf({ name, suite, run, include }: SelectedRun, coverage: boolean
 }
 
 function packageAlias(toSources: boolean): { find: RegExp; replacement: string }[] {
-  const entry = (path: string) =>
-    fileURLToPath(new URL(toSources ? `../../src/${path}.ts` : `../../dist/src/${path}.js`, import.meta.url));
+  const entry = (name: string) =>
+    fileURLToPath(
+      new URL(toSources ? `../../src/entries/${name}.ts` : `../../dist/src/entries/${name}.js`, import.meta.url),
+    );
   return [
-    { find: /^@danube-messaging\/client\/(avro|protobuf)$/, replacement: entry("schema/$1") },
-    { find: /^@danube-messaging\/client\/(admin|otel|testing)$/, replacement: entry("$1/index") },
-    { find: /^@danube-messaging\/client$/, replacement: entry("index") },
+    { find: /^@danube-messaging\/client\/(admin|avro|otel|protobuf|testing)$/, replacement: entry("$1") },
+    { find: /^@danube-messaging\/client$/, replacement: entry("main") },
   ];
 }

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { json } from "../../src/index.ts";
+import { json } from "../../src/entries/main.ts";
 import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } from "../unit/support/cli-broker.ts";
 import { shell } from "../unit/support/command.ts";
 import { world } from "../unit/support/world.ts";

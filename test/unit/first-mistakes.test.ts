@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { connect } from "../../src/index.ts";
-import { startBroker } from "../../src/testing/index.ts";
+import { connect } from "../../src/entries/main.ts";
+import { startBroker } from "../../src/entries/testing.ts";
 
 test.each([[undefined], [[undefined]], [{ brokers: undefined }], [{ brokers: [undefined] }], ["undefined"]])(
   "connect(%j) asks for the variable",

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { type Finished, run } from "../../scripts/run.ts";
 import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
-import { type BrokerOptions, startBroker } from "../../src/testing/index.ts";
+import { type BrokerOptions, startBroker } from "../../src/entries/testing.ts";
 import { blocksOf, docsBroker } from "../docs/blocks.ts";
 import { connectProxy } from "../faults/connect-proxy.ts";
 import { installRuntime } from "./install.ts";

@@ -2,7 +2,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { startBroker } from "@danube-messaging/client/testing";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { bundle, withAll } from "../bundle.ts";
+import { bundle } from "../bundle.ts";
 import { refusingPort } from "../refusing-port.ts";
 import type { Answer } from "./publisher.ts";
 import { pem, serveWorker, type Worker } from "./workerd.ts";
@@ -14,7 +14,7 @@ const closing: (() => unknown)[] = [];
 
 beforeAll(async () => {
   // The small entry for Workers has no fetch.
-  const { code } = await bundle(new URL("publisher.ts", import.meta.url), "workerd", withAll("workers"));
+  const { code } = await bundle(new URL("publisher.ts", import.meta.url), "workerd");
   worker = await serveWorker(code);
 });
 

@@ -1,6 +1,6 @@
 import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
-import { connectAdmin } from "../../admin/index.ts";
+import { connectAdmin } from "../../entries/admin.ts";
 import { accessOf, accessOptions, namedBrokers, urlsOf } from "../connection.ts";
 import { ownPortOption } from "../near-admin.ts";
 import type { Values } from "../options.ts";

@@ -1,10 +1,10 @@
 import process from "node:process";
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
-import { getsAll, subscriptionTypes } from "../../consumer/subscription-type.ts";
-import { adviceOf } from "../../diagnostics/explain.ts";
+import { beginSubscription } from "../../consumer/begin-subscription.ts";
+import { adviceOf } from "../../consumer/diagnostics/explain.ts";
+import { keepsNothing } from "../../consumer/subscription-setup.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import { beginSubscription } from "../../publish-first/begin-subscription.ts";
-import { keepsNothing } from "../../publish-first/prepare-subscriptions.ts";
+import { getsAll, subscriptionTypes } from "../../protocol/subscription-type.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import { accessOf, connectTo, namedBrokers } from "../connection.ts";
 import { withNearAdmin } from "../near-admin.ts";

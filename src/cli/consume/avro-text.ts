@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { isBytes } from "../../lib/cross-realm.ts";
-import { avro } from "../../schema/avro.ts";
-import { parseExact } from "../../schema/avro-json.ts";
-import { NamedLogicalType, writerOf } from "../../schema/avro-types.ts";
+import { avro } from "../../schema/avro/avro.ts";
+import { parseExact } from "../../schema/avro/json.ts";
+import { NamedLogicalType, writerOf } from "../../schema/avro/types.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });

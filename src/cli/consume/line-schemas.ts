@@ -1,6 +1,6 @@
 import type { Message } from "../../consumer/message.ts";
 import type { ReceivedMessage } from "../../consumer/received-message.ts";
-import type { RegisteredSchema, Schemas } from "../../schema/schemas.ts";
+import type { RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import { describeError } from "../describe.ts";
 
 /** The schema of a message in a line of `--json`. Numbers of subjects and versions mean nothing in another cluster. The first line of each has the definition. */

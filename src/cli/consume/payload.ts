@@ -1,8 +1,8 @@
+import type { Danube } from "../../entries/main.ts";
 import { DanubeError } from "../../errors.ts";
-import type { Danube } from "../../index.ts";
+import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { double, int64 } from "../../schema/plain.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
-import type { RegisteredSchema } from "../../schema/schemas.ts";
 import { self } from "../called.ts";
 import { withPackage } from "../optional-package.ts";
 import { lineKindNamed } from "../schema-names.ts";

@@ -1,8 +1,8 @@
 import type { Admin } from "../../admin/admin.ts";
+import type { Position } from "../../admin/seek.ts";
 import { nameAtBroker, partitionName } from "../../cluster/topic-shape.ts";
 import type { Message } from "../../consumer/message.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import type { Position } from "../../topic-admin/seek.ts";
 import type { Values } from "../options.ts";
 import { duration, UsageError, wholeNumber } from "../usage.ts";
 

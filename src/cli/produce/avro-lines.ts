@@ -1,5 +1,5 @@
-import { type AvroOptions, avro } from "../../schema/avro.ts";
-import { JsonValue } from "../../schema/avro-values.ts";
+import { type AvroOptions, avro } from "../../schema/avro/avro.ts";
+import { JsonValue } from "../../schema/avro/values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
 /** Avro, from what JSON says. */

@@ -1,5 +1,5 @@
-import { formsOf, schemaIn } from "../../schema/evolution/json-schema.ts";
-import { listOf, typeOf, typesOf } from "../../schema/evolution/json-values.ts";
+import { formsOf, schemaIn } from "../../schema/json/evolution-schema.ts";
+import { listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
 /** What a field takes, by the names of JSON's types, `"decimal"` for a number as text, and `"date"`. None for a name that the schema does not have. */

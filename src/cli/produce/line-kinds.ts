@@ -1,9 +1,9 @@
-import type { AvroEncoding } from "../../schema/avro.ts";
-import { json } from "../../schema/json.ts";
+import type { RegisteredSchema } from "../../registry/schemas.ts";
+import type { AvroEncoding } from "../../schema/avro/avro.ts";
+import { json } from "../../schema/json/json.ts";
+import { ownSchema } from "../../schema/own-schema.ts";
 import { bytes, double, int64, text } from "../../schema/plain.ts";
-import { ownSchema } from "../../schema/registry-part.ts";
 import type { Register, Schema, SchemaVersion } from "../../schema/schema.ts";
-import type { RegisteredSchema } from "../../schema/schemas.ts";
 import { withPackage } from "../optional-package.ts";
 import { UsageError } from "../usage.ts";
 import { digits64, exactly64, jsonIn, numberIn, ofLines, textIn, wholeNumberIn, withoutMark } from "./line-values.ts";

@@ -1,5 +1,5 @@
+import type { Schemas } from "../../registry/schemas.ts";
 import { checkSubject, maxVersion, type Register, type Schema, type SchemaVersion } from "../../schema/schema.ts";
-import type { Schemas } from "../../schema/schemas.ts";
 import { readDefinitionText } from "../input.ts";
 import type { Values } from "../options.ts";
 import { includeOption, withOtherFiles } from "../schema/several-files.ts";

@@ -1,4 +1,4 @@
-import type { Danube } from "../../danube.ts";
+import type { Danube } from "../../client/danube.ts";
 import { DanubeError } from "../../errors.ts";
 import type { ProducerOptions } from "../../producer/options.ts";
 import type { Producer } from "../../producer/producer.ts";

@@ -1,6 +1,6 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
+import type { RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import type { Register, SchemaType, SchemaVersion } from "../../schema/schema.ts";
-import type { RegisteredSchema, Schemas } from "../../schema/schemas.ts";
 
 interface Wished {
   version: SchemaVersion | undefined;

@@ -1,5 +1,5 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
-import type { Compatibility, RegisteredSchema, Schemas } from "../../schema/schemas.ts";
+import type { Compatibility, RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import { toJson } from "../output.ts";
 import { plain } from "../table.ts";

@@ -1,6 +1,6 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
+import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { maxVersion } from "../../schema/schema.ts";
-import type { RegisteredSchema } from "../../schema/schemas.ts";
 import { self } from "../called.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import { toJson, writeText } from "../output.ts";

@@ -1,4 +1,4 @@
-import type { Schemas } from "../../schema/schemas.ts";
+import type { Schemas } from "../../registry/schemas.ts";
 import { connectionOptions, connectTo } from "../connection.ts";
 import type { Values } from "../options.ts";
 import { checked, wholeNumber } from "../usage.ts";

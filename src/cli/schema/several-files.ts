@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, posix, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { bundleAvro } from "../../schema/avro-references.ts";
-import { bundleJson } from "../../schema/json-references.ts";
+import { bundleAvro } from "../../schema/avro/references.ts";
+import { bundleJson } from "../../schema/json/references.ts";
 import { withPackage } from "../optional-package.ts";
 
 export const includeOption = {

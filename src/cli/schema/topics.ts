@@ -1,5 +1,5 @@
+import type { TopicSchemaConfig, ValidationPolicy } from "../../registry/schemas.ts";
 import type { SchemaType } from "../../schema/schema.ts";
-import type { TopicSchemaConfig, ValidationPolicy } from "../../schema/schemas.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import type { Values } from "../options.ts";
 import { toJson } from "../output.ts";

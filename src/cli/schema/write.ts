@@ -1,6 +1,6 @@
 import { DanubeError } from "../../errors.ts";
+import type { Schemas } from "../../registry/schemas.ts";
 import { maxVersion } from "../../schema/schema.ts";
-import type { Schemas } from "../../schema/schemas.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import { confirmOptions, isConfirmed } from "../confirm.ts";
 import { toJson } from "../output.ts";

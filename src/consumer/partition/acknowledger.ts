@@ -5,12 +5,12 @@ import { type Target, targetKey } from "../../cluster/connection-pool.ts";
 import { endOfTurn } from "../../lib/end-of-turn.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
-import { createAckEncoder } from "../../protocol/ack-encoder.ts";
-import type { OnEnd } from "../../telemetry.ts";
 import { type BrokerTransport, type Cancelable, maxTimeoutMs } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { Unavailable } from "../../wire/code.ts";
 import { ack, type DeliveredMessage } from "../../wire/consumer.ts";
+import type { OnEnd } from "../hooks.ts";
+import { createAckEncoder } from "./ack-encoder.ts";
 import type { Session } from "./session.ts";
 
 /** By then the broker sends the message again. */

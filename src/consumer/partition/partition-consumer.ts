@@ -9,12 +9,12 @@ import { extendLease } from "../../protocol/extend-visibility.ts";
 import { knowsKeyShared } from "../../protocol/key-shared.ts";
 import { hasSubscription } from "../../protocol/known-subscription.ts";
 import { knowsExtendVisibility } from "../../protocol/knows-extend-visibility.ts";
+import { wireTypes } from "../../protocol/subscription-type.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { type DeliveredMessage, nack, subscribe } from "../../wire/consumer.ts";
 import { healthCheck } from "../../wire/danube.ts";
 import { ClientConsumer, StatusOk } from "../../wire/enums.ts";
 import { type ConsumerCall, judgeConsumer } from "../consumer-errors.ts";
-import { wireTypes } from "../subscription-type.ts";
 import { Acknowledger } from "./acknowledger.ts";
 import { type ConsumerRef, type ConsumerStreamListener, openConsumerStream } from "./consumer-stream.ts";
 import type { Driver, PartitionConsumer, PartitionOptions } from "./ports.ts";
@@ -114,9 +114,9 @@ class BrokerDriver implements Driver {
   }
 
   acknowledge({ target }: Owner, message: DeliveredMessage) {
-    const { topic, partition, subscription, telemetry } = this.session.options;
+    const { topic, partition, subscription, onAcknowledge } = this.session.options;
     const { attributes } = message;
-    const onEnd = telemetry?.acknowledging?.({ topic, partition, subscription, url: brokerUrlOf(target), attributes });
+    const onEnd = onAcknowledge?.({ topic, partition, subscription, url: brokerUrlOf(target), attributes });
     this.#acknowledger ??= new Acknowledger(this.#cluster, this.session);
     this.#acknowledger.send(target, message, onEnd);
   }

@@ -7,11 +7,11 @@ import type { EventLog } from "../../events.ts";
 import type { EndSignal } from "../../lib/end-signal.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
 import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
-import type { Telemetry } from "../../telemetry.ts";
+import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../wire/consumer.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
+import type { AcknowledgeHook } from "../hooks.ts";
 import type { SubscribedPartition } from "../subscription.ts";
-import type { SubscriptionType } from "../subscription-type.ts";
 import type { ConsumerRef, ConsumerStream, ConsumerStreamListener } from "./consumer-stream.ts";
 import type { Leases } from "./leases.ts";
 import type { Ledger, LedgerListener } from "./ledger.ts";
@@ -46,7 +46,7 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   clientClosing: AbortSignal;
   /** How long the broker waits for an acknowledgement, where that is known. */
   ackTimeoutMs?: number | undefined;
-  telemetry?: Telemetry | undefined;
+  onAcknowledge?: AcknowledgeHook | undefined;
   listener: PartitionListener;
 }
 

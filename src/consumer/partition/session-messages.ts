@@ -1,5 +1,5 @@
+import { getsAll } from "../../protocol/subscription-type.ts";
 import { offsetOf } from "../delivery.ts";
-import { getsAll } from "../subscription-type.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
 import { createLeases } from "./leases.ts";
 import { Ledger } from "./ledger.ts";

@@ -2,10 +2,10 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { isDanubeError } from "../../errors.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import { getsAll } from "../../protocol/subscription-type.ts";
 import { compact } from "../../wire/delivered-message.ts";
 import type { Delivery } from "../delivery.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
-import { getsAll } from "../subscription-type.ts";
 import type { RepairContext } from "./context.ts";
 
 /** The subscription that a probe is compared with. */

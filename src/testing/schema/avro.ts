@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { inflateRawSync } from "node:zlib";
 import type avsc from "avsc";
-import { type AvroLibrary, avroContainers } from "../../schema/avro-container.ts";
-import { forAvsc, otherDefaults } from "../../schema/avro-definition.ts";
+import { type AvroLibrary, avroContainers } from "../../schema/avro/container.ts";
+import { forAvsc, otherDefaults } from "../../schema/avro/definition.ts";
 import { canonical, type Json } from "./json.ts";
 
 /** In a `try` itself, by which bundlers pass over it where it is not installed. */

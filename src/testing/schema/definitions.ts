@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { fingerprinted } from "../../schema/fingerprint.ts";
-import { loadJsonSchemaLibrary } from "../../schema/json-validator.ts";
+import { loadJsonSchemaLibrary } from "../../schema/json/validator.ts";
 import { panic } from "../panic.ts";
 import { avroCheck, loadAvroLibrary } from "./avro.ts";
 import { fromUtf8, type Json, sha256, telling } from "./json.ts";

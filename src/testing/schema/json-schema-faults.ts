@@ -1,5 +1,5 @@
-import type { JsonSchemaLibrary } from "../../schema/json-validator.ts";
-import { readable } from "../../schema/patterns.ts";
+import { readable } from "../../schema/json/patterns.ts";
+import type { JsonSchemaLibrary } from "../../schema/json/validator.ts";
 import { canonical, isObject, type Json, type JsonObject } from "./json.ts";
 
 // What the library does not check: whether a schema is one. This much of the meta-schemas.

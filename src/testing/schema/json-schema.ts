@@ -1,4 +1,4 @@
-import { type JsonSchemaLibrary, jsonSchemaValidator } from "../../schema/json-validator.ts";
+import { type JsonSchemaLibrary, jsonSchemaValidator } from "../../schema/json/validator.ts";
 import { isObject, type Json } from "./json.ts";
 import { schemaFault } from "./json-schema-faults.ts";
 

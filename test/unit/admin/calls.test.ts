@@ -3,11 +3,11 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { adminAddressOf } from "../../../src/admin/brokers.ts";
 import type { AdminCalls } from "../../../src/admin/calls.ts";
 import { partsOf } from "../../../src/admin/find-topics.ts";
-import { type AdminOptions, connectAdmin, type TopicSummary } from "../../../src/admin/index.ts";
 import { createAdminTopics } from "../../../src/admin/topics.ts";
-import { DanubeError } from "../../../src/index.ts";
-import type { BrokerOptions } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { type AdminOptions, connectAdmin, type TopicSummary } from "../../../src/entries/admin.ts";
+import { DanubeError } from "../../../src/entries/main.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 async function start(brokerOptions: BrokerOptions = {}, options: Partial<AdminOptions> = {}) {
   const broker = await startBroker(brokerOptions);

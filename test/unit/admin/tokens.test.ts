@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import { expect, test } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
 
 const { tokens } = connectAdmin("localhost");
 

@@ -1,10 +1,10 @@
 // Where connectAdmin() finds the administration. The usual port, 50051, may be somebody else's on this machine, so nothing here dials it: `ports` says what is there.
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createAdminCalls } from "../../../src/admin/calls.ts";
-import { type AdminOptions, connectAdmin } from "../../../src/admin/index.ts";
 import { resolveAdminOptions } from "../../../src/admin/options.ts";
 import { createAdminTopics } from "../../../src/admin/topics.ts";
-import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { type AdminOptions, connectAdmin } from "../../../src/entries/admin.ts";
+import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { refusingPort } from "../../refusing-port.ts";

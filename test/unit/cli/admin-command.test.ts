@@ -4,8 +4,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFin
 import { namespaces, subscriptions, topics } from "../../../src/cli/admin.ts";
 import type { Command } from "../../../src/cli/command.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
-import { connect, type Danube } from "../../../src/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { refusingPort } from "../../refusing-port.ts";
 import { run } from "../support/command.ts";
 import { rejection } from "../support/outcomes.ts";

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { refusingPort } from "../../refusing-port.ts";
 import { run } from "../support/command.ts";
 

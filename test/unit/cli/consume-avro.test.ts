@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { avroText } from "../../../src/cli/consume/avro-text.ts";
 import { avroOfJson } from "../../../src/cli/produce/avro-lines.ts";
-import { avro } from "../../../src/schema/avro.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
 
 const record = (...fields: object[]) => ({ type: "record", name: "R", fields });
 const [a, b] = ["a", "b"].map((name) => ({ name, type: "string" })) as [object, object];

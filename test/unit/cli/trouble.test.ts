@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { tellTrouble } from "../../../src/cli/trouble.ts";
+import { DanubeError } from "../../../src/entries/main.ts";
 import type { DanubeEvent } from "../../../src/events.ts";
-import { DanubeError } from "../../../src/index.ts";
 
 const url = "http://127.0.0.1:1";
 const retrying = (

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { inArguments, inFlags } from "../../../src/cli/wording.ts";
-import { connect } from "../../../src/index.ts";
+import { connect } from "../../../src/entries/main.ts";
 import { thrown } from "../support/outcomes.ts";
 
 /** What the library says of wrong options, and what is said here. */

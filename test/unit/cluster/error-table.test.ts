@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { Action, Verdict } from "../../../src/cluster/error-table.ts";
 import { type ConsumerCall, judgeConsumer } from "../../../src/consumer/consumer-errors.ts";
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../../src/errors.ts";
-import { judgeRegistry } from "../../../src/schema/registry-errors.ts";
+import { judgeRegistry } from "../../../src/registry/errors.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { allRpcs, type Rpc } from "../../errors/row.ts";
 import { errorRows } from "../../errors/rows.ts";

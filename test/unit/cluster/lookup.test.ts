@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CallFailure } from "../../../src/index.ts";
+import { CallFailure } from "../../../src/entries/main.ts";
 import { watch } from "../support/outcomes.ts";
 import { connectTo, type FakeBroker, type FoundTopic, notFound, redirectTo } from "./lookup-script.ts";
 import { a, b, c, fails, lookupAmong, says, topic } from "./lookups.ts";

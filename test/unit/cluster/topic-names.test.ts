@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
-import { connect } from "../../../src/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import { connect } from "../../../src/entries/main.ts";
 import { has } from "../../../src/protocol/features.ts";
 import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";

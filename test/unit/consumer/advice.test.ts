@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { createDeadLetters } from "../../../src/consumer/dead-letters.ts";
+import { watchAcks } from "../../../src/consumer/diagnostics/advice.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
-import { watchAcks } from "../../../src/diagnostics/advice.ts";
+import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/entries/main.ts";
 import { createEventLog } from "../../../src/events.ts";
-import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/index.ts";
 import { generations } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
@@ -109,7 +109,8 @@ describe("in time", () => {
     const log = createEventLog((event) => event.type === "warning" && told.push(event.message));
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
     const made = async () => ({ send() {}, close() {} }) as never;
-    const letters = createDeadLetters({ subscribe: made, createProducer: made }, log, options);
+    const producers = { create: async () => ({ producer: await made() }) } as never;
+    const letters = createDeadLetters({ subscribe: made, producers }, log, options);
     if (!letters) {
       throw new Error("there are none");
     }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { run } from "../support/command.ts";
 
 // From Danube 0.17 on, brokers write the dead letters of each partition to a topic of its own.

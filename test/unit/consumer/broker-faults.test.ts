@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { connect, type Danube, type SubscribeOptions, type Subscription } from "../../../src/index.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube, type SubscribeOptions, type Subscription } from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { eventually } from "../testing/consumers/world.ts";
 
 // What the client does about the faults of Danube 0.15.1. Where it can only warn, see MESSAGES_MISSED in warnings.test.ts.

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { connect, type Message } from "../../../src/index.ts";
-import { avro } from "../../../src/schema/avro.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Message } from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {

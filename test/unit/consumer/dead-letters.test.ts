@@ -1,7 +1,14 @@
 import { expect, onTestFinished, test } from "vitest";
-import { connect, type Danube, type DanubeEvent, json, type Message, type Subscription } from "../../../src/index.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import {
+  connect,
+  type Danube,
+  type DanubeEvent,
+  json,
+  type Message,
+  type Subscription,
+} from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 const [topic, dead] = ["/default/orders", "/default/dead-orders"];
 

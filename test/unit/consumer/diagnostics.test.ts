@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import type { Subscription } from "../../../src/index.ts";
+import type { Subscription } from "../../../src/entries/main.ts";
 import { numbered } from "../../contract/consumers/gather.ts";
 import { run } from "../support/command.ts";
 import { denied, soon, world } from "../support/world.ts";

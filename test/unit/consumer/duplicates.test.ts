@@ -1,6 +1,12 @@
 import { describe, expect, onTestFinished, test } from "vitest";
-import { connect, type Danube, type Message, type SubscribeOptions, type Subscription } from "../../../src/index.ts";
-import { createSequenceSet } from "../../../src/lib/sequence-set.ts";
+import { createSequenceSet } from "../../../src/consumer/sequence-set.ts";
+import {
+  connect,
+  type Danube,
+  type Message,
+  type SubscribeOptions,
+  type Subscription,
+} from "../../../src/entries/main.ts";
 import { deduplicationAttribute } from "../../../src/producer/deduplication-id.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Message, SubscribeOptions } from "../../../src/index.ts";
+import type { Message, SubscribeOptions } from "../../../src/entries/main.ts";
 import { abort, closeClient, closings, silence } from "../lifetime/acts.ts";
 import { everyTimer, seeds } from "../lifetime/every-timer.ts";
 import type { Kit, Scenario } from "../lifetime/programs.ts";

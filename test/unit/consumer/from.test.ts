@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { seek } from "../../../src/topic-admin/seek.ts";
+import { seek } from "../../../src/admin/seek.ts";
 import { numbered } from "../../contract/consumers/gather.ts";
 import { denied, failure, soon, texts, warningsOf, world } from "../support/world.ts";
 

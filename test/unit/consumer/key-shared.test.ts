@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
-import { type ConnectOptions, connect, type DanubeEvent, type SubscribeOptions } from "../../../src/index.ts";
-import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { type ConnectOptions, connect, type DanubeEvent, type SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // What only key-shared subscriptions need. Who gets which messages: test/contract/consumers/key-shared.ts.
 

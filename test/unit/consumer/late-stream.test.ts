@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // The broker comes to the first ReceiveMessages when the client has long given it up, and has another stream. It would end that, and take the first one
 // for open: the consumer would stand by for ever.

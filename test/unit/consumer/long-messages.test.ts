@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { connectAdmin, type FailurePolicy } from "../../../src/admin/index.ts";
-import { connect, type SubscribeOptions } from "../../../src/index.ts";
-import type { BrokerGeneration } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin, type FailurePolicy } from "../../../src/entries/admin.ts";
+import { connect, type SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerGeneration } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { startRelay } from "../../soak/relay.ts";
 import { connection, eventually } from "../testing/consumers/world.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // The acknowledgement was sent to the broker that died again and again for 30 s, although the message had come again from the new one: close() waited for
 // that until its time was over.

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { startRelay } from "../../soak/relay.ts";
 
 // Subscribe takes the stream from a consumer that was there. If its answer is lost, the topic soon takes no more messages, and the broker answers no

@@ -1,8 +1,8 @@
 import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { connect, type Danube, json, type Message, type SubscribeOptions } from "../../../src/index.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube, json, type Message, type SubscribeOptions } from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 let broker: EmbeddedBroker;
 let danube: Danube;

@@ -2,9 +2,9 @@ import { type Delivery, offsetOf } from "../../../src/consumer/delivery.ts";
 import { Dispatcher } from "../../../src/consumer/dispatcher.ts";
 import { Ledger } from "../../../src/consumer/partition/ledger.ts";
 import type { ReceiveQueue } from "../../../src/consumer/receive-queue.ts";
+import { createTasks } from "../../../src/consumer/tasks/tasks.ts";
 import type { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { createTasks } from "../../../src/tasks/tasks.ts";
 import type { DeliveredMessage } from "../../../src/wire/consumer.ts";
 
 /** A message as a broker delivers it. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { startRelay } from "../../soak/relay.ts";
 import { connection } from "../testing/consumers/world.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // Partitions are looked for once a minute, which is half a second here.
 vi.mock("../../../src/lib/sleep.ts", async (original) => {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { connect, type Danube } from "../../../src/index.ts";
-import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // A stream is opened again 25 s after the oldest message came. Where the broker does not send that message again, its clock stays as it is, and the
 // stream is opened again more than three times a second, for as long as the message is here. Each time counts as a delivery of all others.

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { type Admin, connectAdmin } from "../../../src/admin/index.ts";
-import { connect, type Danube, type DanubeEvent, type SubscribeOptions } from "../../../src/index.ts";
-import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { type Admin, connectAdmin } from "../../../src/entries/admin.ts";
+import { connect, type Danube, type DanubeEvent, type SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // What `subscribe` does with the rights of an administrator.
 

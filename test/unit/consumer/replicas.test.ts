@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { connect, type Danube, type Subscription } from "../../../src/index.ts";
-import type { BrokerGeneration, BrokerOptions } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube, type Subscription } from "../../../src/entries/main.ts";
+import type { BrokerGeneration, BrokerOptions } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { eventually } from "../testing/consumers/world.ts";
 
 // Several processes with one exclusive subscription: the one that came last has the messages, and the others stand by without disturbing it.

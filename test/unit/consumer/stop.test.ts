@@ -1,9 +1,15 @@
 import { EventEmitter } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { connect, type Danube, type Message, type SubscribeOptions, type Subscription } from "../../../src/index.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import {
+  connect,
+  type Danube,
+  type Message,
+  type SubscribeOptions,
+  type Subscription,
+} from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 let broker: EmbeddedBroker;
 let danube: Danube;

@@ -1,8 +1,8 @@
 import { type AddressInfo, createServer, connect as dial, type Socket } from "node:net";
 import type { Interceptor } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 /** The way to a broker. What there is of connections can be forgotten: nothing passes any more, and nobody is told, not even of their end. */
 async function wayTo(url: string) {

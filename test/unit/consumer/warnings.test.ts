@@ -1,8 +1,14 @@
 import { expect, onTestFinished, test } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
-import { type ConnectOptions, connect, type Danube, type DanubeEvent, type Message } from "../../../src/index.ts";
-import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import {
+  type ConnectOptions,
+  connect,
+  type Danube,
+  type DanubeEvent,
+  type Message,
+} from "../../../src/entries/main.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // What a subscription tells of troubles that are no errors.
 

@@ -1,20 +1,19 @@
 import type { Interceptor, Transport } from "@connectrpc/connect";
 import { afterEach, describe, expect, test } from "vitest";
-import { createClient } from "../../../src/client.ts";
-import type { Danube } from "../../../src/danube.ts";
-import type { ConnectOptions } from "../../../src/options.ts";
-import { newestOnly } from "../../../src/protocol/newest-only.ts";
-import { json } from "../../../src/schema/json.ts";
-import { noSchemas } from "../../../src/schema/no-schemas.ts";
+import { publishOnlyBuild } from "../../../src/client/builds/publish-only.ts";
+import { connectWith } from "../../../src/client/create-client.ts";
+import type { Danube } from "../../../src/client/danube.ts";
+import type { ConnectOptions } from "../../../src/client/options.ts";
+import { connect as connectWeb } from "../../../src/entries/web.ts";
+import { connect as connectWebFull } from "../../../src/entries/web-full.ts";
+import { json } from "../../../src/schema/json/json.ts";
+import { ownSchema } from "../../../src/schema/own-schema.ts";
 import { bytes, text } from "../../../src/schema/plain.ts";
-import { ownSchema } from "../../../src/schema/registry-part.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import { dialNode } from "../../../src/transport/dial/node.ts";
 import type { BuiltInTransport, TransportTable } from "../../../src/transport/select-transport.ts";
 import { socketTransport } from "../../../src/transport/socket/transport.ts";
-import { connect as connectWeb } from "../../../src/web.ts";
-import { connect as connectWebFull } from "../../../src/web-full.ts";
 import { rejection } from "../support/outcomes.ts";
 
 // What the small entry points leave out, and what they have all the same; over sockets of Node's, which the tests have.
@@ -28,7 +27,7 @@ const transports: TransportTable = {
   fetch: "none",
   adapt: `Connect is in ${full}`,
 };
-const parts = { transports, protocol: newestOnly(full), schemas: noSchemas(full) };
+const build = publishOnlyBuild(transports, full);
 
 const closing: (() => Promise<unknown>)[] = [];
 afterEach(() => Promise.all(closing.splice(0).map((close) => close())));
@@ -38,7 +37,7 @@ async function client(
   version?: "0.5",
 ): Promise<{ danube: Danube; url: string }> {
   const broker = await startBroker(version ? { generation: version, brokers: 3 } : {});
-  const danube = createClient({ brokers: broker.urls, onEvent() {}, ...options }, parts);
+  const danube = connectWith({ brokers: broker.urls, onEvent() {}, ...options }, build);
   closing.push(danube.close, broker.close);
   return { danube, url: broker.urls[0] as string };
 }
@@ -51,19 +50,12 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
   ["bytes with one", bytes("b"), Uint8Array.of(1)],
   ["a text", text("t"), "a"],
   ["JSON", json("j"), { a: 1 }],
-  ["one of the user's own", ownSchema(rows), ["a", "b"]],
+  ["a custom one", rows, ["a", "b"]],
+  ["a custom one from ownSchema", ownSchema(rows), ["a", "b"]],
 ])("a producer with a schema: %s", async (_, schema, value) => {
   const { danube } = await client();
   const { send } = await danube.createProducer({ topic: "/default/lean", ...(schema && { schema }) });
   expect((await send(value as never)).sequence).toBe(1n);
-});
-
-test("a schema of the user's own that brings nothing is refused, before any call", async () => {
-  const { danube } = await client();
-  await expect(danube.createProducer({ topic: "/default/lean", schema: rows })).rejects.toThrow(
-    new TypeError(`a "schema" of your own is made with ownSchema() here`),
-  );
-  expect(danube.status().counters.transports).toBe(0);
 });
 
 test("danube.schemas says where it is", async () => {
@@ -76,7 +68,7 @@ test("danube.schemas says where it is", async () => {
 
 describe("what is refused by connect()", () => {
   const refuses = (options: Partial<ConnectOptions>) =>
-    expect(() => createClient({ brokers: "http://b", ...options }, parts));
+    expect(() => connectWith({ brokers: "http://b", ...options }, build));
 
   test("interceptors, and transports of the user's", () => {
     const interceptor: Interceptor = (next) => next;
@@ -86,7 +78,7 @@ describe("what is refused by connect()", () => {
 
   test("brokers before 0.6, where they are named", () => {
     refuses({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" here: .*full$/);
-    expect(createClient({ brokers: "http://b", protocol: "0.6" }, parts).status().protocol).toBe("0.6");
+    expect(connectWith({ brokers: "http://b", protocol: "0.6" }, build).status().protocol).toBe("0.6");
   });
 });
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
 import { afterAll, describe, expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { openReader, startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { openReader, startBroker } from "../../../src/entries/testing.ts";
 
 const broker = await startBroker();
 const danube = connect({ brokers: broker.urls, onEvent: () => {} });

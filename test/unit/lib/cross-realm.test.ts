@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { type ConnectOptions, connect, int64, json, type ProducerOptions, text } from "../../../src/index.ts";
+import { type ConnectOptions, connect, int64, json, type ProducerOptions, text } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { classOf, isBytes, isError, isPlain, isTypeError } from "../../../src/lib/cross-realm.ts";
-import { avro } from "../../../src/schema/avro.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
 import { foreign, polyfilledSignal } from "../support/foreign.ts";
 
 describe("values of another realm", () => {

@@ -1,4 +1,4 @@
-import type { CloseOptions } from "../../../src/index.ts";
+import type { CloseOptions } from "../../../src/entries/main.ts";
 import { type Act, sendTimeoutMs } from "./walk.ts";
 
 /** Time-outs that are near each other come together. */

@@ -1,8 +1,8 @@
 import { getEventListeners } from "node:events";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { connect, type Danube } from "../../../src/index.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 // Node 20 prints MaxListenersExceededWarning where a signal has more than ten listeners, and its users look for a leak.
 

@@ -5,7 +5,7 @@ import {
   type ProducerOptions,
   type Subscription,
   text,
-} from "../../../src/index.ts";
+} from "../../../src/entries/main.ts";
 import type { LifetimeBrokers, LifetimeOptions } from "./network.ts";
 
 /** What a program has. */

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { expect } from "vitest";
-import { isDanubeError } from "../../../src/index.ts";
+import { isDanubeError } from "../../../src/entries/main.ts";
 import { connectAtOnce } from "../support/connect-at-once.ts";
 import type { VirtualTime } from "../support/virtual-time.ts";
 import { lifetimeBrokers } from "./network.ts";

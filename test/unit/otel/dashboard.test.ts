@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import * as api from "@opentelemetry/api";
 import { beforeAll, expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { openTelemetry } from "../../../src/otel/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { openTelemetry } from "../../../src/entries/otel.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { startSdk } from "./sdk.ts";
 
 // examples/telemetry/grafana.json asks for what there is.

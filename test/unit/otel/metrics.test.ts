@@ -1,8 +1,8 @@
 import * as api from "@opentelemetry/api";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { connect, type Danube } from "../../../src/index.ts";
-import { openTelemetry } from "../../../src/otel/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
+import { openTelemetry } from "../../../src/entries/otel.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { startSdk } from "./sdk.ts";
 
 const sdk = startSdk();

@@ -1,9 +1,9 @@
 import * as api from "@opentelemetry/api";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { connect, type Danube, json } from "../../../src/index.ts";
+import { connect, type Danube, json } from "../../../src/entries/main.ts";
+import { openTelemetry } from "../../../src/entries/otel.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { scope } from "../../../src/otel/conventions.ts";
-import { openTelemetry } from "../../../src/otel/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
 import { activeSpan, startSdk } from "./sdk.ts";
 
 const sdk = startSdk();

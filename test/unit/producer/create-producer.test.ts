@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CallFailure, type ProducerOptions } from "../../../src/index.ts";
+import { CallFailure, type ProducerOptions } from "../../../src/entries/main.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 import { type Handler, scriptedClient } from "../support/scripted-cluster.ts";
 

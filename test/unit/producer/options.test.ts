@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { checkTopic } from "../../../src/cluster/topic-name.ts";
-import { reliable } from "../../../src/producer/dispatch.ts";
 import {
   checkSendOptions,
   type ProducerOptions,
   resolveProducerOptions,
   type SendOptions,
 } from "../../../src/producer/options.ts";
+import { reliable } from "../../../src/protocol/dispatch.ts";
 import { anything, text } from "../../../src/schema/plain.ts";
 import { thrown } from "../support/outcomes.ts";
 

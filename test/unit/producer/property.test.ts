@@ -1,6 +1,6 @@
 import process from "node:process";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import type { Order } from "../../../src/index.ts";
+import type { Order } from "../../../src/entries/main.ts";
 import { sendTrial, type Trial, type TrialOptions } from "./chaos/send-trial.ts";
 import type { Sent } from "./chaos/trial-messages.ts";
 

@@ -6,16 +6,16 @@ import { ProducerRequestSchema as V04 } from "../../../gen/danube_0_4/danube_api
 import { ProducerRequestSchema as V05 } from "../../../gen/danube_0_5/danube_api_pb.ts";
 import type { WarningEvent } from "../../../src/events.ts";
 import { createProducerCall } from "../../../src/producer/create-producer-call.ts";
-import { reliable } from "../../../src/producer/dispatch.ts";
 import type { WantedProducer } from "../../../src/protocol/dialect.ts";
-import type { Generation } from "../../../src/protocol/generation.ts";
-import { json } from "../../../src/schema/json.ts";
+import { reliable } from "../../../src/protocol/dispatch.ts";
+import { createRegistryClient } from "../../../src/registry/registry-client.ts";
+import { json } from "../../../src/schema/json/json.ts";
 import { anything, bytes, double, int64, text } from "../../../src/schema/plain.ts";
-import { createRegistryPart } from "../../../src/schema/registry-part.ts";
 import type { Schema, SchemaVersion } from "../../../src/schema/schema.ts";
 import { decode } from "../../../src/testing/prost.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { createProducer } from "../../../src/wire/danube.ts";
+import type { Generation } from "../../../src/wire/generation.ts";
 import { rejection } from "../support/outcomes.ts";
 import { type Handler, protocolOf, scriptedCluster } from "../support/scripted-cluster.ts";
 
@@ -35,7 +35,7 @@ function setUp(told: Generation, handlers: Record<string, Handler> = {}) {
   const fake = scriptedCluster(handlers);
   const protocol = protocolOf(fake.cluster, told);
   const produce = (schema: Schema<never, unknown> = anything, wanted: Partial<WantedProducer> = {}) =>
-    createProducerCall(protocol, schema, schema.subject ? createRegistryPart(fake.cluster) : undefined)(
+    createProducerCall(protocol, schema, schema.subject ? createRegistryClient(fake.cluster) : undefined)(
       target,
       { ...plain, ...wanted },
       limits,
@@ -228,7 +228,7 @@ describe("0.6", () => {
         return { producerId: 1n };
       },
     });
-    const createProducer = createProducerCall(protocolOf(cluster, "0.6"), text("s"), createRegistryPart(cluster));
+    const createProducer = createProducerCall(protocolOf(cluster, "0.6"), text("s"), createRegistryClient(cluster));
     const wanted = { ...plain, isNew: false };
     await createProducer(target, wanted, limits);
     await createProducer(target, wanted, limits);

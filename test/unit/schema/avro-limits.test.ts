@@ -1,7 +1,7 @@
 import { buffer } from "node:stream/consumers";
 import avsc from "avsc";
 import { expect, test } from "vitest";
-import { avro } from "../../../src/schema/avro.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
 
 test("a container with deflate is read", async () => {
   const file = await buffer(new avsc.streams.BlockEncoder("string", { codec: "deflate" }).end("tea ".repeat(99)));

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { type AvroEncoding, avro } from "../../../src/schema/avro.ts";
+import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
 import { check, choices } from "../support/property.ts";
 import type { Random } from "../support/random.ts";
 

@@ -1,6 +1,6 @@
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
-import { type AvroEncoding, avro } from "../../../src/schema/avro.ts";
+import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
 import { thrown } from "../support/outcomes.ts";
 
 const user = {

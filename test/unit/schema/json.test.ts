@@ -1,8 +1,8 @@
 import * as library from "@cfworker/json-schema";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { json } from "../../../src/schema/json.ts";
-import { type JsonSchemaValidator, jsonSchemaValidator } from "../../../src/schema/json-validator.ts";
+import { json } from "../../../src/schema/json/json.ts";
+import { type JsonSchemaValidator, jsonSchemaValidator } from "../../../src/schema/json/validator.ts";
 import { rejection, thrown } from "../support/outcomes.ts";
 
 const order = {

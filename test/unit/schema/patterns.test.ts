@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readable } from "../../../src/schema/patterns.ts";
+import { readable } from "../../../src/schema/json/patterns.ts";
 
 const fits = (pattern: string, text: string) => new RegExp(readable(pattern), "u").test(text);
 

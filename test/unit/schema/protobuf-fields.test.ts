@@ -11,7 +11,7 @@ import {
 } from "@bufbuild/protobuf/wkt";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { protobuf } from "../../../src/schema/protobuf.ts";
+import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
 import { check, unicode } from "../support/property.ts";
 
 const imports = {

@@ -3,7 +3,7 @@ import { base64Decode } from "@bufbuild/protobuf/wire";
 import { DurationSchema, FileDescriptorSetSchema, TimestampSchema } from "@bufbuild/protobuf/wkt";
 import { describe, expect, test } from "vitest";
 import { StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
-import { protobuf } from "../../../src/schema/protobuf.ts";
+import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
 import { thrown } from "../support/outcomes.ts";
 
 describe("protobuf", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { connect, ownSchema } from "../../../src/index.ts";
-import { connect as connectSmall } from "../../../src/web.ts";
+import { connect, ownSchema } from "../../../src/entries/main.ts";
+import { connect as connectSmall } from "../../../src/entries/web.ts";
 import { refusingPort } from "../../refusing-port.ts";
 
 const encode = () => new Uint8Array(0);

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { json } from "../../../src/index.ts";
-import { avro } from "../../../src/schema/avro.ts";
+import { json } from "../../../src/entries/main.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
 import { run } from "../support/command.ts";
 import { folderWith } from "../support/folder.ts";
 import { world } from "../support/world.ts";

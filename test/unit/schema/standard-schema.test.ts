@@ -4,7 +4,7 @@ import Type from "typebox";
 import * as v from "valibot";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { json } from "../../../src/index.ts";
+import { json } from "../../../src/entries/main.ts";
 import { warningsOf, world } from "../support/world.ts";
 
 const topic = "/default/orders";

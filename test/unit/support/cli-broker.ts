@@ -1,7 +1,7 @@
 // One embedded broker for each test file that imports this module, and helpers to run the CLI against it.
 import { afterAll, expect } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { type Running, start } from "./command.ts";
 
 export const broker: EmbeddedBroker = await startBroker();

@@ -1,11 +1,11 @@
-import { createClient } from "../../../src/client.ts";
-import type { Danube } from "../../../src/danube.ts";
-import { fullParts } from "../../../src/full-parts.ts";
-import type { ConnectOptions } from "../../../src/options.ts";
+import { fullBuild } from "../../../src/client/builds/full.ts";
+import { connectWith } from "../../../src/client/create-client.ts";
+import type { Danube } from "../../../src/client/danube.ts";
+import type { ConnectOptions } from "../../../src/client/options.ts";
 import { adapted } from "../../../src/transport/connect/translate.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 
 /** As `connect`, with a transport of the user's made at once: where time is the test's own, nothing can be loaded meanwhile. */
 export function connectAtOnce(options: ConnectOptions): Danube {
-  return createClient(options, fullParts({ ...nodeTransports, adapt: adapted }, {}));
+  return connectWith(options, fullBuild({ ...nodeTransports, adapt: adapted }));
 }

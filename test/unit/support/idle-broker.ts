@@ -1,5 +1,5 @@
 import process from "node:process";
-import { type Rpc, startBroker } from "../../../src/testing/index.ts";
+import { type Rpc, startBroker } from "../../../src/entries/testing.ts";
 
 // The embedded broker in a process of its own, so that what it holds is not taken for the client's. See `idleSubscriptions`.
 

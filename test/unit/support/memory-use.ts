@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { connect, type Danube, type Producer, type Subscription } from "../../../src/index.ts";
-import type { Rpc } from "../../../src/testing/index.ts";
+import { connect, type Danube, type Producer, type Subscription } from "../../../src/entries/main.ts";
+import type { Rpc } from "../../../src/entries/testing.ts";
 import { heldBytes } from "./held-bytes.ts";
 import type { Question } from "./idle-broker.ts";
 import { memoryBroker, type SimulatedBrokers } from "./simulated-brokers.ts";

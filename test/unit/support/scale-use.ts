@@ -1,5 +1,5 @@
 import process from "node:process";
-import { connect, type Danube, type Producer } from "../../../src/index.ts";
+import { connect, type Danube, type Producer } from "../../../src/entries/main.ts";
 import { heldBytes } from "./held-bytes.ts";
 import { type SimulatedBrokers, simulatedBrokers } from "./simulated-brokers.ts";
 

@@ -1,19 +1,19 @@
-import { createClient } from "../../../src/client.ts";
+import { fullBuild } from "../../../src/client/builds/full.ts";
+import { connectWith } from "../../../src/client/create-client.ts";
+import type { Danube } from "../../../src/client/danube.ts";
 import type { Cluster } from "../../../src/cluster/cluster.ts";
 import type { Target } from "../../../src/cluster/connection-pool.ts";
 import { createOwnership, type Owner } from "../../../src/cluster/ownership.ts";
 import { createSeeds } from "../../../src/cluster/seeds.ts";
 import { createTopicCreations } from "../../../src/cluster/topic-creations.ts";
-import type { Danube } from "../../../src/danube.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { fullParts } from "../../../src/full-parts.ts";
 import { everyGeneration } from "../../../src/protocol/dialects.ts";
-import type { Generation } from "../../../src/protocol/generation.ts";
 import type { Protocol } from "../../../src/protocol/protocol.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { builtInFetch } from "../../../src/transport/fetch/transport.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import * as Code from "../../../src/wire/code.ts";
+import type { Generation } from "../../../src/wire/generation.ts";
 import { type ArrivedCall, answeringTransports, brokerClient } from "./scripted-brokers.ts";
 
 /** A call as it arrives: its request, and where. */
@@ -60,6 +60,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     sweeper,
     backoff: () => 1,
     attemptTimeoutMs: 5_000,
+    close() {},
   };
   return { ...script, cluster, events };
 }
@@ -116,5 +117,5 @@ export function scriptedClient(
     maxMessageBytes: 10_000,
     onEvent: (event: DanubeEvent) => events.push(event),
   };
-  return { ...script, events, danube: createClient(options, fullParts({ ...nodeTransports, auto }, {})) };
+  return { ...script, events, danube: connectWith(options, fullBuild({ ...nodeTransports, auto })) };
 }

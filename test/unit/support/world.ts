@@ -1,7 +1,7 @@
 import { expect, onTestFinished } from "vitest";
-import { type Admin, connectAdmin } from "../../../src/admin/index.ts";
-import { connect, type Danube, type Subscription } from "../../../src/index.ts";
-import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { type Admin, connectAdmin } from "../../../src/entries/admin.ts";
+import { connect, type Danube, type Subscription } from "../../../src/entries/main.ts";
+import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 
 type More = Partial<Exclude<Parameters<typeof connect>[0], string>>;
 type World = { broker: EmbeddedBroker; admin: Admin; client(more?: More): Danube; danube: Danube };

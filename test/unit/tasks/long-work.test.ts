@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test, vi } from "vitest";
-import type { HandlerContext, Message, Subscription } from "../../../src/index.ts";
+import type { HandlerContext, Message, Subscription } from "../../../src/entries/main.ts";
 import { failure, soon, texts, warningsOf, world } from "../support/world.ts";
 
 vi.setConfig({ testTimeout: 30_000 });

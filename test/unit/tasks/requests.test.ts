@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as api from "@opentelemetry/api";
 import { expect, test, vi } from "vitest";
-import { json } from "../../../src/index.ts";
-import { openTelemetry } from "../../../src/otel/index.ts";
-import { avro } from "../../../src/schema/avro.ts";
+import { json } from "../../../src/entries/main.ts";
+import { openTelemetry } from "../../../src/entries/otel.ts";
+import { avro } from "../../../src/schema/avro/avro.ts";
 import { numbered } from "../../contract/consumers/gather.ts";
 import { startSdk } from "../otel/sdk.ts";
 import { failure, soon, warningsOf, world } from "../support/world.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
-import type { BrokerOptions } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 /** Lists the brokers at this URL. */
 async function brokersAt(url: string | undefined, token?: string) {

@@ -2,8 +2,8 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { expect, test } from "vitest";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { connect } from "../../../src/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 test("ExplainConsumerStall tells whether a subscription has a consumer, and what waits for one", async () => {
   await using broker = await startBroker({ generation: "0.17" });

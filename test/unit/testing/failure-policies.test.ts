@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
-import { connectAdmin, type FailurePolicy } from "../../../src/admin/index.ts";
-import { connect } from "../../../src/index.ts";
-import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin, type FailurePolicy } from "../../../src/entries/admin.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 
 const topic = "/default/orders";
 

@@ -2,9 +2,9 @@ import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { expect, test } from "vitest";
 import { DispatchStrategy, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { connectAdmin } from "../../../src/admin/index.ts";
-import type { BrokerOptions, EmbeddedBroker, NewTopicOptions } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import type { BrokerOptions, EmbeddedBroker, NewTopicOptions } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { connection, eventually, type Subscriber, sleep, subscriber } from "./consumers/world.ts";
 import { failure } from "./generations.ts";
 

@@ -6,8 +6,8 @@ import {
   ConsumerRequest_SubscriptionType as Type,
 } from "../../../gen/danube/danube_api_pb.ts";
 import { ErrorType, Schema_TypeSchema } from "../../../gen/danube_0_4/danube_api_pb.ts";
-import type { BrokerGeneration } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import type { BrokerGeneration } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 import { failure, type OldWorld, startOld } from "./generations.ts";
 
 const topicName = "/default/t";

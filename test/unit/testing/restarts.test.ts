@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { connect, type Danube } from "../../../src/index.ts";
-import type { EmbeddedBroker } from "../../../src/testing/index.ts";
-import { startBroker } from "../../../src/testing/index.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
+import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
 
 /** Creates the topic with a message that the subscription "s" has yet to get. Gives the topic's owner. */
 async function publishUnread(broker: EmbeddedBroker, danube: Danube, topic: string): Promise<number> {

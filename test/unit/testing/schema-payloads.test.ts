@@ -2,7 +2,7 @@ import { deflateRawSync } from "node:zlib";
 import { Code } from "@connectrpc/connect";
 import avsc from "avsc";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openReader } from "../../../src/testing/index.ts";
+import { openReader } from "../../../src/entries/testing.ts";
 import { failure, integer, object, record, type Send, startWorld, text, type World } from "./registry.ts";
 
 // What is refused, and what the refusals begin with, is as a real Danube 0.15.1 answered to the same payloads; the rest of

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
-import { connectAdmin } from "../../../src/admin/index.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
 import { failure, integer, object, startWorld, text, type World } from "./registry.ts";
 
 // The scenarios of the broker's own tests (topic_schema_config.rs, schema_version_selection.rs), and answers of a real

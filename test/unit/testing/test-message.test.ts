@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test, vi } from "vitest";
-import type { Handler, Message } from "../../../src/index.ts";
-import { createTestContext, createTestMessage } from "../../../src/testing/index.ts";
+import type { Handler, Message } from "../../../src/entries/main.ts";
+import { createTestContext, createTestMessage } from "../../../src/entries/testing.ts";
 
 test.each([
   [undefined, ""],

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { connect } from "../../../src/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../src/testing/index.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 
 let broker: EmbeddedBroker;
 

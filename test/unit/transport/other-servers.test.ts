@@ -6,7 +6,7 @@ import type { AddressInfo, Server } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { type ConnectOptions, connect } from "../../../src/index.ts";
+import { type ConnectOptions, connect } from "../../../src/entries/main.ts";
 
 // What gRPC allows proxies and other servers to answer.
 

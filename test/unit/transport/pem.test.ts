@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { connect, type TlsOptions } from "../../../src/index.ts";
+import { connect, type TlsOptions } from "../../../src/entries/main.ts";
 import { readPems } from "../../../src/transport/dial/pem.ts";
 import { thrown } from "../support/outcomes.ts";
 

@@ -1,7 +1,7 @@
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { describe, expect, test, vi } from "vitest";
-import { connect } from "../../../src/index.ts";
+import { connect } from "../../../src/entries/main.ts";
 import { findCause } from "../../../src/transport/error-causes.ts";
 
 vi.mock("node:net", async (original) => ({ ...(await original<object>()), connect: vi.fn() }));

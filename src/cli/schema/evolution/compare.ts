@@ -1,5 +1,5 @@
+import type { Compatibility } from "../../../registry/schemas.ts";
 import type { SchemaType } from "../../../schema/schema.ts";
-import type { Compatibility } from "../../../schema/schemas.ts";
 import { withPackage } from "../../optional-package.ts";
 
 /** What a reader with one definition cannot read of what was written with another. Throws an Error for a text that is no definition. */
@@ -14,9 +14,9 @@ const compared = "it is only compared with";
 
 // Brokers compare the top level of JSON Schemas, the names of Avro's fields, and of Protobuf nothing; and all of it with the latest version only.
 const comparisons: { readonly [type in SchemaType]?: () => Promise<Faults> } = {
-  json_schema: async () => (await import("../../../schema/evolution/json.ts")).jsonFaults,
+  json_schema: async () => (await import("../../../schema/json/evolution.ts")).jsonFaults,
   protobuf: () => withPackage("protobufjs", compared, async () => (await import("./protobuf.ts")).protobufFaults),
-  avro: () => withPackage("avsc", compared, async () => (await import("../../../schema/evolution/avro.ts")).avroFaults),
+  avro: () => withPackage("avsc", compared, async () => (await import("../../../schema/avro/evolution.ts")).avroFaults),
 };
 
 /** A text that speaks against a definition, and the versions that it is about. */

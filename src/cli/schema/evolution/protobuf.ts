@@ -5,7 +5,7 @@ import {
   messageFaults,
   type ProtobufField,
   type ProtobufMessages,
-} from "../../../schema/evolution/protobuf.ts";
+} from "../../../schema/protobuf/evolution.ts";
 
 /** Compares definitions that may also be the text of .proto files. What these import is not needed. */
 export function protobufFaults(reader: string, writer: string): string[] {

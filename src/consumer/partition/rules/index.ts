@@ -1,4 +1,4 @@
-import { getsAll, type SubscriptionType } from "../../subscription-type.ts";
+import { getsAll, type SubscriptionType } from "../../../protocol/subscription-type.ts";
 import { ackTimeoutIsFixed } from "./ack-timeout-is-fixed.ts";
 import { KeySharedLosesMessages } from "./key-shared-loses-messages.ts";
 import { KeySharedNameExpires } from "./key-shared-name-expires.ts";

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { produce as command } from "../../../../src/cli/produce.ts";
 import { UsageError } from "../../../../src/cli/usage.ts";
-import { connect } from "../../../../src/index.ts";
-import { type EmbeddedBroker, startBroker } from "../../../../src/testing/index.ts";
+import { connect } from "../../../../src/entries/main.ts";
+import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
 import { run, start } from "../../support/command.ts";
 import { rejection } from "../../support/outcomes.ts";
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type EmbeddedBroker, startBroker } from "../../../../src/testing/index.ts";
+import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
 import { refusingPort } from "../../../refusing-port.ts";
 import { run, start } from "../../support/command.ts";
 

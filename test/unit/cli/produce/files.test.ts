@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { zstdCompressSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { produce } from "../../../../src/cli/produce.ts";
-import { type EmbeddedBroker, startBroker } from "../../../../src/testing/index.ts";
+import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
 
 // Files as people and their programs save them, and what arrives of them.
 

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { lineSchema } from "../../../../src/cli/produce/line-schema.ts";
 import { UsageError } from "../../../../src/cli/usage.ts";
 import { DanubeError } from "../../../../src/errors.ts";
-import { protobuf } from "../../../../src/schema/protobuf.ts";
+import type { RegisteredSchema, SubjectSummary } from "../../../../src/registry/schemas.ts";
+import { protobuf } from "../../../../src/schema/protobuf/protobuf.ts";
 import type { Schema } from "../../../../src/schema/schema.ts";
-import type { RegisteredSchema, SubjectSummary } from "../../../../src/schema/schemas.ts";
 import { rejection, thrown } from "../../support/outcomes.ts";
 
 let folder: string;

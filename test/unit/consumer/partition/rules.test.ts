@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { CallFailure } from "../../../../src/index.ts";
+import { CallFailure } from "../../../../src/entries/main.ts";
 import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
 import { newSession, openSession } from "./sessions.ts";
 

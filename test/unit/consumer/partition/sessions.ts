@@ -10,9 +10,9 @@ import type { Driver, PartitionEvent } from "../../../../src/consumer/partition/
 import { rulesFor } from "../../../../src/consumer/partition/rules/index.ts";
 import type { Rule } from "../../../../src/consumer/partition/rules/rule.ts";
 import { Session } from "../../../../src/consumer/partition/session.ts";
-import type { SubscriptionType } from "../../../../src/consumer/subscription-type.ts";
 import { createKeyedLock } from "../../../../src/lib/keyed-lock.ts";
 import { sleep } from "../../../../src/lib/sleep.ts";
+import type { SubscriptionType } from "../../../../src/protocol/subscription-type.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { NotFound } from "../../../../src/wire/code.ts";
 import type { DeliveredMessage } from "../../../../src/wire/consumer.ts";

@@ -1,4 +1,4 @@
-import type { CloseOptions, Producer } from "../../../../src/index.ts";
+import type { CloseOptions, Producer } from "../../../../src/entries/main.ts";
 import type { Order, Resend } from "../../../../src/producer/options.ts";
 import { connectAtOnce } from "../../support/connect-at-once.ts";
 import { seeded } from "../../support/random.ts";

@@ -1,4 +1,4 @@
-import type { DanubeError, MessageId, Producer } from "../../../../src/index.ts";
+import type { DanubeError, MessageId, Producer } from "../../../../src/entries/main.ts";
 import type { Random } from "../../support/random.ts";
 import type { SentMessage } from "../../support/simulated-brokers.ts";
 import type { VirtualTime } from "../../support/virtual-time.ts";

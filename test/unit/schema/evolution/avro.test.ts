@@ -1,6 +1,6 @@
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
-import { avroFaults } from "../../../../src/schema/evolution/avro.ts";
+import { avroFaults } from "../../../../src/schema/avro/evolution.ts";
 
 const faults = (reader: unknown, writer: unknown) => avroFaults(JSON.stringify(reader), JSON.stringify(writer));
 const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { json } from "../../../../src/index.ts";
-import { jsonFaults } from "../../../../src/schema/evolution/json.ts";
+import { json } from "../../../../src/entries/main.ts";
+import { jsonFaults } from "../../../../src/schema/json/evolution.ts";
 
 const faults = (reader: unknown, writer: unknown) => jsonFaults(JSON.stringify(reader), JSON.stringify(writer));
 const object = (properties: object, more: object = {}) => ({ type: "object", properties, ...more });

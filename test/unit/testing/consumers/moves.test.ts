@@ -1,7 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import type { BrokerOptions, EmbeddedBroker } from "../../../../src/testing/index.ts";
-import { startBroker } from "../../../../src/testing/index.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../../src/entries/testing.ts";
+import { startBroker } from "../../../../src/entries/testing.ts";
 import { connection, eventually, failure, type Subscriber, sleep, subscriber } from "./world.ts";
 
 const topic = "/default/orders";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import type { BrokerGeneration } from "../../../../src/testing/index.ts";
-import { startBroker } from "../../../../src/testing/index.ts";
+import type { BrokerGeneration } from "../../../../src/entries/testing.ts";
+import { startBroker } from "../../../../src/entries/testing.ts";
 import { connection, eventually, sleep, subscriber } from "./world.ts";
 
 // When a consumer is there, by generation.

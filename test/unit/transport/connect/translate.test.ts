@@ -7,7 +7,7 @@ import {
   ProducerService,
   TopicLookupResponseSchema,
 } from "../../../../gen/danube/danube_api_pb.ts";
-import { connect } from "../../../../src/index.ts";
+import { connect } from "../../../../src/entries/main.ts";
 
 // Any Connect transport can be given as `transport`: here Connect's own in-memory one.
 

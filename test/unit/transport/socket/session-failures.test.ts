@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { CallFailure } from "../../../../src/index.ts";
+import { CallFailure } from "../../../../src/entries/main.ts";
 import { answer, data, frame, goaway, good, HEADERS, headers, ok, rst, settings } from "../http2/frames.ts";
 import type { FakeLine } from "./fake-peer.ts";
 import { start, whole } from "./test-session.ts";

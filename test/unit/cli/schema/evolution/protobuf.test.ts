@@ -6,7 +6,7 @@ import { BrokerInfoSchema } from "../../../../../gen/danube_admin/danube_admin_p
 import { RegisterSchemaRequestSchema } from "../../../../../gen/danube_schema/schema_registry_pb.ts";
 import { bundleProto } from "../../../../../src/cli/protobuf-source.ts";
 import { protobufFaults } from "../../../../../src/cli/schema/evolution/protobuf.ts";
-import { protobuf } from "../../../../../src/schema/protobuf.ts";
+import { protobuf } from "../../../../../src/schema/protobuf/protobuf.ts";
 
 const message = (...fields: string[]) => `syntax = "proto3";\nmessage Order { ${fields.join(" ")} }`;
 

@@ -1,0 +1,9 @@
+import { describe } from "../lib/check.ts";
+import type { Admin } from "./admin.ts";
+
+/** Validates the `admin` option of `createProducer` and `subscribe`. */
+export function checkAdmin(name: string, admin: unknown): void {
+  if (typeof (admin as Partial<Admin> | null)?.subscriptions?.unsubscribe !== "function") {
+    throw new TypeError(`"${name}" must be what connectAdmin() gives, not ${describe(admin)}`);
+  }
+}

@@ -1,0 +1,43 @@
+import { selectTransport } from "../transport/select-transport.ts";
+import { nodeTransports } from "../transport/tables/node.ts";
+import type { TlsSource } from "../transport/transport-options.ts";
+import { createAdminBindings, createAdminRoles } from "./access.ts";
+import type { Admin } from "./admin.ts";
+import { createAdminBrokers } from "./brokers.ts";
+import { createAdminCalls } from "./calls.ts";
+import { createAdminNamespaces } from "./namespaces.ts";
+import { type AdminOptions, resolveAdminOptions } from "./options.ts";
+import { createAdminSubscriptions } from "./subscriptions.ts";
+import { createToken } from "./tokens.ts";
+import { createAdminTopics } from "./topics.ts";
+
+/**
+ * Creates a client for the administration of the brokers. It does no I/O: the first call opens the connection. An idle
+ * connection does not keep the process alive.
+ *
+ * Throws `TypeError` for wrong options.
+ *
+ * @example
+ * ```ts
+ * const admin = connectAdmin({ url: "http://127.0.0.1:6650" });
+ * await admin.topics.create("/default/orders", { dispatch: "reliable", partitions: 4 });
+ * await admin.close();
+ * ```
+ */
+export function connectAdmin(options: AdminOptions<TlsSource> | string): Admin {
+  const resolved = resolveAdminOptions(options);
+  const createTransport = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
+  const calls = createAdminCalls(resolved, createTransport);
+  const close = async () => calls.close();
+  return {
+    topics: createAdminTopics(calls),
+    subscriptions: createAdminSubscriptions(calls),
+    namespaces: createAdminNamespaces(calls),
+    brokers: createAdminBrokers(calls),
+    roles: createAdminRoles(calls),
+    bindings: createAdminBindings(calls),
+    tokens: { create: createToken },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

@@ -1,0 +1,22 @@
+import type { Consumers, ConsumersOptions } from "../../consumer/consumers.ts";
+import type { ClientContext } from "../../context.ts";
+import type { CreateProtocol } from "../../protocol/dialects.ts";
+import type { createSchemas } from "../../registry/create-schemas.ts";
+import type { cancel } from "../../tasks/cancel.ts";
+import type { createRequesters } from "../../tasks/requesters.ts";
+import type { TransportTable } from "../../transport/select-transport.ts";
+import type { createHealth } from "../health.ts";
+import type { ResolvedOptions } from "../options.ts";
+
+/** The parts in which entry points differ. A bundle contains only those that its entry point imports. */
+export interface Build {
+  readonly transports: TransportTable;
+  /** Throws `TypeError` for valid options that this build cannot honour. */
+  readonly checkOptions?: (options: ResolvedOptions) => void;
+  readonly createProtocol: CreateProtocol;
+  readonly createSchemas: typeof createSchemas;
+  readonly createConsumers: (context: ClientContext, options: ConsumersOptions) => Consumers;
+  readonly createRequesters: typeof createRequesters;
+  readonly createHealth: typeof createHealth;
+  readonly cancel: typeof cancel;
+}

@@ -1,0 +1,24 @@
+import { type ConsumersOptions, createConsumers } from "../../consumer/consumers.ts";
+import { everyGeneration } from "../../protocol/dialects.ts";
+import { createSchemas } from "../../registry/create-schemas.ts";
+import { cancel } from "../../tasks/cancel.ts";
+import { createRequesters } from "../../tasks/requesters.ts";
+import type { TransportTable } from "../../transport/select-transport.ts";
+import { createHealth } from "../health.ts";
+import type { Build } from "./build.ts";
+
+/** What only the entry point for Node, Deno and Bun has. */
+type ServerFeatures = Pick<ConsumersOptions, "createRepairedConsumer" | "warnsOfUnsubscribedTopics">;
+
+/** The whole client, over these transports. */
+export function fullBuild(transports: TransportTable, serverFeatures: ServerFeatures = {}): Build {
+  return {
+    transports,
+    createProtocol: everyGeneration,
+    createSchemas,
+    createConsumers: (context, options) => createConsumers(context, { ...options, ...serverFeatures }),
+    createRequesters,
+    createHealth,
+    cancel,
+  };
+}

@@ -1,0 +1,122 @@
+import { createCluster } from "../cluster/cluster.ts";
+import { firstAnswer } from "../cluster/ready.ts";
+import type { ClientContext } from "../context.ts";
+import { closedError } from "../errors.ts";
+import { countdown } from "../lib/countdown.ts";
+import { type CloseOptions, checkCloseOptions, type ProducerOptions } from "../producer/options.ts";
+import type { Producer } from "../producer/producer.ts";
+import type { ProducerHandle } from "../producer/producer-handle.ts";
+import { createProducers, type Producers } from "../producer/producers.ts";
+import { createRegistryClient } from "../registry/registry-client.ts";
+import type { Build } from "./builds/build.ts";
+import type { Danube, DanubeStatus } from "./danube.ts";
+import { historyOf } from "./history.ts";
+import { createLeakWarnings } from "./leak-warnings.ts";
+import type { ConnectArgument } from "./options.ts";
+import { type ClientSetup, createSetup } from "./setup.ts";
+
+/** Implements `connect`, except in Workers: see `workers/shared-client.ts`. */
+export function connectWith(argument: ConnectArgument, build: Build): Danube {
+  const setup = createSetup(argument, build);
+  const { danube } = createClient(setup);
+  return setup.telemetry ? setup.telemetry.instrument(danube) : danube;
+}
+
+/** A client, and the internals that a Worker needs to carry a producer from one request to the next. */
+export interface Client {
+  readonly danube: Danube;
+  readonly createProducerHandle: <T>(options: ProducerOptions<T>) => Promise<ProducerHandle<T>>;
+  readonly resumeProducer: Producers["resume"];
+}
+
+/** Assembles a client. Does no I/O. */
+export function createClient(setup: ClientSetup): Client {
+  const { build, options, state: clientState, cache, telemetry, knownProducers } = setup;
+  const { events, protocolState } = clientState;
+  const { seeds, attemptTimeoutMs } = options;
+  const closing = new AbortController();
+  let state: DanubeStatus["state"] = "open";
+
+  // In a Worker, clients and producers end with their request.
+  const leakWarnings = knownProducers ? undefined : createLeakWarnings(options, events, status);
+  const cluster = createCluster(options, setup.createTransport, clientState, leakWarnings?.onConnect);
+  const { brokers } = cluster;
+  const protocol = build.createProtocol({ brokers, events, told: options.protocol, protocolState, attemptTimeoutMs });
+  const registry = createRegistryClient(cluster);
+  const context: ClientContext = { options, cluster, protocol, registry, closing: closing.signal };
+
+  const createTracedProducer = telemetry?.createProducer ?? createProducer;
+  const producers = createProducers(context, { cache, known: knownProducers, onSendAttempt: telemetry?.onSendAttempt });
+  const consumers = build.createConsumers(context, {
+    producers,
+    createTracedProducer,
+    onAcknowledge: telemetry?.onAcknowledge,
+  });
+  const replyConsumers = build.createConsumers(context, { producers, createTracedProducer });
+  const requesters = build.createRequesters(context, createTracedProducer, replyConsumers.subscribe);
+
+  function createProducerHandle<T>(producerOptions: ProducerOptions<T>): Promise<ProducerHandle<T>> {
+    return producers.create(producerOptions, consumers.subscriptionHooks);
+  }
+
+  async function createProducer<T>(producerOptions: ProducerOptions<T>): Promise<Producer<T>> {
+    const { producer } = await createProducerHandle(producerOptions);
+    leakWarnings?.onProducer(producer);
+    return producer;
+  }
+
+  /** The shutdown order: each part may use all that follow it, since handlers make requests and publish. */
+  async function close(closeOptions: CloseOptions = {}): Promise<void> {
+    checkCloseOptions(closeOptions);
+    const remainingMs = countdown(closeOptions.timeoutMs);
+    if (state === "open") {
+      state = "closing";
+    }
+    for (const part of [consumers, requesters, replyConsumers]) {
+      const pending = part.close({ timeoutMs: remainingMs() });
+      // Without subscriptions, the producers reject messages from this very call on.
+      if (pending) {
+        await pending;
+      }
+    }
+    closing.abort();
+    await producers.close({ timeoutMs: remainingMs() });
+    cluster.close();
+    state = "closed";
+  }
+
+  async function ready(): Promise<void> {
+    if (closing.signal.aborted) {
+      throw closedError("the client");
+    }
+    await firstAnswer(seeds, brokers, attemptTimeoutMs, closing.signal).catch((error) => {
+      throw closing.signal.aborted ? closedError("the client") : error;
+    });
+  }
+
+  function status(): DanubeStatus {
+    return {
+      state,
+      protocol: protocol.generation(),
+      connections: brokers.status(),
+      owners: cluster.ownership.status().map(({ topic, target, brokerUrl }) => ({ topic, url: target.url, brokerUrl })),
+      producers: producers.status(),
+      subscriptions: [...consumers.open, ...replyConsumers.open].map((subscription) => subscription.status()),
+      ...historyOf(events),
+    };
+  }
+
+  const danube: Danube = {
+    createProducer,
+    subscribe: consumers.subscribe,
+    createRequester: requesters.create,
+    cancel: (cancelOptions) => build.cancel(context, cancelOptions),
+    schemas: build.createSchemas(context),
+    ready,
+    health: build.createHealth({ ready, status }, consumers),
+    status,
+    close,
+    [Symbol.asyncDispose]: () => close(),
+  };
+  return { danube, createProducerHandle, resumeProducer: producers.resume };
+}

@@ -1,0 +1,36 @@
+import { type ClientState, createClientState } from "../cluster/client-state.ts";
+import type { KnownProducers } from "../producer/known-producers.ts";
+import { openCache, type ProducerStateStore } from "../producer/producer-state.ts";
+import type { CreateTransport } from "../transport/broker-transport.ts";
+import { selectTransport } from "../transport/select-transport.ts";
+import type { Build } from "./builds/build.ts";
+import { type ConnectArgument, type ResolvedOptions, resolveOptions } from "./options.ts";
+import { type ClientTelemetry, createClientTelemetry } from "./telemetry.ts";
+
+/** What a client is created from. It holds no promise, timer or connection, so the requests of a Worker can share it. */
+export interface ClientSetup {
+  readonly build: Build;
+  readonly options: ResolvedOptions;
+  readonly createTransport: CreateTransport;
+  readonly state: ClientState;
+  readonly cache: ProducerStateStore | undefined;
+  readonly telemetry: ClientTelemetry | undefined;
+  /** Set in Workers, which create one client for each request. */
+  readonly knownProducers?: KnownProducers;
+}
+
+/** Throws `TypeError` for invalid options, and for those that the build cannot honour. */
+export function createSetup(argument: ConnectArgument, build: Build): ClientSetup {
+  const options = resolveOptions(argument);
+  const createTransport = selectTransport(options, build.transports);
+  build.checkOptions?.(options);
+  const state = createClientState(options);
+  return {
+    build,
+    options,
+    createTransport,
+    state,
+    cache: options.cache && openCache(options.cache, options, state),
+    telemetry: options.telemetry && createClientTelemetry(options.telemetry),
+  };
+}

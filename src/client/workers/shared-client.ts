@@ -1,0 +1,91 @@
+import { closedError, withOutcome } from "../../errors.ts";
+import { createKnownProducers } from "../../producer/known-producers.ts";
+import { checkCloseOptions, type ProducerOptions } from "../../producer/options.ts";
+import type { Producer } from "../../producer/producer.ts";
+import { type SchemasMethod, schemasBy } from "../../registry/schema-calls.ts";
+import type { Build } from "../builds/build.ts";
+import { type Client, createClient } from "../create-client.ts";
+import type { Danube, DanubeStatus } from "../danube.ts";
+import { historyOf } from "../history.ts";
+import type { ConnectArgument } from "../options.ts";
+import { type ClientSetup, createSetup } from "../setup.ts";
+import { createRequestContexts, type RequestContext } from "./request-contexts.ts";
+import { sharedProducer } from "./shared-producer.ts";
+
+/**
+ * Implements `connect` in Workers. Connections, timers and promises belong to the request that created them, so the
+ * returned object forwards each call to a client of the current request. Those clients share their setup.
+ *
+ * `thisRequest` returns a function that tells whether it is called in the same request again.
+ */
+export function connectShared(argument: ConnectArgument, build: Build, thisRequest: () => () => boolean): Danube {
+  const setup: ClientSetup = { ...createSetup(argument, build), knownProducers: createKnownProducers() };
+  const requests = createRequestContexts<Client>({ thisRequest, make: () => createClient(setup), isIdle });
+  let state: DanubeStatus["state"] = "open";
+
+  function currentRequest(likely?: RequestContext<Client>): RequestContext<Client> {
+    if (state !== "open") {
+      throw withOutcome(closedError("the client"), "not-sent");
+    }
+    return requests.here(likely);
+  }
+
+  function current(): Danube {
+    return currentRequest().own.danube;
+  }
+
+  async function createProducer<T>(options: ProducerOptions<T>): Promise<Producer<T>> {
+    const request = currentRequest();
+    const handle = await request.own.createProducerHandle(options);
+    return sharedProducer({ here: currentRequest, find: requests.find }, request, handle);
+  }
+
+  function status(): DanubeStatus {
+    // What others have under way is theirs.
+    const own = requests.find()?.own.danube.status();
+    const protocol = setup.options.protocol ?? setup.state.protocolState.generation;
+    return {
+      connections: [],
+      owners: [],
+      producers: [],
+      subscriptions: [],
+      ...own,
+      ...historyOf(setup.state.events),
+      protocol,
+      state,
+    };
+  }
+
+  async function close(closeOptions = {}): Promise<void> {
+    checkCloseOptions(closeOptions);
+    if (state === "open") {
+      state = "closing";
+    }
+    // Those of other requests end with them: there is no way to them from here.
+    await requests.find()?.own.danube.close(closeOptions);
+    state = "closed";
+  }
+
+  const danube: Danube = {
+    createProducer,
+    subscribe: async (options) => current().subscribe(options),
+    createRequester: async (options) => current().createRequester(options),
+    cancel: async (options) => current().cancel(options),
+    schemas: schemasBy(
+      (name) =>
+        async (...args) =>
+          (current().schemas[name] as SchemasMethod)(...args),
+    ),
+    ready: async () => current().ready(),
+    health: (options) => requests.here().own.danube.health(options),
+    status,
+    close,
+    [Symbol.asyncDispose]: () => close(),
+  };
+  return setup.telemetry ? setup.telemetry.instrument(danube) : danube;
+}
+
+function isIdle({ danube }: Client): boolean {
+  const { producers, subscriptions } = danube.status();
+  return subscriptions.length === 0 && producers.every(({ queuedMessages }) => queuedMessages === 0);
+}

@@ -1,0 +1,25 @@
+import type { Interceptor } from "@connectrpc/connect";
+import type { DanubeEvent } from "../events.ts";
+import type { Backoff } from "../lib/backoff.ts";
+import type { TlsSource } from "../transport/transport-options.ts";
+import type { TokenSource } from "./credentials.ts";
+
+/** The options of `connect` that determine how brokers are reached, validated and with their defaults. */
+export interface ClusterOptions {
+  seeds: string[];
+  /** Whether all seeds use TLS. */
+  secure: boolean;
+  tls: TlsSource | undefined;
+  proxy: string | undefined;
+  token: TokenSource | undefined;
+  apiKey: string | undefined;
+  allowInsecure: boolean;
+  gateway: boolean;
+  mapBrokerUrl: ((url: string) => string) | undefined;
+  attemptTimeoutMs: number;
+  createTimeoutMs: number;
+  sendTimeoutMs: number;
+  backoff: Backoff;
+  onEvent: ((event: DanubeEvent) => void) | undefined;
+  interceptors: Interceptor[];
+}

@@ -1,0 +1,123 @@
+import type { ClientContext } from "../context.ts";
+import { closedError } from "../errors.ts";
+import { countdown } from "../lib/countdown.ts";
+import { createKeyedLock } from "../lib/keyed-lock.ts";
+import { waitFor } from "../lib/wait-for.ts";
+import type { SubscriptionHooks } from "../producer/hooks.ts";
+import type { CloseOptions } from "../producer/options.ts";
+import type { CreateProducer } from "../producer/producer.ts";
+import type { Producers } from "../producer/producers.ts";
+import type { AcknowledgeHook } from "./hooks.ts";
+import { OpenSubscription, type SubscriptionContext, type TrackedSubscription } from "./open-subscription.ts";
+import { resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
+import type { Subscribe, Subscription } from "./subscription.ts";
+import { checkSubscriptionSupport, createMissingSubscriptions } from "./subscription-setup.ts";
+import { createTasks } from "./tasks/tasks.ts";
+import { watchUnsubscribedTopics } from "./unsubscribed-topics.ts";
+
+/** The subscriptions of one client. */
+export interface Consumers {
+  readonly subscribe: Subscribe;
+  /** Absent in the publish-only entry points. */
+  readonly subscriptionHooks?: SubscriptionHooks;
+  readonly open: Iterable<TrackedSubscription>;
+  /** The calls of `subscribe` that have not settled. */
+  readonly opening: Iterable<{ readonly topic: string }>;
+  /** Rejects further calls of `subscribe`. Returns a promise only if there is something to wait for. */
+  close(options: CloseOptions): Promise<void> | undefined;
+}
+
+export interface ConsumersOptions extends Pick<SubscriptionContext, "createRepairedConsumer"> {
+  /** For dead letters, and for topics that `subscribe` creates. */
+  readonly producers: Producers;
+  /** For replies, which telemetry sees like the application's own messages. */
+  readonly createTracedProducer: CreateProducer;
+  readonly onAcknowledge?: AcknowledgeHook | undefined;
+  /** Whether the first message to a new topic without subscriptions raises `SUBSCRIPTION_MISSING`. */
+  readonly warnsOfUnsubscribedTopics?: boolean;
+}
+
+/** How long `close` waits for background work by default. */
+const defaultCleanupMs = 5_000;
+/** How long it waits at least, however short its time limit. */
+const minCleanupMs = 1_000;
+
+export function createConsumers(client: ClientContext, options: ConsumersOptions): Consumers {
+  const { producers, createTracedProducer, onAcknowledge, createRepairedConsumer } = options;
+  const open = new Set<TrackedSubscription>();
+  const opening = new Set<{ readonly topic: string }>();
+  const background = new Set<Promise<unknown>>();
+  // Aborted before the client's own signal: handlers keep running, and publishing, for a while.
+  const closing = new AbortController();
+  const context: SubscriptionContext = {
+    cluster: client.cluster,
+    clientClosing: closing.signal,
+    lock: createKeyedLock(),
+    tasks: createTasks(client, createTracedProducer),
+    producers,
+    subscribe,
+    open,
+    keepOpenUntil,
+    onAcknowledge,
+    createRepairedConsumer,
+  };
+  const unsubscribed = options.warnsOfUnsubscribedTopics
+    ? watchUnsubscribedTopics(client.cluster, hasConsumer)
+    : undefined;
+
+  async function subscribe<T>(given: SubscribeOptions<T>): Promise<Subscription<T>> {
+    const resolved = resolveSubscribeOptions(given, client.options);
+    if (closing.signal.aborted) {
+      throw closedError("the client");
+    }
+    const subscribing = new OpenSubscription<T>(context, resolved).open();
+    keepOpenUntil(subscribing);
+    opening.add(resolved);
+    try {
+      const subscription = await subscribing;
+      unsubscribed?.delete(resolved.topic);
+      return subscription;
+    } finally {
+      opening.delete(resolved);
+    }
+  }
+
+  function hasConsumer(topic: string): boolean {
+    return [...opening, ...[...open].map(({ options }) => options)].some((consumer) => consumer.topic === topic);
+  }
+
+  function keepOpenUntil(work: Promise<unknown>): void {
+    const settled: Promise<unknown> = work.catch(() => {}).then(() => background.delete(settled));
+    background.add(settled);
+  }
+
+  async function backgroundDone(): Promise<void> {
+    while (background.size > 0) {
+      await Promise.all(background);
+    }
+  }
+
+  async function closeAll(closeOptions: CloseOptions): Promise<void> {
+    const remainingMs = countdown(closeOptions.timeoutMs);
+    await Promise.all([...open].map((subscription) => subscription.close(closeOptions)));
+    await waitFor(backgroundDone(), Math.max(minCleanupMs, remainingMs() ?? defaultCleanupMs));
+  }
+
+  const setup = { ...client, closing: closing.signal, subscribe };
+  return {
+    subscribe,
+    subscriptionHooks: {
+      checkSupport: (producerOptions, signal) => checkSubscriptionSupport(setup, producerOptions, signal),
+      createMissing: (producerOptions, topic, timeoutMs) =>
+        createMissingSubscriptions(setup, producerOptions, topic, timeoutMs),
+      onTopicCreated: (topic, partitions) => unsubscribed?.add(topic, partitions),
+      onFirstSend: (topic) => unsubscribed?.onSend(topic),
+    },
+    open,
+    opening,
+    close(closeOptions) {
+      closing.abort();
+      return open.size + background.size > 0 ? closeAll(closeOptions) : undefined;
+    },
+  };
+}

@@ -1,0 +1,31 @@
+import type { Cluster } from "../../cluster/cluster.ts";
+import { directTarget } from "../../cluster/connection-pool.ts";
+import { judge } from "../../cluster/error-table.ts";
+import { recover } from "../../cluster/recovery.ts";
+import { hasRegistry } from "../../protocol/has-registry.ts";
+import type { PayloadDecoder } from "../../schema/schema.ts";
+
+/**
+ * The schema as these brokers have it: before 0.6 some are encoded in another way, and nothing in a message tells. Asks a broker, for as long as it takes,
+ * if the schema is one of those.
+ */
+export async function schemaAsWritten(
+  { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs }: Cluster,
+  topic: string,
+  schema: PayloadDecoder<unknown> | undefined,
+  signal: AbortSignal,
+): Promise<PayloadDecoder<unknown> | undefined> {
+  const { decode } = schema?.beforeRegistry ?? {};
+  if (!decode) {
+    return schema;
+  }
+  const ask = () => seeds.ask((url) => hasRegistry(brokers, directTarget(url), { timeoutMs, signal }));
+  const isNew = await recover(ask, {
+    backoff,
+    events,
+    topic,
+    signal,
+    judge: (reason) => judge("HealthCheck", reason, topic),
+  });
+  return isNew ? schema : { ...schema, decode };
+}

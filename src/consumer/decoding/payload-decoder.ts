@@ -1,0 +1,45 @@
+import { DanubeError } from "../../errors.ts";
+import { isError } from "../../lib/cross-realm.ts";
+import { errorText } from "../../lib/user-callbacks.ts";
+import type { PayloadDecoder, Schema, Warn } from "../../schema/schema.ts";
+import type { DeliveredMessage } from "../../wire/consumer.ts";
+import type { WriterSchemas } from "./writer-schemas.ts";
+
+/** `id` names the message in errors and warnings. */
+export type DecodePayload<T> = (id: string, message: DeliveredMessage, bytes: Uint8Array) => T;
+
+/** Decodes payloads, and throws `SCHEMA_REJECTED` for what the schema cannot decode. `undefined` without a schema. */
+export function createPayloadDecoder<T>(
+  schema: PayloadDecoder<unknown> | undefined,
+  writers: WriterSchemas | undefined,
+  warn: Warn,
+): DecodePayload<T> | undefined {
+  let current = "";
+  const hears: Warn = (code, text) => warn(code, `message ${current} ${text}`);
+  const { decode } = schema?.warning?.(schema as Schema<never, unknown>, hears) ?? schema ?? {};
+  if (!schema || !decode) {
+    return undefined;
+  }
+  return (id, message, bytes) => {
+    current = id;
+    try {
+      return (writers?.decodeOf(message) ?? decode)(bytes) as T;
+    } catch (cause) {
+      const what = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
+      const words = isError(cause) ? cause.message : errorText(cause);
+      throw new DanubeError("SCHEMA_REJECTED", `message ${id} does not fit ${what}: ${words}`, {
+        cause,
+      });
+    }
+  };
+}
+
+export function checkDecoder(schema: unknown, name: string = "schema"): void {
+  const { decode, prepare } = (typeof schema === "object" && schema !== null ? schema : {}) as PayloadDecoder<unknown>;
+  if (typeof decode !== "function") {
+    throw new TypeError(`"${name}" must have a function "decode" to read messages`);
+  }
+  if (prepare !== undefined && typeof prepare !== "function") {
+    throw new TypeError(`"${name}.prepare" must be a function`);
+  }
+}

@@ -1,0 +1,72 @@
+import { writeUint32 } from "../../lib/uint32.ts";
+import { prefixBytes } from "../../transport/broker-transport.ts";
+import { prefixed } from "../../transport/grpc/messages.ts";
+import { varintLength, writeVarint } from "../../wire/bytes.ts";
+import { ack, type DeliveredMessage } from "../../wire/consumer.ts";
+import { messageId } from "../../wire/danube.ts";
+
+// There is an acknowledgement for every message, and a general encoder would take most of what it costs. This one knows the request;
+// test/unit/protocol holds it against protobuf-es.
+
+/** What the messages of a producer have in common in their `msg_id`: all but the offset. */
+interface Origin {
+  readonly topicName: string;
+  readonly brokerAddr: string;
+  readonly encoded: Uint8Array;
+}
+
+/** Most topics have few producers. */
+const maxOrigins = 100;
+
+/** Gives the request of Ack for a message, behind its gRPC prefix. */
+export function createAckEncoder(subscriptionName: string): (message: DeliveredMessage) => Uint8Array {
+  const name = ack.input.encode({ subscriptionName });
+  const origins = new Map<bigint, Origin>();
+
+  function originOf({ producerId, topicName, brokerAddr }: NonNullable<DeliveredMessage["msgId"]>): Origin {
+    const known = origins.get(producerId);
+    if (known?.topicName === topicName && known.brokerAddr === brokerAddr) {
+      return known;
+    }
+    if (origins.size >= maxOrigins) {
+      origins.clear();
+    }
+    const encoded = messageId.encode({ producerId, topicName, brokerAddr });
+    const origin: Origin = { topicName, brokerAddr, encoded };
+    origins.set(producerId, origin);
+    return origin;
+  }
+
+  return ({ requestId, msgId }) => {
+    const request = Number(requestId);
+    const offset = Number(msgId?.topicOffset);
+    if (!msgId || !Number.isSafeInteger(request) || !Number.isSafeInteger(offset)) {
+      return prefixed(ack.input.encode({ requestId, msgId, subscriptionName }));
+    }
+    const { encoded } = originOf(msgId);
+    const idLength = encoded.length + varintField(offset);
+    const length = varintField(request) + 1 + varintLength(idLength) + idLength + name.length;
+    const bytes = new Uint8Array(prefixBytes + length);
+    writeUint32(bytes, 1, length);
+    let at = writeField(bytes, prefixBytes, 0x08, request);
+    bytes[at++] = 0x12;
+    at = writeVarint(bytes, at, idLength);
+    bytes.set(encoded, at);
+    at = writeField(bytes, at + encoded.length, 0x28, offset);
+    bytes.set(name, at);
+    return bytes;
+  };
+}
+
+/** A number behind its tag; 0 is left out. */
+function writeField(bytes: Uint8Array, at: number, tag: number, value: number): number {
+  if (value === 0) {
+    return at;
+  }
+  bytes[at] = tag;
+  return writeVarint(bytes, at + 1, value);
+}
+
+function varintField(value: number): number {
+  return value === 0 ? 0 : 1 + varintLength(value);
+}

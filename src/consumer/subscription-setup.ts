@@ -1,0 +1,148 @@
+import { atOwner } from "../cluster/at-owner.ts";
+import { directTarget, type Target } from "../cluster/connection-pool.ts";
+import { recover } from "../cluster/recovery.ts";
+import { namesAtBrokers } from "../cluster/topic-shape.ts";
+import { withinTime } from "../cluster/within-time.ts";
+import type { ClientContext } from "../context.ts";
+import { closedError, DanubeError, isDanubeError } from "../errors.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
+import { sleep } from "../lib/sleep.ts";
+import { now } from "../lib/time.ts";
+import { errorText } from "../lib/user-callbacks.ts";
+import type { ProducedTopic } from "../producer/hooks.ts";
+import type { ProducerSubscription, ResolvedProducerOptions } from "../producer/options.ts";
+import { hasSubscription, subscriptionsOf } from "../protocol/known-subscription.ts";
+import { getsAll, type SubscriptionType } from "../protocol/subscription-type.ts";
+import { isKept } from "../wire/topic-admin.ts";
+import { beginSubscription } from "./begin-subscription.ts";
+import { judgeConsumer } from "./consumer-errors.ts";
+import type { Subscribe } from "./subscription.ts";
+
+// The `subscriptions` option of `createProducer`.
+
+export interface SubscriptionSetupContext extends ClientContext {
+  readonly subscribe: Subscribe;
+}
+
+/** Of brokers before 0.10. */
+export function keepsNothing(subscription: string): DanubeError {
+  const message = `brokers before 0.10 keep no messages for the shared subscription ${subscription} while it has no consumer: use type "exclusive"`;
+  return new DanubeError("UNSUPPORTED", message);
+}
+
+/** How long a producer waits for another one that has just created the topic and is about to create its subscriptions. */
+const otherProducerMs = 2_000;
+const pollMs = 100;
+
+/** Rejects if creating the topic would be useless: the client may not consume, or the brokers would keep nothing. */
+export async function checkSubscriptionSupport(
+  { cluster, closing }: SubscriptionSetupContext,
+  { topic, subscriptions = [] }: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  if (closing.aborted) {
+    throw closedError("the client");
+  }
+  const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
+  const shared = subscriptions.find(({ type = "shared" }) => !getsAll(type));
+  const { name = "" } = shared ?? {};
+  const hasNack = await recover(
+    () => seeds.ask((url) => hasSubscription(brokers, directTarget(url), topic, name, { timeoutMs, signal })),
+    {
+      backoff,
+      events,
+      topic,
+      signal,
+      judge: (reason) => judgeConsumer("Subscribe", reason, topic),
+    },
+  );
+  if (shared && hasNack === undefined) {
+    throw keepsNothing(name);
+  }
+}
+
+/**
+ * Creates the subscriptions that are missing. That takes a consumer, which would have the messages of one that runs, or keep it out. So it is done only where the
+ * topic is new, or the administration of the brokers does not know the subscription.
+ */
+export async function createMissingSubscriptions(
+  { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
+  { topic, subscriptions = [], admin, signal: userSignal }: ResolvedProducerOptions,
+  { partitions, created }: ProducedTopic,
+  limitMs: number,
+): Promise<void> {
+  const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
+  const deadline = now() + limitMs;
+  if (protocol.generation() === "0.4") {
+    throw new DanubeError("UNSUPPORTED", "brokers before 0.5 keep no messages for a subscription without a consumer");
+  }
+  const names = namesAtBrokers(topic, partitions);
+
+  /** `undefined`: that is not known. */
+  async function isMissing(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
+    const ask = <T>(question: (target: Target) => Promise<T>) =>
+      atOwner(cluster, {
+        topic: name,
+        signal,
+        call: ({ target }) => question(target),
+        judge: (reason, owner) => judgeConsumer(owner ? "Subscribe" : "TopicLookup", reason, name),
+      });
+    const isServed = () => ask((target) => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal }));
+    const isListed = async () => {
+      if (admin) {
+        return unlessAborted(admin.subscriptions.exists(name, subscription), signal).catch((error) => {
+          events.warn(
+            "ADMIN_FAILED",
+            `${name}: could not look for the subscription ${subscription}: ${errorText(error)}`,
+          );
+          return undefined;
+        });
+      }
+      const listed = await ask((target) => subscriptionsOf(brokers, target, name, { timeoutMs, signal }));
+      return listed && isKept(listed, subscription);
+    };
+
+    const isKnown = created.has(name) ? false : await isListed();
+    let isThere = isKnown || (await isServed());
+    if (isThere || isKnown === false) {
+      return !isThere;
+    }
+    for (const until = now() + otherProducerMs; isThere === false && now() < until && !signal.aborted; ) {
+      await sleep(pollMs, signal);
+      isThere = await isServed();
+    }
+    return isThere ? false : undefined;
+  }
+
+  async function prepare({ name: subscription, type = "shared" }: ProducerSubscription): Promise<void> {
+    const limits = { name: `createProducer for ${topic}`, timeoutMs: limitMs, closing, signal: userSignal };
+    const answers = await withinTime(cluster, limits, (signal) =>
+      Promise.all(names.map((name) => isMissing(name, subscription, signal))),
+    );
+    const missing = answers.flatMap((one, i) => (one ? [i] : []));
+    if (answers.includes(undefined)) {
+      events.warn("SUBSCRIPTION_MISSING", mayBeMissing(topic, subscription, type));
+    }
+    if (missing.length > 0) {
+      const createTimeoutMs = Math.max(1, Math.ceil(deadline - now()));
+      const options = { topic, subscription, type, createTimeoutMs, signal: userSignal };
+      await beginSubscription({ subscribe }, partitions > 0 ? { ...options, partitions: missing } : options).catch(
+        unlessHeld,
+      );
+    }
+  }
+
+  await Promise.all(subscriptions.map(prepare));
+}
+
+function mayBeMissing(topic: string, subscription: string, type: SubscriptionType): string {
+  const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
+  return `${topic} was there before, and may lack the subscription ${subscription}, for which it then keeps nothing: \`${command}\` looks, and creates it; createProducer does so with "admin"`;
+}
+
+/** A consumer of another name has come first: the subscription is there. */
+function unlessHeld(error: unknown): void {
+  if (!isDanubeError(error) || error.code !== "EXCLUSIVE_CONSUMER") {
+    throw error;
+  }
+}

@@ -1,0 +1,82 @@
+import type { ClientContext } from "../../context.ts";
+import { delay } from "../../lib/sleep.ts";
+import { extendLease } from "../../protocol/extend-visibility.ts";
+import { attribute } from "../../wire/tasks.ts";
+import type { Delivery } from "../delivery.ts";
+import { isUnkept } from "./checkpoint.ts";
+
+const askEveryMs = 2_000;
+const maxCalls = 64;
+
+/** Brokers do not tell consumers of a task that was cancelled. So the client asks whether its messages are still open, by extending them by nothing. */
+export class CancelWatch {
+  readonly #client: ClientContext;
+  /** With whether the broker has said no the last time. */
+  readonly #open = new Map<Delivery, boolean>();
+  #isRunning = false;
+
+  constructor(client: ClientContext) {
+    this.#client = client;
+  }
+
+  add(delivery: Delivery): void {
+    const { attributes } = delivery.message;
+    if ((attribute.root in attributes || attribute.parent in attributes) && delivery.source.isReliable()) {
+      this.#open.set(delivery, false);
+      this.#later();
+    }
+  }
+
+  delete(delivery: Delivery): void {
+    this.#open.delete(delivery);
+  }
+
+  close(): void {
+    this.#open.clear();
+  }
+
+  #later(): void {
+    if (!this.#isRunning && this.#open.size > 0 && !this.#client.closing.aborted) {
+      this.#isRunning = true;
+      delay(() => void this.#askAll(), askEveryMs);
+    }
+  }
+
+  async #askAll(): Promise<void> {
+    // The newest first: a handler that is aborted must not go on with the next message of the same task.
+    for (const left = [...this.#open.keys()]; left.length > 0; ) {
+      const some = left.splice(-maxCalls);
+      const answers = await Promise.all(some.map((one) => this.#isGone(one).catch(() => false)));
+      for (const [i, delivery] of some.entries()) {
+        if (answers[i] && this.#open.delete(delivery)) {
+          delivery.source.abandon(delivery);
+        }
+      }
+    }
+    this.#isRunning = false;
+    this.#later();
+  }
+
+  async #isGone(delivery: Delivery): Promise<boolean> {
+    const { cluster, closing: signal } = this.#client;
+    const { source, message } = delivery;
+    const holds = source.holds(delivery);
+    if (holds === undefined) {
+      return false;
+    }
+    const { target } = await cluster.ownership.owner(message.msgId?.topicName ?? "", signal);
+    const answer = await extendLease(cluster.brokers, target, message, source.subscription, 0, {
+      timeoutMs: askEveryMs,
+      signal,
+    });
+    if (answer === "unsupported" || (answer === "gone" && (await isUnkept(cluster, target, delivery)))) {
+      this.#open.delete(delivery);
+    }
+    const wasGone = this.#open.get(delivery);
+    if (wasGone !== undefined) {
+      this.#open.set(delivery, answer === "gone");
+    }
+    // A new owner may not have come to the message yet.
+    return answer === "gone" && (holds || wasGone === true);
+  }
+}

@@ -1,0 +1,37 @@
+import type { EventLog } from "../../events.ts";
+import { now } from "../../lib/time.ts";
+import { attribute } from "../../wire/tasks.ts";
+import type { Delivery } from "../delivery.ts";
+import { checkpointOf } from "./checkpoint.ts";
+
+/** How far this clock may be ahead of the producer's. */
+const skewMs = 2_000;
+
+/** Milliseconds until the deadline of a message has certainly passed. */
+export function remainingMs({ message: { attributes, publishTime }, sentAt }: Delivery): number {
+  const deadline = attributes[attribute.deadline];
+  if (deadline === undefined || !/^\d+$/.test(deadline)) {
+    return Number.POSITIVE_INFINITY;
+  }
+  // A message that has spent all of its time here is over, whatever the clocks say.
+  const byStay = Number(deadline) - publishTime - (now() - sentAt);
+  const byClock = Number(deadline) + skewMs - Date.now();
+  // The deadline of a reply is by the clock of a third machine.
+  return isReply(attributes) ? byClock : Math.min(byClock, byStay);
+}
+
+const isReply = (attributes: object) => attribute.correlation in attributes && !(attribute.replyTo in attributes);
+
+/** Acknowledges a message whose time is over, unless work on it has begun. Gives whether it did. */
+export function skipExpired(delivery: Delivery, events: EventLog, counts: { expired: number }): boolean {
+  if (delivery.attempts > 0 || remainingMs(delivery) > 0 || checkpointOf(delivery)) {
+    return false;
+  }
+  const { source, message } = delivery;
+  if (counts.expired++ === 0 && !isReply(message.attributes)) {
+    const words = `messages of ${source.topic} are skipped, since their time to live is over: status().expired counts them`;
+    events.warn("MESSAGES_EXPIRED", `${words}; if they are fresh, compare the clocks of producer and consumer`);
+  }
+  source.handled(delivery);
+  return true;
+}

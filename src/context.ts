@@ -1,0 +1,17 @@
+import type { Cluster } from "./cluster/cluster.ts";
+import type { Protocol } from "./protocol/protocol.ts";
+import type { RegistryClient } from "./registry/registry-client.ts";
+
+/** What the producers, consumers and requesters of one client share. */
+export interface ClientContext {
+  readonly options: {
+    readonly createTimeoutMs: number;
+    readonly sendTimeoutMs: number;
+    readonly maxMessageBytes: number;
+  };
+  readonly cluster: Cluster;
+  readonly protocol: Protocol;
+  readonly registry: RegistryClient;
+  /** Aborted when `close()` reaches the producers. Until then, running handlers may use the whole client. */
+  readonly closing: AbortSignal;
+}

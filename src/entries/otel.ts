@@ -1,0 +1,11 @@
+/**
+ * Traces and metrics by OpenTelemetry. It is a separate entry point, and needs the package `@opentelemetry/api` of your program.
+ *
+ * @module @danube-messaging/client/otel
+ */
+
+export type { Telemetry } from "../client/telemetry.ts";
+export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
+export type * from "../otel/api.ts";
+export { type OpenTelemetry, openTelemetry } from "../otel/open-telemetry.ts";
+export type { SentMessage } from "../producer/hooks.ts";

@@ -1,0 +1,106 @@
+// What every entry point exports, beside a `connect` of its own: one list, so that they cannot drift apart.
+
+// biome-ignore-start assist/source/organizeImports: by who needs them
+// For users.
+export { DanubeError, isDanubeError } from "../errors.ts";
+export { cacheIn } from "../producer/producer-cache.ts";
+export { reliable } from "../protocol/dispatch.ts";
+export { json } from "../schema/json/json.ts";
+export { bytes, double, int64, text } from "../schema/plain.ts";
+export { ownSchema } from "../schema/own-schema.ts";
+
+export type { DeadLetter } from "../consumer/dead-letter.ts";
+export type { Message, NackOptions } from "../consumer/message.ts";
+export type { PartitionShare, SubscribeOptions } from "../consumer/options.ts";
+export type { PayloadDecoder } from "../schema/schema.ts";
+export type { SubscriptionType } from "../protocol/subscription-type.ts";
+export type {
+  BatchOptions,
+  CloseSubscriptionOptions,
+  Explanation,
+  Handler,
+  HandlerContext,
+  ReadOptions,
+  RunOptions,
+  RunResult,
+  StopSubscriptionOptions,
+  SubscribedPartition,
+  Subscription,
+  SubscriptionStatus,
+} from "../consumer/subscription.ts";
+export type { Danube, DanubeStatus, Health, HealthOptions } from "../client/danube.ts";
+export type { CancelOptions } from "../tasks/cancel.ts";
+export type { ExpiringToken, TokenSource } from "../cluster/credentials.ts";
+export type { ConnectionStatus } from "../cluster/connection-pool.ts";
+export type { DanubeErrorCode, DanubeErrorOptions, SendOutcome } from "../errors.ts";
+export type {
+  AttachedEvent,
+  ConnectedEvent,
+  DanubeEvent,
+  DisconnectedEvent,
+  DeadLetteredEvent,
+  HandlerFailedEvent,
+  SubscriptionRepairedEvent,
+  OwnerFoundEvent,
+  OwnerLostEvent,
+  ProtocolFoundEvent,
+  RecoveredEvent,
+  RetryingEvent,
+  StandbyEvent,
+  WarningEvent,
+} from "../events.ts";
+export type { Backoff, BackoffOptions } from "../lib/backoff.ts";
+export type { ConnectOptions } from "../client/options.ts";
+export type { ProducerCache } from "../producer/producer-state.ts";
+export type { CacheStore } from "../producer/producer-cache.ts";
+export type { Access } from "../producer/access.ts";
+export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../protocol/dispatch.ts";
+export type { MessageId, Payload } from "../producer/message.ts";
+export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
+export type { Producer, ProducerStatus } from "../producer/producer.ts";
+export type { Resend } from "../producer/options.ts";
+export type { Route, RoutedMessage } from "../producer/routing.ts";
+export type { WritableOptions } from "../producer/writable.ts";
+export type { JsonOptions } from "../schema/json/json.ts";
+export type { Compatibility, RegisteredSchema, Registration } from "../registry/schemas.ts";
+export type {
+  Register,
+  Schema,
+  SchemaBeforeRegistry,
+  SchemaOptions,
+  SchemaType,
+  SchemaVersion,
+} from "../schema/schema.ts";
+export type {
+  CheckOptions,
+  CheckResult,
+  DefinitionOptions,
+  RegisterOptions,
+  Schemas,
+  SchemaVersionSummary,
+  SubjectSummary,
+  TopicSchemaOptions,
+} from "../registry/schemas.ts";
+export type { StandardSchema } from "../schema/json/standard-schema.ts";
+export type { Telemetry, TelemetryOptions } from "../client/telemetry.ts";
+export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
+export type { TopicSchema } from "../protocol/dialect.ts";
+export type { Contents } from "../consumer/tasks/contents.ts";
+export type { Reply, Requester, RequesterOptions, RequestOptions } from "../tasks/requester.ts";
+export type { ReplyOptions } from "../consumer/message.ts";
+export type { Position } from "../admin/seek.ts";
+export type { BrokerDiagnosis } from "../wire/topic-admin.ts";
+export type { Generation } from "../wire/generation.ts";
+export type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "../registry/schemas.ts";
+
+// For programs with a transport of their own.
+export { CallFailure } from "../transport/call-failure.ts";
+export type { CallFailureOptions, FailureKind } from "../transport/call-failure.ts";
+export type {
+  TlsOptions,
+  TlsSettings,
+  TlsSource,
+  TransportOptions,
+} from "../transport/transport-options.ts";
+export type { TransportFactory, TransportName } from "../transport/select-transport.ts";
+// biome-ignore-end assist/source/organizeImports: by who needs them

@@ -1,0 +1,26 @@
+/**
+ * For tests: {@link startBroker} starts the embedded broker, {@link openReader} reads back what was published,
+ * and {@link createTestMessage} and {@link createTestContext} create the arguments of a handler.
+ *
+ * @module @danube-messaging/client/testing
+ */
+
+export type { AdminRpc } from "../testing/admin/rpc.ts";
+export type { BrokerGeneration } from "../testing/generations.ts";
+export { openReader } from "../testing/open-reader.ts";
+export type { Reader, Reading, ReadMessage } from "../testing/reader.ts";
+export { startBroker } from "../testing/start.ts";
+export type { TestContext, TestMessage } from "../testing/test-message.ts";
+export { createTestContext, createTestMessage } from "../testing/test-message.ts";
+export type {
+  AcceptedMessage,
+  BrokerFault,
+  BrokerOptions,
+  EmbeddedBroker,
+  Fault,
+  NewTopicOptions,
+  PublishOptions,
+  Rpc,
+  TopicRetention,
+  TopicState,
+} from "../testing/types.ts";

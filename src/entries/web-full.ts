@@ -1,0 +1,25 @@
+/**
+ * The full client for browsers and edge runtimes, over gRPC-Web. Start with {@link connect}.
+ *
+ * @module
+ */
+
+import { fullBuild } from "../client/builds/full.ts";
+import { connectWith } from "../client/create-client.ts";
+import type { Danube } from "../client/danube.ts";
+import type { ConnectOptions } from "../client/options.ts";
+import type { TelemetryOptions } from "../client/telemetry.ts";
+import { fullWebTransports } from "../transport/tables/web-full.ts";
+import type { TlsSource } from "../transport/transport-options.ts";
+
+export * from "./public.ts";
+
+/**
+ * Creates a client. Does no I/O. `brokers` is the URL of a gRPC-Web proxy, as in `examples/edge/envoy.yaml`.
+ *
+ * Throws `TypeError` for invalid options, for `transport: "node"` and `"socket"`, and for `tls.ca`, `tls.cert`, `tls.key`
+ * and `tls.serverName`: the runtime decides which certificates it trusts.
+ */
+export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
+  return connectWith(options, fullBuild(fullWebTransports));
+}

@@ -1,0 +1,35 @@
+/**
+ * The publish-only client for browsers and edge runtimes, over gRPC-Web. There, the package's own name resolves to this
+ * entry point (conditions `browser` and `edge-light`). Start with {@link connect}.
+ *
+ * @module
+ */
+
+import { publishOnlyBuild } from "../client/builds/publish-only.ts";
+import { connectWith } from "../client/create-client.ts";
+import type { Danube } from "../client/danube.ts";
+import type { ConnectOptions } from "../client/options.ts";
+import { webTransports } from "../transport/tables/web.ts";
+import type { TlsSource } from "../transport/transport-options.ts";
+
+export * from "./public.ts";
+
+/**
+ * Creates a publish-only client. Does no I/O. `brokers` is the URL of a gRPC-Web proxy, as in `examples/edge/envoy.yaml`.
+ *
+ * It lacks `subscribe`, `createRequester`, `cancel`, `health`, `danube.schemas` and the `subscriptions` option of
+ * `createProducer`: they fail with `UNSUPPORTED`. It also lacks telemetry, interceptors, custom transports and
+ * support for Danube 0.5 and earlier. `@danube-messaging/client/web/full` has all of these.
+ *
+ * Throws `TypeError` for invalid or unsupported options.
+ *
+ * @example
+ * ```ts
+ * const danube = connect({ brokers: "https://danube.example.com", token });
+ * const { send } = await danube.createProducer({ topic: "/default/clicks", name: "page" });
+ * button.onclick = () => send("clicked", { attributes: { page: location.pathname } });
+ * ```
+ */
+export function connect(options: ConnectOptions<TlsSource> | string | readonly string[]): Danube {
+  return connectWith(options, publishOnlyBuild(webTransports, "@danube-messaging/client/web/full"));
+}

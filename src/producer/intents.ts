@@ -1,0 +1,56 @@
+import { judgeFor } from "../cluster/ask-owner.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { directTarget } from "../cluster/connection-pool.ts";
+import { findShape } from "../cluster/find-shape.ts";
+import { recover } from "../cluster/recovery.ts";
+import { namesAtBrokers } from "../cluster/topic-shape.ts";
+import { dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
+import { isAnswer } from "../transport/call-failure.ts";
+import { createTopic } from "../wire/topic-admin.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
+
+/** Creates a topic, or a partition, that is missing. Only the administration takes an intent, and a client needs no right to that where all is there. */
+export async function createWithIntent(
+  cluster: Cluster,
+  { topic, intent, partitions }: { topic: string; intent: Intent; partitions?: number | undefined },
+  signal: AbortSignal,
+): Promise<void> {
+  const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
+  const instead = `without it, dispatch: "${dispatchOfIntent(intent)}" comes nearest`;
+  const judge = judgeFor({ name: `the intent "${intent}"`, instead });
+  // The highest first, by which other clients count them.
+  for (const name of namesAtBrokers(topic, partitions).reverse()) {
+    const create = (url: string) =>
+      brokers.unary(directTarget(url), createTopic, { name, intent }, { timeoutMs, signal }).catch((reason) => {
+        // Another client was faster.
+        if (!(isAnswer(reason) && reason.message.includes(`'${name}' already exists`))) {
+          throw reason;
+        }
+      });
+    if ((await findShape(cluster, name, signal)).kind === "none") {
+      await recover(() => seeds.ask(create), {
+        backoff,
+        events,
+        topic,
+        signal,
+        judge: (reason) => judge("CreateTopic", reason, name),
+      });
+    }
+  }
+}
+
+/** The `create: { intent }` step of `createProducer`: creates the topic, or its missing partitions. */
+export async function applyIntent(
+  cluster: Cluster,
+  { topic, partitions: requested, grow }: ResolvedProducerOptions,
+  intent: Intent,
+  signal: AbortSignal,
+): Promise<void> {
+  const shape = await findShape(cluster, topic, signal);
+  if (shape.kind === "plain") {
+    return;
+  }
+  // A producer would add partitions without the intent. It rejects a different partition count by itself.
+  const keepsCount = shape.kind === "partitioned" && !(grow && requested);
+  await createWithIntent(cluster, { topic, intent, partitions: keepsCount ? shape.partitions : requested }, signal);
+}

@@ -1,0 +1,70 @@
+import { now } from "../lib/time.ts";
+import type { Schema } from "../schema/schema.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
+import { partitionsTrustMs, type TopicProducersState } from "./producer-state.ts";
+import { defaultRoute, type Route } from "./routing.ts";
+import type { BrokerProducer } from "./topic-producer.ts";
+
+/** The producers that earlier requests of a Worker have set up. With one of them, `createProducer` makes no call. */
+export interface KnownProducers {
+  find(options: ResolvedProducerOptions): TopicProducersState | undefined;
+  add(options: ResolvedProducerOptions, state: TopicProducersState): void;
+  /** The default route, shared per topic: producers that send one message each would all pick the first partition. */
+  routeFor(topic: string): Route;
+}
+
+interface Entry {
+  readonly state: TopicProducersState;
+  readonly addedAt: number;
+  /** The producers on the brokers when the entry was added. */
+  readonly original: readonly (BrokerProducer | undefined)[];
+}
+
+/** The limit for routes, and for the producers of each schema. An eviction only costs calls. */
+const maxEntries = 1_000;
+
+export function createKnownProducers(): KnownProducers {
+  // By identity: schemas that look equal may encode differently.
+  const bySchema = new WeakMap<Schema<never, unknown>, Map<string, Entry>>();
+  const routes = new Map<string, Route>();
+  return {
+    find(options) {
+      const entry = bySchema.get(options.schema)?.get(keyOf(options));
+      return entry && isValid(entry, options) ? entry.state : undefined;
+    },
+    add(options, state) {
+      const entries = bySchema.get(options.schema) ?? new Map<string, Entry>();
+      bySchema.set(options.schema, entries);
+      const original = state.producers.map(({ current }) => current);
+      setNewest(entries, keyOf(options), { state, addedAt: now(), original });
+    },
+    routeFor(topic) {
+      const route = routes.get(topic) ?? defaultRoute();
+      setNewest(routes, topic, route);
+      return route;
+    },
+  };
+}
+
+function keyOf({ topic, name, partitions, dispatch, access, subscriptions }: ResolvedProducerOptions): string {
+  return JSON.stringify([topic, name, partitions, dispatch, access, subscriptions]);
+}
+
+function isValid({ state, addedAt, original }: Entry, options: ResolvedProducerOptions): boolean {
+  const mayHaveGrown = options.partitions === undefined && state.partitions > 0 && now() - addedAt >= partitionsTrustMs;
+  // A producer that had to be recreated may have recreated its topic too, without the subscriptions.
+  const mustBeOriginal = Boolean(options.subscriptions?.length);
+  return (
+    !mayHaveGrown && state.producers.every(({ current }, i) => current && (!mustBeOriginal || current === original[i]))
+  );
+}
+
+/** Sets an entry, and evicts the least recently set one if there are too many. */
+function setNewest<T>(entries: Map<string, T>, key: string, value: T): void {
+  entries.delete(key);
+  entries.set(key, value);
+  const [oldest] = entries.keys();
+  if (oldest !== undefined && entries.size > maxEntries) {
+    entries.delete(oldest);
+  }
+}

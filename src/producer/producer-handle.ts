@@ -1,0 +1,236 @@
+import { closedError, DanubeError, withOutcome } from "../errors.ts";
+import { jsonable } from "../lib/bigint-json.ts";
+import { syncResult } from "../lib/user-callbacks.ts";
+import type { Codec } from "../schema/encode.ts";
+import { encode } from "../schema/encode.ts";
+import { deduplicationId } from "./deduplication-id.ts";
+import { encodeMessage, type MessageId, NewMessageId } from "./message.ts";
+import { encodedSize, type MessageFields, noAttributes, releaseAddress } from "./message-encoder.ts";
+import {
+  type CloseOptions,
+  checkCloseOptions,
+  checkSendOptions,
+  type ResolvedProducerOptions,
+  type SendOptions,
+} from "./options.ts";
+import { type PartitionSender, tooLarge } from "./partition-sender.ts";
+import type { Producer, ProducerStatus } from "./producer.ts";
+import type { RoutedMessage } from "./routing.ts";
+import { createSendPipeline, type SendContext, type SendPipeline } from "./send-pipeline.ts";
+import { type Closing, closeSendQueue } from "./send-queue.ts";
+import { withTaskAttributes } from "./task-attributes.ts";
+import type { TopicProducer } from "./topic-producer.ts";
+import type { TopicProducers } from "./topic-producers.ts";
+import { createWritable } from "./writable.ts";
+
+/** The source of message IDs. In a Worker, all requests that use a producer share it. */
+export interface Numbering {
+  readonly session: string;
+  /** The sequence number of the latest message. */
+  sequence: number;
+}
+
+/** What a producer is made of. In a Worker, another request can build its own producer from the same parts. */
+export interface ProducerParts {
+  readonly options: ResolvedProducerOptions;
+  readonly topicProducers: TopicProducers;
+  readonly numbering: Numbering;
+}
+
+/** A producer, with the members that only its client uses. */
+export interface ProducerHandle<T = never> {
+  readonly producer: Producer<T>;
+  readonly parts: ProducerParts;
+  status(): ProducerStatus;
+  /** Sets the only listener. */
+  onClosed(listener: () => void): void;
+}
+
+/** Creates `send` and the other functions of a producer that exists on its brokers. Does no I/O. */
+export function createProducerHandle<T>(
+  context: SendContext,
+  parts: ProducerParts,
+  onFirstSend?: (topic: string) => void,
+): ProducerHandle<T> {
+  const { cluster } = context;
+  const { maxMessageBytes } = context.options;
+  const { options, numbering } = parts;
+  const { topic, name, route, sendTimeoutMs, deduplicate } = options;
+  const { partitions, all: topicProducers } = parts.topicProducers;
+  const { session } = numbering;
+  let pipeline: SendPipeline | undefined;
+  let listener: (() => void) | undefined;
+  let closed: Closing | undefined;
+  // The counts of released pipelines.
+  const past = { acknowledged: 0, failed: 0 };
+  let sequenceAtSweep = 0;
+
+  function ensurePipeline(): SendPipeline {
+    if (!pipeline) {
+      pipeline = createSendPipeline(context, options, topicProducers);
+      cluster.sweeper.add(releaseIfIdle);
+    }
+    return pipeline;
+  }
+
+  /** Frees the pipeline if nothing was sent since the last sweep. Returns whether sweeping can stop. */
+  function releaseIfIdle(): boolean {
+    const idle = sequenceAtSweep === numbering.sequence && pipeline?.limit.messages() === 0;
+    sequenceAtSweep = numbering.sequence;
+    if (idle && pipeline && !closed) {
+      past.acknowledged += pipeline.queue.acknowledged();
+      past.failed += pipeline.queue.failed();
+      pipeline = undefined;
+      for (const topicProducer of topicProducers) {
+        releaseAddress(topicProducer.latest().address);
+      }
+    }
+    return !pipeline || closed !== undefined;
+  }
+
+  // Not async: a caller that awaits a send goes on before one that awaits the flush that it was the last of.
+  function send(payload: T, sendOptions: SendOptions = noOptions): Promise<MessageId> {
+    try {
+      return enqueue(payload, sendOptions);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  function enqueue(payload: T, sendOptions: SendOptions): Promise<MessageId> {
+    if (sendOptions !== noOptions) {
+      checkSendOptions(sendOptions);
+    }
+    const { key, signal, timeoutMs = sendTimeoutMs } = sendOptions;
+    const attributes = withTaskAttributes(sendOptions);
+    throwIfClosedOrAborted(signal);
+    const partition = partitions === 0 ? undefined : partitionOf({ key, attributes: attributes ?? noAttributes });
+    const topicProducer = topicProducers[partition ?? 0] as TopicProducer;
+    const { address, codec } = topicProducer.latest();
+    const bytes = encode(codec as Codec<T>, payload);
+    // The user's own functions may have closed the producer, or given the message up.
+    throwIfClosedOrAborted(signal);
+    const sequence = numbering.sequence + 1;
+    const publishTime = Date.now();
+    const fields: MessageFields = {
+      payloadLength: bytes.length,
+      attributes:
+        attributes || deduplicate
+          ? { ...attributes, ...(deduplicate && deduplicationId(session, sequence, publishTime)) }
+          : noAttributes,
+      key,
+      sequence,
+      publishTime,
+    };
+    const size = encodedSize(fields, address);
+    if (size > maxMessageBytes) {
+      throw tooLarge(size, maxMessageBytes);
+    }
+    const { limit, queue, senders } = ensurePipeline();
+    if (!limit.enter(size)) {
+      const held = `${limit.messages()} messages, ${limit.bytes()} bytes`;
+      const message = `the producer of ${topic} holds ${held}; await ready() before send()`;
+      throw new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
+    }
+    numbering.sequence = sequence;
+    const message = encodeMessage(fields, bytes, codec, address, size);
+    const sender = senders[partition ?? 0] as PartitionSender;
+    const id = new NewMessageId(topic, partition, name, session, sequence);
+    const settled = queue.add(message, timeoutMs, signal, sender, id);
+    if (sequence === 1) {
+      onFirstSend?.(topic);
+    }
+    return settled;
+  }
+
+  /** A user's route that answers rubbish is the program's mistake. */
+  function partitionOf(message: RoutedMessage): number {
+    const index = syncResult(route(message, partitions));
+    if (!Number.isInteger(index) || index < 0 || index >= partitions) {
+      throw new TypeError(`"route" must give an integer from 0 to ${partitions - 1}, not ${String(index)}`);
+    }
+    return index;
+  }
+
+  function throwIfClosedOrAborted(signal: AbortSignal | undefined): void {
+    if (closed) {
+      throw withOutcome(closedError(`the producer of ${topic}`), "not-sent");
+    }
+    if (signal?.aborted) {
+      throw new DanubeError("CANCELED", "the message was given up", { cause: signal.reason, outcome: "not-sent" });
+    }
+  }
+
+  async function close(closeOptions: CloseOptions = {}): Promise<void> {
+    checkCloseOptions(closeOptions);
+    closed ??= beginClose();
+    if (closeOptions.timeoutMs !== undefined) {
+      closed.giveUpAfter(closeOptions.timeoutMs);
+    }
+    await closed.done;
+  }
+
+  function beginClose(): Closing {
+    // Not ensurePipeline(): the sweeper would hold a producer that has sent nothing, and is closed.
+    const { limit, queue } = pipeline ?? createSendPipeline(context, options, topicProducers);
+    const begun = closeSendQueue(topic, queue);
+    // Senders that wait for room find the producer closed.
+    limit.releaseAll();
+    void begun.done.then(() => {
+      for (const topicProducer of topicProducers) {
+        topicProducer.leave();
+      }
+      listener?.();
+    });
+    return begun;
+  }
+
+  function ready(): Promise<void> {
+    return closed ? Promise.resolve() : ensurePipeline().limit.ready();
+  }
+
+  async function flush(): Promise<void> {
+    await pipeline?.queue.flush();
+  }
+
+  const producer: Producer<T> = {
+    send,
+    ready,
+    writable: (writableOptions = {}) => createWritable({ send, ready, flush }, writableOptions),
+    flush,
+    close,
+    topic,
+    name,
+    partitions,
+    dispatch: (topicProducers[0] as TopicProducer).dispatch(),
+    [Symbol.asyncDispose]: () => close(),
+  };
+  return {
+    producer,
+    parts,
+    status: () =>
+      jsonable({
+        topic,
+        name,
+        queuedMessages: pipeline?.limit.messages() ?? 0,
+        queuedBytes: pipeline?.limit.bytes() ?? 0,
+        acknowledged: BigInt(past.acknowledged + (pipeline?.queue.acknowledged() ?? 0)),
+        failed: BigInt(past.failed + (pipeline?.queue.failed() ?? 0)),
+        recovering: topicProducers.flatMap((topicProducer) => {
+          const error = topicProducer.trouble();
+          return error ? [{ topic: topicProducer.topic, since: topicProducer.troubledSince(), error }] : [];
+        }),
+      }),
+    onClosed(callback) {
+      listener = callback;
+    },
+  };
+}
+
+const noOptions: SendOptions = {};
+
+/** Starts a session, identified by 16 hexadecimal digits. */
+export function createNumbering(): Numbering {
+  const bytes = crypto.getRandomValues(new Uint8Array(8));
+  return { session: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""), sequence: 0 };
+}

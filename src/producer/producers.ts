@@ -1,0 +1,111 @@
+import type { ClientContext } from "../context.ts";
+import { closedError } from "../errors.ts";
+import { createDeadlines } from "../lib/deadlines.ts";
+import { checkRegistered } from "../schema/schema.ts";
+import { createAccessControl } from "./access.ts";
+import type { SendAttemptHook, SubscriptionHooks } from "./hooks.ts";
+import type { KnownProducers } from "./known-producers.ts";
+import { createOpenProducers } from "./open-producers.ts";
+import {
+  type CloseOptions,
+  type ProducerOptions,
+  type ResolvedProducerOptions,
+  resolveProducerOptions,
+} from "./options.ts";
+import type { ProducerStatus } from "./producer.ts";
+import { createNumbering, createProducerHandle, type ProducerHandle, type ProducerParts } from "./producer-handle.ts";
+import type { ProducerStateStore } from "./producer-state.ts";
+import type { QueueEntry } from "./queue-entry.ts";
+import { createTopic, setUpProducer } from "./set-up-producer.ts";
+import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./topic-producers.ts";
+
+/** The producers of one client. */
+export interface Producers {
+  /** Implements `createProducer`. The `subscriptions` option requires `hooks`. */
+  create<T>(options: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>>;
+  /** Continues a producer of another request of a Worker. Does no I/O. */
+  resume<T>(parts: ProducerParts): ProducerHandle<T>;
+  /** Creates a topic if it is missing. */
+  createTopic(options: ProducerOptions): Promise<void>;
+  status(): ProducerStatus[];
+  close(options: CloseOptions): Promise<void>;
+}
+
+export interface ProducersOptions {
+  /** The `cache` option of `connect`. */
+  readonly cache: ProducerStateStore | undefined;
+  /** Set in Workers, where a client lasts for one request. */
+  readonly known: KnownProducers | undefined;
+  readonly onSendAttempt: SendAttemptHook | undefined;
+}
+
+export function createProducers(client: ClientContext, { cache, known, onSendAttempt }: ProducersOptions): Producers {
+  const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
+  const context = { ...client, cache, deadlines, onSendAttempt };
+  const acquireAccess = createAccessControl();
+  // Workers run finalizers outside of any request, and their producers end with the request anyway.
+  const open = createOpenProducers(known === undefined);
+
+  async function create<T>(given: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
+    const options = resolveProducerOptions(given, context.options);
+    if (known && given.route === undefined) {
+      options.route = known.routeFor(options.topic);
+    }
+    throwIfClosed();
+    checkRegistered(options.schema);
+
+    const releaseAccess = acquireAccess(options.topic, options.access);
+    const topicProducers = await findOrSetUp(options, hooks).catch((error) => {
+      releaseAccess();
+      throw error;
+    });
+    if (context.closing.aborted) {
+      releaseTopicProducers(topicProducers);
+      throw closedError("the client");
+    }
+    if (options.access === "exclusive") {
+      context.cluster.events.warn("ACCESS_NOT_ENFORCED", `${options.topic}: brokers do not enforce access "exclusive"`);
+    }
+
+    const parts = { options, topicProducers, numbering: createNumbering() };
+    const handle = createProducerHandle<T>(context, parts, hooks?.onFirstSend);
+    open.add(handle, releaseAccess);
+    return handle;
+  }
+
+  async function findOrSetUp(options: ResolvedProducerOptions, hooks?: SubscriptionHooks): Promise<TopicProducers> {
+    const state = options.signal?.aborted ? undefined : known?.find(options);
+    if (state) {
+      return resumeTopicProducers(context, options, state);
+    }
+    const topicProducers = await setUpProducer(context, options, hooks);
+    known?.add(options, stateOf(topicProducers));
+    return topicProducers;
+  }
+
+  function resume<T>({ options, topicProducers: original, numbering }: ProducerParts): ProducerHandle<T> {
+    throwIfClosed();
+    const releaseAccess = acquireAccess(options.topic, options.access);
+    const topicProducers = resumeTopicProducers(context, options, stateOf(original));
+    const handle = createProducerHandle<T>(context, { options, topicProducers, numbering });
+    open.add(handle, releaseAccess);
+    return handle;
+  }
+
+  function throwIfClosed(): void {
+    if (context.closing.aborted) {
+      throw closedError("the client");
+    }
+  }
+
+  return {
+    create,
+    resume,
+    createTopic: async (options) => createTopic(context, resolveProducerOptions(options, context.options)),
+    status: () => open.all().map(({ status }) => status()),
+    async close(options) {
+      await Promise.all(open.all().map(({ close }) => close(options)));
+      deadlines.close();
+    },
+  };
+}

@@ -1,0 +1,102 @@
+import { type CallLimits, withinTime } from "../cluster/within-time.ts";
+import type { ClientContext } from "../context.ts";
+import { DanubeError, inFullEntries, isDanubeError } from "../errors.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
+import { now } from "../lib/time.ts";
+import { prepare } from "../schema/encode.ts";
+import type { SubscriptionHooks } from "./hooks.ts";
+import { applyIntent } from "./intents.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
+import type { ProducerStateStore } from "./producer-state.ts";
+import {
+  createTopicProducers,
+  releaseTopicProducers,
+  resumeTopicProducers,
+  stateOf,
+  type TopicProducers,
+} from "./topic-producers.ts";
+
+export interface SetupContext extends ClientContext {
+  /** The `cache` option of `connect`. */
+  readonly cache: ProducerStateStore | undefined;
+}
+
+/** The calls to brokers that `createProducer` makes: the topic, the producers on its owners, and the subscriptions. */
+export function setUpProducer(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  hooks: SubscriptionHooks | undefined,
+): Promise<TopicProducers> {
+  const { cluster } = context;
+  const { topic, schema, create, subscriptions, createTimeoutMs } = options;
+  const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
+  const deadline = now() + createTimeoutMs;
+
+  return cluster.creations.track(async (created) => {
+    const topicProducers = await withinTime(cluster, limitsOf(context, options), async (signal) => {
+      await unlessAborted(prepare(schema), signal);
+      await subscriber?.checkSupport(options, signal);
+      if (create) {
+        await applyIntent(cluster, options, create.intent, signal);
+      }
+      return loadOrCreate(context, options, signal).catch((error) => {
+        throw subscriber ? explainMismatch(error, topic) : error;
+      });
+    });
+
+    const { partitions, all } = topicProducers;
+    if (subscriber) {
+      const remainingMs = Math.max(1, Math.ceil(deadline - now()));
+      await subscriber.createMissing(options, { partitions, created }, remainingMs).catch((error) => {
+        releaseTopicProducers(topicProducers);
+        throw error;
+      });
+    } else if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
+      hooks?.onTopicCreated(topic, partitions);
+    }
+    return topicProducers;
+  });
+}
+
+/** Creates a topic if it is missing. Without an intent, brokers do that only for a producer. */
+export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
+  // Bypasses the caches, which may remember a topic that was deleted.
+  const topicProducers = await withinTime(context.cluster, limitsOf(context, options), (signal) =>
+    createTopicProducers(context, options, signal),
+  );
+  releaseTopicProducers(topicProducers);
+}
+
+async function loadOrCreate(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const cached = await context.cache?.load(options, signal);
+  if (cached) {
+    return resumeTopicProducers(context, options, cached);
+  }
+  const topicProducers = await createTopicProducers(context, options, signal);
+  context.cache?.save(options, stateOf(topicProducers));
+  return topicProducers;
+}
+
+function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }: ResolvedProducerOptions): CallLimits {
+  return { name: `createProducer for ${topic}`, timeoutMs: createTimeoutMs, closing, signal };
+}
+
+function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHooks {
+  if (!hooks) {
+    throw inFullEntries('"subscriptions"');
+  }
+  return hooks;
+}
+
+/** The usual advice, to omit `dispatch`, does not help here. */
+function explainMismatch(error: unknown, topic: string): unknown {
+  if (isDanubeError(error) && error.code === "DISPATCH_MISMATCH") {
+    const message = `${topic} is non-reliable, and keeps no messages for "subscriptions"`;
+    return new DanubeError(error.code, message, { cause: error });
+  }
+  return error;
+}

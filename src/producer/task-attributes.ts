@@ -1,0 +1,32 @@
+import { checkInteger, checkNonEmptyString, describe } from "../lib/check.ts";
+import { attribute } from "../wire/tasks.ts";
+import type { SendOptions } from "./options.ts";
+
+/** A task as brokers know it. They would take a plain number for an offset, and cancel that message. */
+export function taskId(task: unknown): string {
+  checkNonEmptyString("task", task);
+  return /^\s*\+?\d+\s*$/.test(task) ? `task:${task}` : task;
+}
+
+/** Returns the attributes of a message, including those that carry `ttlMs`, `task` and `parent`. */
+export function withTaskAttributes({ attributes: given, ttlMs, task, parent }: SendOptions): SendOptions["attributes"] {
+  if (ttlMs === undefined && task === undefined && parent === undefined) {
+    return given;
+  }
+  const attributes = { ...given };
+  if (ttlMs !== undefined) {
+    checkInteger("ttlMs", ttlMs, 1, Number.MAX_SAFE_INTEGER);
+    attributes[attribute.deadline] = String(Date.now() + ttlMs);
+  }
+  if (parent !== undefined) {
+    if (typeof parent?.id !== "string" || !parent.attributes) {
+      throw new TypeError(`"parent" must be a message that was received, not ${describe(parent)}`);
+    }
+    attributes[attribute.parent] = taskId(parent.id);
+    attributes[attribute.root] = parent.attributes[attribute.root] ?? taskId(parent.id);
+  }
+  if (task !== undefined) {
+    attributes[attribute.root] = taskId(task);
+  }
+  return attributes;
+}

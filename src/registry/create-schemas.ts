@@ -1,0 +1,142 @@
+import type { Cluster } from "../cluster/cluster.ts";
+import { checkTopic } from "../cluster/topic-name.ts";
+import { withinTime } from "../cluster/within-time.ts";
+import { closedError } from "../errors.ts";
+import { jsonable } from "../lib/bigint-json.ts";
+import { checkInteger } from "../lib/check.ts";
+import type { Protocol } from "../protocol/protocol.ts";
+import { checkSubject, maxVersion, type SchemaType } from "../schema/schema.ts";
+import * as rpc from "../wire/schema-admin.ts";
+import {
+  checkCheckOptions,
+  checkCompatibility,
+  checkRegisterOptions,
+  checkSchemaId,
+  checkValidationOptions,
+  definitionText,
+} from "./check.ts";
+import type { RegistryClient } from "./registry-client.ts";
+import { defaultCreatedBy } from "./resolve.ts";
+import type { Compatibility, Schemas } from "./schemas.ts";
+import { createTopicSchemas } from "./topic-schemas.ts";
+import { createRegistryWrites } from "./writes.ts";
+
+export interface SchemasContext {
+  readonly options: { readonly createTimeoutMs: number };
+  readonly cluster: Cluster;
+  readonly protocol: Protocol;
+  readonly registry: RegistryClient;
+  readonly closing: AbortSignal;
+}
+
+/** Creates `danube.schemas`. */
+export function createSchemas(context: SchemasContext): Schemas {
+  const { cluster, protocol, closing } = context;
+  const { registry, resolver } = context.registry;
+  const timeoutMs = context.options.createTimeoutMs;
+  const topics = createTopicSchemas(cluster, registry, protocol);
+  const writes = createRegistryWrites(registry);
+
+  /** Within the time of a call, and the life of the client. */
+  async function inTime<T>(name: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    if (closing.aborted) {
+      throw closedError("the client");
+    }
+    return withinTime(cluster, { name, timeoutMs, closing }, work);
+  }
+
+  return {
+    async register(subject, options) {
+      checkSubject(subject);
+      checkRegisterOptions(options);
+      const { type, description = "", createdBy = defaultCreatedBy, tags = [] } = options;
+      const definition = definitionText(options);
+      const registration = await inTime(`register ${subject}`, (signal) =>
+        writes.register(subject, { type, definition }, { description, createdBy, tags }, signal),
+      );
+      resolver.changed(subject);
+      return registration;
+    },
+    async get(schemaId, version) {
+      checkSchemaId(schemaId);
+      if (version !== undefined) {
+        checkInteger("version", version, 1, maxVersion);
+      }
+      return inTime(`get schema ${schemaId}`, (signal) => registry.get(schemaId, version, signal));
+    },
+    async latest(subject) {
+      checkSubject(subject);
+      return inTime(`latest of ${subject}`, (signal) => registry.latest(subject, signal));
+    },
+    async versions(subject) {
+      checkSubject(subject);
+      return [...(await inTime(`versions of ${subject}`, (signal) => registry.versions(subject, signal)))];
+    },
+    async check(subject, options) {
+      checkSubject(subject);
+      checkCheckOptions(options);
+      const { type, compatibility } = options;
+      const newSchemaDefinition = new TextEncoder().encode(definitionText(options));
+      const request = {
+        subject,
+        schemaType: type,
+        newSchemaDefinition,
+        ...(compatibility !== undefined && { compatibilityMode: compatibility }),
+      };
+      const { isCompatible, errors } = await inTime(`check ${subject}`, (signal) =>
+        registry.call(rpc.checkCompatibility, request, subject, signal),
+      );
+      return { compatible: isCompatible, errors: [...errors] };
+    },
+    async setCompatibility(subject, compatibilityMode) {
+      checkSubject(subject);
+      checkCompatibility(compatibilityMode);
+      await inTime(`compatibility of ${subject}`, (signal) =>
+        writes.setCompatibility(subject, compatibilityMode, signal),
+      );
+      resolver.changed(subject);
+    },
+    async delete(subject, version) {
+      checkSubject(subject);
+      checkInteger("version", version, 1, maxVersion);
+      await inTime(`delete version ${version} of ${subject}`, (signal) => writes.delete(subject, version, signal));
+      resolver.changed(subject);
+    },
+    async subjects() {
+      const { subjects } = await inTime("subjects", (signal) =>
+        registry.call(rpc.listSubjects, {}, "all subjects", signal),
+      );
+      // Brokers give them in the order of a hash table.
+      const sorted = [...subjects].sort((a, b) => (a.subject < b.subject ? -1 : 1));
+      return sorted.map(({ subject, schemaId, schemaType, latestVersion, compatibilityMode, tags }) =>
+        jsonable({
+          subject,
+          schemaId,
+          type: schemaType as SchemaType,
+          latestVersion,
+          compatibility: compatibilityMode as Compatibility,
+          tags: [...tags],
+        }),
+      );
+    },
+    async configureTopic(topic, options) {
+      checkTopic(topic);
+      checkValidationOptions(options, ["subject"]);
+      checkSubject(options.subject);
+      await inTime(`schema of ${topic}`, (signal) => topics.configure(topic, options, signal));
+    },
+    async validationPolicy(topic, options) {
+      checkTopic(topic);
+      checkValidationOptions(options);
+      await inTime(`validation policy of ${topic}`, (signal) => topics.validate(topic, options, signal));
+    },
+    async ofTopic(topic) {
+      checkTopic(topic);
+      return inTime(`schema of ${topic}`, (signal) => topics.schemaOf(topic, signal));
+    },
+    async topicConfig(topic) {
+      checkTopic(topic);
+      return inTime(`schema of ${topic}`, (signal) => topics.config(topic, signal));
+    },
+  };
+}

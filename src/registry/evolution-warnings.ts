@@ -1,0 +1,51 @@
+import type { Schema } from "../schema/schema.ts";
+import type { RegisteredSchema } from "./schemas.ts";
+
+type Compared = Pick<Schema<never, unknown>, "compare" | "definition">;
+
+const few = (all: readonly string[]) =>
+  all.slice(0, 3).join("; ") + (all.length > 3 ? `; and ${all.length - 3} more` : "");
+
+function faultsOf({ compare }: Compared, reader = "", writer = ""): string[] | undefined {
+  try {
+    return compare?.(reader, writer);
+  } catch {
+    // Brokers take definitions that this client cannot read, which must not end a producer.
+    return undefined;
+  }
+}
+
+function placesOf(a: unknown, b: unknown, path: string): string[] {
+  if (typeof a !== "object" || typeof b !== "object" || !a || !b) {
+    return a === b ? [] : [path || "/"];
+  }
+  return Object.keys({ ...a, ...b }).flatMap((key) => placesOf(Object(a)[key], Object(b)[key], `${path}/${key}`));
+}
+
+/** Where a definition differs from the newest one, and whether that matters to its consumers. */
+export function difference(schema: Compared, { version, definition }: RegisteredSchema): string {
+  const faults = faultsOf(schema, definition, schema.definition);
+  const verdict = !faults
+    ? "`danube schema check` tells whether that matters"
+    : faults.length > 0
+      ? `its consumers may fail on these messages (${few(faults)})`
+      : "its consumers can read these messages";
+  try {
+    return `It differs from version ${version} at ${few(placesOf(JSON.parse(definition), JSON.parse(schema.definition ?? ""), ""))}: ${verdict}`;
+  } catch {
+    // Protobuf is no JSON.
+    return `It differs from version ${version}: ${verdict}`;
+  }
+}
+
+/** What a new version breaks of the subject's promise. Brokers see little of that. */
+export function breakage(schema: Compared, { version, definition, compatibility }: RegisteredSchema): string {
+  const told = (mode: string, who: string, reader?: string, writer?: string) =>
+    (([mode, "full"].includes(compatibility) && faultsOf(schema, reader, writer)) || []).map(
+      (fault) => `${who} version ${version}: ${fault}`,
+    );
+  return few([
+    ...told("backward", "messages of", schema.definition, definition),
+    ...told("forward", "consumers with", definition, schema.definition),
+  ]);
+}

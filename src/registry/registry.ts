@@ -1,0 +1,118 @@
+import type { GetSchemaResponse, RegisterSchemaResponse } from "../../gen/danube_schema/schema_registry_pb.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { directTarget } from "../cluster/connection-pool.ts";
+import { recover } from "../cluster/recovery.ts";
+import type { DanubeError } from "../errors.ts";
+import { jsonable } from "../lib/bigint-json.ts";
+import { utf8 } from "../lib/utf8.ts";
+import { isUnknownCall } from "../protocol/other-generation.ts";
+import { unwrapDefinition } from "../schema/definitions.ts";
+import type { SchemaType } from "../schema/schema.ts";
+import { CallFailure } from "../transport/call-failure.ts";
+import type { Plain } from "../wire/message.ts";
+import type { RpcMethod } from "../wire/rpc.ts";
+import { getLatestSchema, getSchema, listVersions, registerSchema } from "../wire/schema-registry.ts";
+import { judgeRegistry, type RegistryCall } from "./errors.ts";
+import type { Compatibility, RegisteredSchema, Registration, SchemaVersionSummary } from "./schemas.ts";
+
+/** A definition, as it is registered. */
+export interface Definition {
+  type: SchemaType;
+  definition: string;
+}
+
+/** How a registration is described, for people. */
+export interface RegistrationNotes {
+  description: string;
+  createdBy: string;
+  tags: readonly string[];
+}
+
+/** Calls to the registry, which every broker answers; all end with `signal`, and reject with `DanubeError`. */
+export interface Registry {
+  register(subject: string, what: Definition, notes: RegistrationNotes, signal: AbortSignal): Promise<Registration>;
+  get(schemaId: bigint, version: number | undefined, signal: AbortSignal): Promise<RegisteredSchema>;
+  latest(subject: string, signal: AbortSignal): Promise<RegisteredSchema>;
+  /** All versions, oldest first, without their definitions. */
+  versions(subject: string, signal: AbortSignal): Promise<readonly SchemaVersionSummary[]>;
+  /** Why the latest call about `subject` has not succeeded yet. */
+  trouble(subject: string): DanubeError | undefined;
+  /** Any other call that every broker answers, about `subject`. */
+  call<I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, subject: string, signal: AbortSignal): Promise<O>;
+}
+
+/** Asks the seeds, in turn: each has the whole registry. Does no I/O yet. */
+export function createRegistry(cluster: Cluster): Registry {
+  const { seeds, brokers, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
+
+  const troubles = new Map<string, DanubeError>();
+
+  const call: Registry["call"] = async (rpc, request, subject, signal) => {
+    const ask = (url: string) => brokers.unary(directTarget(url), rpc, request, { timeoutMs, signal });
+    const verdict = (reason: unknown) => judgeRegistry(rpc.name as RegistryCall, reason, subject);
+    // Every broker has the whole registry: what is final at one is so at the others, "not found" included. Only in an
+    // upgrade some have none.
+    const isAnswer = (reason: unknown) =>
+      isSaid(reason) && verdict(reason).action === "fail" && !(reason instanceof CallFailure && isUnknownCall(reason));
+    try {
+      return await recover(() => seeds.ask(ask, isAnswer), {
+        backoff,
+        events,
+        topic: subject,
+        signal,
+        judge: verdict,
+        onRetry: (error) => troubles.set(subject, error),
+      });
+    } finally {
+      troubles.delete(subject);
+    }
+  };
+
+  return {
+    call,
+    trouble: (subject) => troubles.get(subject),
+    async register(subject, { type, definition }, notes, signal) {
+      const schemaDefinition = utf8.encode(definition);
+      const request = { subject, schemaType: type, schemaDefinition, ...notes, tags: [...notes.tags] };
+      return toRegistration(await call(registerSchema, request, subject, signal));
+    },
+    async get(schemaId, version, signal) {
+      const request = { schemaId, ...(version !== undefined && { version }) };
+      const what = version === undefined ? `schema ${schemaId}` : `version ${version} of schema ${schemaId}`;
+      return toRegistered(await call(getSchema, request, what, signal));
+    },
+    latest: async (subject, signal) => toRegistered(await call(getLatestSchema, { subject }, subject, signal)),
+    async versions(subject, signal) {
+      const { versions } = await call(listVersions, { subject }, subject, signal);
+      return versions.map(({ version, schemaId, description, createdAt, createdBy, fingerprint }) =>
+        jsonable({ version, schemaId, description, createdAtMs: Number(createdAt) * 1_000, createdBy, fingerprint }),
+      );
+    },
+  };
+}
+
+/** Said by a broker, or by the client itself; not what became of a connection. */
+function isSaid(reason: unknown): boolean {
+  return !(reason instanceof CallFailure) || reason.kind === "status" || reason.kind === "aborted";
+}
+
+function toRegistration({ schemaId, version, isNewVersion, fingerprint }: Plain<RegisterSchemaResponse>): Registration {
+  return jsonable({ schemaId, version, isNewVersion, fingerprint });
+}
+
+function toRegistered(answer: Plain<GetSchemaResponse>): RegisteredSchema {
+  const { subject, schemaId, version, description, createdBy, tags, fingerprint } = answer;
+  return jsonable({
+    subject,
+    schemaId,
+    version,
+    type: answer.schemaType as SchemaType,
+    definition: unwrapDefinition(answer.schemaDefinition),
+    description,
+    createdAtMs: Number(answer.createdAt) * 1_000,
+    createdBy,
+    tags: [...tags],
+    fingerprint,
+    compatibility: answer.compatibilityMode as Compatibility,
+  });
+}

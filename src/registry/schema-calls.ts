@@ -1,0 +1,24 @@
+import type { Schemas } from "./schemas.ts";
+
+const calls: Readonly<Record<keyof Schemas, true>> = {
+  register: true,
+  get: true,
+  latest: true,
+  versions: true,
+  check: true,
+  setCompatibility: true,
+  delete: true,
+  subjects: true,
+  configureTopic: true,
+  validationPolicy: true,
+  ofTopic: true,
+  topicConfig: true,
+};
+
+export type SchemasMethod = (...args: never[]) => Promise<unknown>;
+
+/** Creates a `danube.schemas` whose methods all come from `call`. */
+export function schemasBy(call: (name: keyof Schemas) => SchemasMethod): Schemas {
+  const names = Object.keys(calls) as (keyof Schemas)[];
+  return Object.fromEntries(names.map((name) => [name, call(name)])) as unknown as Schemas;
+}

@@ -1,0 +1,117 @@
+import { atOwner } from "../cluster/at-owner.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Target } from "../cluster/connection-pool.ts";
+import { findShape } from "../cluster/find-shape.ts";
+import { partitionName } from "../cluster/topic-shape.ts";
+import { DanubeError } from "../errors.ts";
+import { jsonable } from "../lib/bigint-json.ts";
+import type { Limits, TopicSchema } from "../protocol/dialect.ts";
+import type { Protocol } from "../protocol/protocol.ts";
+import type { RpcMethod } from "../wire/rpc.ts";
+import { configureTopicSchema, updateTopicValidationPolicy } from "../wire/schema-admin.ts";
+import { getTopicSchemaConfig } from "../wire/schema-registry.ts";
+import { judgeRegistry, type TopicSchemaCall } from "./errors.ts";
+import type { Registry } from "./registry.ts";
+import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./schemas.ts";
+
+/** The calls that only a topic's owner answers. Of a partitioned topic each partition is asked. */
+export interface TopicSchemas {
+  configure(topic: string, options: ValidationOptions & { subject: string }, signal: AbortSignal): Promise<void>;
+  validate(topic: string, options: ValidationOptions, signal: AbortSignal): Promise<void>;
+  /** That of the first partition, where the topic has some; so is the next. */
+  config(topic: string, signal: AbortSignal): Promise<TopicSchemaConfig>;
+  schemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined>;
+}
+
+export function createTopicSchemas(cluster: Cluster, registry: Registry, protocol: Protocol): TopicSchemas {
+  const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
+
+  function ask<T>(
+    name: TopicSchemaCall,
+    topic: string,
+    call: (target: Target) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    return atOwner(cluster, {
+      topic,
+      signal,
+      call: ({ target }) => call(target),
+      judge: (reason, owner) => judgeRegistry(owner ? name : "TopicLookup", reason, topic),
+    });
+  }
+
+  /** The schema of a topic at brokers with a registry. */
+  async function registered(target: Target, topicName: string, limits: Limits): Promise<TopicSchema | undefined> {
+    const { schemaSubject } = await brokers.unary(target, getTopicSchemaConfig, { topicName }, limits);
+    if (schemaSubject === "") {
+      return undefined;
+    }
+    const { subject, type, definition } = await registry.latest(schemaSubject, limits.signal);
+    return { subject, type, definition };
+  }
+
+  function callOwner<I, O>(
+    rpc: RpcMethod<I, O>,
+    topicName: string,
+    request: Partial<I>,
+    signal: AbortSignal,
+  ): Promise<O> {
+    const call = (target: Target) => brokers.unary(target, rpc, request, { timeoutMs, signal });
+    return ask(rpc.name as TopicSchemaCall, topicName, call, signal);
+  }
+
+  /** The names that the brokers know the topic by: its own, or those of its partitions. */
+  async function namesOf(topic: string, signal: AbortSignal): Promise<string[]> {
+    const shape = await findShape(cluster, topic, signal);
+    if (shape.kind === "none") {
+      throw new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`);
+    }
+    return shape.kind === "plain"
+      ? [topic]
+      : Array.from({ length: shape.partitions }, (_, i) => partitionName(topic, i));
+  }
+
+  const words = ({ policy, payloadValidation = false }: ValidationOptions) => ({
+    validationPolicy: policy,
+    enablePayloadValidation: payloadValidation,
+  });
+
+  return {
+    async configure(topic, options, signal) {
+      const request = { schemaSubject: options.subject, ...words(options) };
+      const names = await namesOf(topic, signal);
+      // Owners that have not heard of the subject yet are asked again; one that is not there would be waited for.
+      await registry.latest(options.subject, signal);
+      const rpc = configureTopicSchema;
+      await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...request }, signal)));
+    },
+    async validate(topic, options, signal) {
+      const names = await namesOf(topic, signal);
+      const rpc = updateTopicValidationPolicy;
+      await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...words(options) }, signal)));
+    },
+    async schemaOf(topic, signal) {
+      const [topicName = topic] = await namesOf(topic, signal);
+      const limits = { timeoutMs, signal };
+      const call = (target: Target) =>
+        protocol.speak(target, ({ topicSchema = registered }) => topicSchema(target, topicName, limits), signal, {
+          proves: false,
+        });
+      return ask("GetTopicSchemaConfig", topicName, call, signal);
+    },
+    async config(topic, signal) {
+      const [topicName = topic] = await namesOf(topic, signal);
+      const answer = await callOwner(getTopicSchemaConfig, topicName, { topicName }, signal);
+      const subject = answer.schemaSubject || undefined;
+      // Brokers up to 0.15.1 look for the number where it is not, and answer 0.
+      const known = answer.schemaId !== 0n || subject === undefined;
+      const schemaId = known ? answer.schemaId : (await registry.latest(subject, signal)).schemaId;
+      return jsonable({
+        subject,
+        schemaId: subject === undefined ? undefined : schemaId,
+        policy: answer.validationPolicy as ValidationPolicy,
+        payloadValidation: answer.enablePayloadValidation,
+      });
+    },
+  };
+}

@@ -1,0 +1,126 @@
+import { Buffer } from "./buffer.ts";
+import { shortest } from "./types.ts";
+
+/** A place in Avro's binary encoding, which its methods read and go on behind. They throw a `TypeError` where the bytes end. */
+export class AvroCursor {
+  at = 0;
+  readonly #data: Buffer;
+  /** For floats, which it reads several times as fast. */
+  #view: DataView | undefined;
+
+  constructor(data: Buffer) {
+    this.#data = data;
+  }
+
+  byte(): number {
+    const byte = this.#data[this.at++];
+    if (byte === undefined) {
+      throw cutOff();
+    }
+    return byte;
+  }
+
+  /** Of 32 bits, or the length of something. */
+  int(): number {
+    const first = this.byte();
+    return first < 0x80 ? (first >>> 1) ^ -(first & 1) : Number(this.#longer(first));
+  }
+
+  /** A number where that is exact. */
+  long(): number | bigint {
+    const first = this.byte();
+    return first < 0x80 ? (first >>> 1) ^ -(first & 1) : this.#longer(first);
+  }
+
+  /** Seven bits a byte, the lowest first. The sign is the last of them. */
+  #longer(first: number): number | bigint {
+    const start = this.at - 1;
+    let value = first & 0x7f;
+    let scale = 0x80;
+    let byte: number;
+    do {
+      byte = this.byte();
+      value += (byte & 0x7f) * scale;
+      scale *= 0x80;
+    } while (byte >= 0x80);
+    return value <= Number.MAX_SAFE_INTEGER ? (value % 2 === 0 ? value / 2 : -(value + 1) / 2) : this.#big(start);
+  }
+
+  #big(start: number): number | bigint {
+    if (this.at - start > 10) {
+      throw new TypeError("a number has more than 64 bits");
+    }
+    const bytes = [...this.#data.subarray(start, this.at)];
+    const value = bytes.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
+    return shortest(BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n)));
+  }
+
+  /** How many items of an array or a map come next; 0 at its end. */
+  block(): number {
+    const count = this.int();
+    if (count < 0) {
+      // The size in bytes, for programs that pass over the block.
+      this.long();
+    }
+    return Math.abs(count);
+  }
+
+  float(): number {
+    const start = this.#next(4);
+    return this.#numbers().getFloat32(start, true);
+  }
+
+  double(): number {
+    const start = this.#next(8);
+    return this.#numbers().getFloat64(start, true);
+  }
+
+  #numbers(): DataView {
+    if (this.#view === undefined) {
+      const { buffer, byteOffset, byteLength } = this.#data;
+      this.#view = new DataView(buffer, byteOffset, byteLength);
+    }
+    return this.#view;
+  }
+
+  /** A copy: the message may be of a larger buffer, which would stay with them. */
+  bytes(length: number): Buffer {
+    const start = this.#next(length);
+    return Buffer.from(this.#data.subarray(start, this.at));
+  }
+
+  string(): string {
+    const length = this.int();
+    const start = this.#next(length);
+    const short = length <= 8 ? this.#ascii(start, length) : undefined;
+    return short ?? this.#data.toString("utf8", start, this.at);
+  }
+
+  /** Up to eight characters, for which `toString` takes twice as long. */
+  #ascii(start: number, length: number): string | undefined {
+    const data: ArrayLike<number | undefined> = this.#data;
+    for (let i = start; i < start + length; i++) {
+      if ((data[i] as number) >= 0x80) {
+        return undefined;
+      }
+    }
+    // biome-ignore format: in one call
+    const [a = 0, b = 0, c = 0, d = 0, e = 0, f = 0, g = 0, h = 0] = [
+      data[start], data[start + 1], data[start + 2], data[start + 3], data[start + 4], data[start + 5], data[start + 6], data[start + 7],
+    ];
+    return String.fromCharCode(a, b, c, d, e, f, g, h).slice(0, length);
+  }
+
+  #next(length: number): number {
+    const start = this.at;
+    this.at += length;
+    if (length < 0 || this.at > this.#data.length) {
+      throw cutOff();
+    }
+    return start;
+  }
+}
+
+function cutOff(): TypeError {
+  return new TypeError("the message is cut off");
+}

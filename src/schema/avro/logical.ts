@@ -1,0 +1,115 @@
+import avsc from "avsc";
+import { classOf } from "../../lib/cross-realm.ts";
+import { Buffer } from "./buffer.ts";
+import type { NamedLogicalType } from "./types.ts";
+
+const { BytesType, FixedType } = avsc.types;
+
+/** What a program has for it, as the type underneath has it. Anything else, that type's own values among it, stays as it is. */
+export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
+  const { logicalType, scale = 0 } = type.attributes;
+  if (logicalType === "decimal") {
+    return decimal(type, given, scale);
+  }
+  if (logicalType === "uuid") {
+    const digits = typeof given === "string" ? given.replaceAll("-", "") : "";
+    return type.underlyingType instanceof FixedType && /^[\da-f]{32}$/i.test(digits)
+      ? Buffer.from(digits, "hex")
+      : given;
+  }
+  const nanos = typeof given === "string" ? nanosOfText(logicalType, given) : nanosOfDate(given);
+  if (nanos === undefined) {
+    return given;
+  }
+  const unit = units[logicalType.replace(/^.*-/, "")] as bigint;
+  const rest = ((nanos % unit) + unit) % unit;
+  if (typeof given === "string" && rest !== 0n) {
+    return given;
+  }
+  const value = (nanos - rest) / unit;
+  return logicalType === "date" || logicalType.endsWith("millis") ? Number(value) : value;
+}
+
+/** Whether another branch of a union may have more of it: of a text that is read as a time, and of a Date that is more than its day. */
+export function isInexact({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
+  if (typeof given === "string") {
+    return logicalType !== "decimal" && logicalType !== "uuid";
+  }
+  return logicalType === "date" && (nanosOfDate(given) ?? 0n) % (units["date"] as bigint) !== 0n;
+}
+
+/** What may be given for a logical type, for errors. */
+export function logicalHint({ attributes, underlyingType }: NamedLogicalType): string | undefined {
+  const { logicalType, scale = 0, precision } = attributes;
+  if (logicalType === "decimal") {
+    return `a number, with no more than ${scale} digits after the point${precision ? `, of ${precision} in all` : ""}`;
+  }
+  if (logicalType === "uuid") {
+    return underlyingType instanceof FixedType ? "a UUID" : undefined;
+  }
+  if (logicalType === "date") {
+    return `a Date, "2026-07-01", or the days since 1970`;
+  }
+  const [unit = ""] = /[^-]*$/.exec(logicalType) ?? [];
+  const zone = logicalType.startsWith("local") ? "" : "Z";
+  return `a Date, "2026-07-01T10:00:00${zone}", or the ${unit.replace(/s$/, "")}seconds since 1970`;
+}
+
+/** In nanoseconds, by the end of the names of logical types. */
+const units: Readonly<Record<string, bigint>> = {
+  date: 86_400_000_000_000n,
+  millis: 1_000_000n,
+  micros: 1_000n,
+  nanos: 1n,
+};
+
+function nanosOfDate(given: unknown): bigint | undefined {
+  const ms = classOf(given) === "Date" ? (given as Date).getTime() : Number.NaN;
+  return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n;
+}
+
+const iso = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d)?)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
+
+/** A date or time of ISO 8601. With a time zone where the type has one, and without where it is local. */
+function nanosOfText(logicalType: string, given: string): bigint | undefined {
+  const [, day = "", time, fraction = "", zone] = iso.exec(given) ?? [];
+  const isFitting =
+    logicalType === "date" ? time === undefined : time !== undefined && logicalType.startsWith("local") === !zone;
+  const date = new Date(`${day}T00:00:00Z`);
+  // JavaScript takes the 31st of February for the 3rd of March.
+  if (!isFitting || Number.isNaN(date.getTime()) || !date.toISOString().startsWith(day)) {
+    return undefined;
+  }
+  const ms = Date.parse(`${day}T${time ?? "00:00"}${zone ?? "Z"}`);
+  return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, "0"));
+}
+
+/** More than any decimal has; `"1e999999999"` is no reason to write so many zeros. */
+const maxDigits = 1_000;
+
+/** The digits of a number as a whole one, in two's complement, the highest byte first. */
+function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown {
+  const text = ["number", "bigint", "string"].includes(typeof given) ? String(given) : "";
+  const [, sign = "", whole = "", fraction = "", exponent = "0"] =
+    /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
+  // The number is `digits`, with so many of them after the point.
+  const digits = `${whole}${fraction}`.replace(/0+$/, "");
+  const places = fraction.length - (`${whole}${fraction}`.length - digits.length) - Number(exponent);
+  if (whole === "" || (digits !== "" && (places > scale || scale - places > maxDigits))) {
+    return given;
+  }
+  const unscaled = digits === "" ? 0n : BigInt(`${sign}${digits}${"0".repeat(scale - places)}`);
+  const { underlyingType, attributes } = type;
+  if (String(unscaled).replace("-", "").length > (attributes.precision ?? maxDigits)) {
+    return given;
+  }
+  let size = underlyingType instanceof FixedType ? underlyingType.size : 1;
+  while (underlyingType instanceof BytesType && BigInt.asIntN(size * 8, unscaled) !== unscaled) {
+    size++;
+  }
+  if (BigInt.asIntN(size * 8, unscaled) !== unscaled) {
+    return given;
+  }
+  const hex = BigInt.asUintN(size * 8, unscaled).toString(16);
+  return Buffer.from(hex.padStart(size * 2, "0"), "hex");
+}

@@ -1,0 +1,284 @@
+import avsc from "avsc";
+import type { Buffer } from "./buffer.ts";
+import { AvroCursor } from "./cursor.ts";
+import { parseExact } from "./json.ts";
+import { type AvroType, defaultOf, Misfit, placed, readerOf } from "./types.ts";
+
+// Reads Avro's binary encoding by the definition that wrote it, as values of another one (schema resolution, specification 1.12). avsc has
+// that, too, and decides for a whole schema whether it can be read: it refuses messages for other namespaces, for symbols and branches that
+// they do not have, and for defaults of other branches. And of a union it takes the first branch that can have the value, so that bytes become
+// a string.
+
+const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType, WrappedUnionType } = avsc.types;
+
+/** Reads a value, and goes on behind it. */
+type Read = (from: AvroCursor) => unknown;
+
+/** Reads as `reader` what was written by another definition. */
+export function decoderOf(reader: AvroType, written: string): (data: Buffer) => unknown {
+  const read = createReadings(reader)(reader.type, readerOf(parseExact(written), true).type);
+  return (data) => {
+    const from = new AvroCursor(data);
+    const value = read(from);
+    if (from.at !== data.length) {
+      throw new TypeError("the message goes on behind its value");
+    }
+    return value;
+  };
+}
+
+/** Makes what reads values of one type that are written as another. */
+function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) => Read {
+  const known = new Map<avsc.Type, Map<avsc.Type, Read>>();
+
+  function readingOf(type: avsc.Type, writer: avsc.Type): Read {
+    const ofWriter = known.get(writer) ?? new Map<avsc.Type, Read>();
+    known.set(writer, ofWriter);
+    const found = ofWriter.get(type);
+    if (found) {
+      return found;
+    }
+    // Types may have themselves as parts.
+    let read: Read | undefined;
+    ofWriter.set(type, (from) => (read as Read)(from));
+    read = made(type, writer);
+    ofWriter.set(type, read);
+    return read;
+  }
+
+  function made(type: avsc.Type, writer: avsc.Type): Read {
+    if (writer instanceof WrappedUnionType) {
+      const branches = writer.types.map((branch) => readingOf(type, branch));
+      return (from) => indexed(branches, from.int(), "branch")(from);
+    }
+    if (isUnion(type)) {
+      return branchReading(type, writer);
+    }
+    if (!isAlike(type, writer)) {
+      return () => {
+        throw new Misfit(
+          [],
+          `was written as ${writer.name ?? writer.typeName}, and the schema wants ${type.toString()}`,
+        );
+      };
+    }
+    if (type instanceof ArrayType && writer instanceof ArrayType) {
+      return arrayReading(readingOf(type.itemsType, writer.itemsType));
+    }
+    if (type instanceof MapType && writer instanceof MapType) {
+      return mapReading(readingOf(type.valuesType, writer.valuesType));
+    }
+    return type instanceof RecordType && writer instanceof RecordType
+      ? recordReading(type, writer)
+      : scalarReading(type, writer);
+  }
+
+  /** The branch that is the writer's type, or else the first that can have its values. */
+  function branchReading(union: Union, writer: avsc.Type): Read {
+    const isSame = (branch: avsc.Type) => branch.typeName === writer.typeName && branch.name === writer.name;
+    const branches = union.types.filter((branch) => isAlike(branch, writer));
+    const readings = branches
+      .sort((a, b) => Number(isSame(b)) - Number(isSame(a)))
+      .map((branch): Read => {
+        const read = readingOf(branch, writer);
+        return union instanceof WrappedUnionType ? (from) => branch.wrap(read(from)) : read;
+      });
+    if (readings.length === 0) {
+      return () => {
+        throw new Misfit(
+          [],
+          `was written as ${writer.name ?? writer.typeName}, and the schema wants ${union.toString()}`,
+        );
+      };
+    }
+    const [only] = readings;
+    return only && readings.length === 1 ? only : (from) => firstThatFits(readings, from);
+  }
+
+  function recordReading(type: avsc.types.RecordType, writer: avsc.types.RecordType): Read {
+    const { length } = type.fields;
+    const sources = type.fields.map((field) => sourceOf(field, writer));
+    // In the order in which they were written. One may have several places; what has none goes behind the last.
+    const steps = writer.fields.flatMap((source) => {
+      const targets = type.fields.flatMap((field, i) => (sources[i] === source ? [{ field, i }] : []));
+      const places = targets.length > 0 ? targets : [{ field: source, i: length }];
+      return places.map(({ field, i }, n) => {
+        const read = readingOf(field.type, source.type);
+        return { name: field.name, i, read: n < places.length - 1 ? ahead(read) : read };
+      });
+    });
+    const missing = type.fields.flatMap((field, i) => (sources[i] ? [] : [{ field, i }]));
+    const Record = type.recordConstructor;
+    return (from) => {
+      const values: unknown[] = new Array(length);
+      let step = 0;
+      try {
+        for (; step < steps.length; step++) {
+          const { i, read } = steps[step] as (typeof steps)[number];
+          values[i] = read(from);
+        }
+      } catch (error) {
+        throw placed(error, steps[step]?.name as string);
+      }
+      for (const { field, i } of missing) {
+        values[i] = defaultOf(reader, field);
+      }
+      return new Record(...values);
+    };
+  }
+
+  return readingOf;
+}
+
+type Union = avsc.types.UnwrappedUnionType | avsc.types.WrappedUnionType;
+
+function isUnion(type: avsc.Type): type is Union {
+  return type instanceof UnwrappedUnionType || type instanceof WrappedUnionType;
+}
+
+/** The field that was written for the reader's, by its name or an alias. */
+function sourceOf({ name, aliases }: avsc.types.Field, writer: avsc.types.RecordType): avsc.types.Field | undefined {
+  return (
+    writer.fields.find((source) => source.name === name) ??
+    writer.fields.find((source) => aliases.includes(source.name))
+  );
+}
+
+/** Reads without going on. */
+function ahead(read: Read): Read {
+  return (from) => {
+    const start = from.at;
+    const value = read(from);
+    from.at = start;
+    return value;
+  };
+}
+
+/** The first that can read what lies there. */
+function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
+  const start = from.at;
+  let deepest: Misfit | undefined;
+  for (const read of readings) {
+    try {
+      return read(from);
+    } catch (error) {
+      if (!(error instanceof Misfit)) {
+        throw error;
+      }
+      deepest = deepest && deepest.path.length >= error.path.length ? deepest : error;
+      from.at = start;
+    }
+  }
+  throw deepest;
+}
+
+function arrayReading(item: Read): Read {
+  return (from) => {
+    const items: unknown[] = [];
+    try {
+      for (let left = from.block(); left > 0; left = from.block()) {
+        for (; left > 0; left--) {
+          items.push(item(from));
+        }
+      }
+    } catch (error) {
+      throw placed(error, items.length);
+    }
+    return items;
+  };
+}
+
+function mapReading(value: Read): Read {
+  return (from) => {
+    const map: Record<string, unknown> = {};
+    let name = "";
+    try {
+      for (let left = from.block(); left > 0; left = from.block()) {
+        for (; left > 0; left--) {
+          name = from.string();
+          if (name === "__proto__") {
+            // Set by itself, it would be no member.
+            Object.defineProperty(map, name, { configurable: true, enumerable: true, writable: true });
+          }
+          map[name] = value(from);
+        }
+      }
+    } catch (error) {
+      throw placed(error, name);
+    }
+    return map;
+  };
+}
+
+/** What may be read as another type. */
+const promotions: Readonly<Record<string, readonly string[]>> = {
+  int: ["abstract:long", "float", "double"],
+  "abstract:long": ["float", "double"],
+  float: ["double"],
+  string: ["bytes"],
+  bytes: ["string"],
+};
+
+/** Whether values of the one type may be ones of the other. */
+function isAlike(type: avsc.Type, writer: avsc.Type): boolean {
+  const [reads, writes] = [type.typeName, writer.typeName];
+  const isSized = !(type instanceof FixedType && writer instanceof FixedType) || type.size === writer.size;
+  return reads === writes ? isSized && isNamedAlike(type, writer) : promotions[writes]?.includes(reads) === true;
+}
+
+/** By their names, without the namespaces. */
+function isNamedAlike(reader: avsc.Type, { name: written }: avsc.Type): boolean {
+  const simple = (name: string | undefined) => name?.replace(/^.*\./, "");
+  return (
+    written === undefined || [reader.name, ...(reader.aliases ?? [])].some((name) => simple(name) === simple(written))
+  );
+}
+
+function scalarReading(type: avsc.Type, writer: avsc.Type): Read {
+  if (type instanceof EnumType && writer instanceof EnumType) {
+    return enumReading(type, writer);
+  }
+  if (writer instanceof FixedType) {
+    const { size } = writer;
+    return (from) => from.bytes(size);
+  }
+  const { typeName } = type;
+  switch (writer.typeName as string) {
+    case "null":
+      return () => null;
+    case "boolean":
+      return (from) => from.byte() !== 0;
+    case "int":
+      return (from) => from.int();
+    case "abstract:long":
+      return typeName === "abstract:long" ? (from) => from.long() : (from) => Number(from.long());
+    case "float":
+      return (from) => from.float();
+    case "double":
+      return (from) => from.double();
+    default:
+      return typeName === "bytes" ? (from) => from.bytes(from.int()) : (from) => from.string();
+  }
+}
+
+function enumReading(type: avsc.types.EnumType, writer: avsc.types.EnumType): Read {
+  const { default: other } = type as { default?: string };
+  const symbols = writer.symbols.map((symbol) => (type.symbols.includes(symbol) ? symbol : other));
+  return (from) => {
+    const i = from.int();
+    const symbol = symbols[i];
+    if (symbol === undefined) {
+      const written = JSON.stringify(indexed(writer.symbols, i, "symbol"));
+      throw new Misfit([], `was written as ${written}, and the schema wants ${type.toString()}`);
+    }
+    return symbol;
+  };
+}
+
+function indexed<T>(list: readonly T[], i: number, what: string): T {
+  const found = list[i];
+  if (found === undefined) {
+    throw new TypeError(`the message has no Avro of its schema: there is no ${what} ${i}`);
+  }
+  return found;
+}

@@ -1,0 +1,120 @@
+import avsc from "avsc";
+import { Buffer } from "./buffer.ts";
+import { type Defaults, forAvsc, logicalNames, otherDefaults } from "./definition.ts";
+
+// avsc's types, with longs of all their 64 bits.
+
+/** Numbers where those are exact, and bigints beyond. */
+const long = avsc.types.LongType.__with({
+  // Without bigints where that is possible: they take most of the time.
+  fromBuffer(bytes: Buffer) {
+    const number = bytes.readInt32LE(4) * 2 ** 32 + bytes.readUInt32LE(0);
+    return Number.isSafeInteger(number) ? number : bytes.readBigInt64LE();
+  },
+  toBuffer(value: number | bigint) {
+    const bytes = Buffer.alloc(8);
+    if (typeof value === "bigint") {
+      bytes.writeBigInt64LE(value);
+    } else {
+      bytes.writeInt32LE(Math.floor(value / 2 ** 32), 4);
+      bytes.writeUInt32LE(value >>> 0, 0);
+    }
+    return bytes;
+  },
+  isValid: (value: unknown) =>
+    typeof value === "bigint" ? BigInt.asIntN(64, value) === value : Number.isSafeInteger(value),
+  fromJSON(value: unknown) {
+    if (typeof value !== "bigint" && !Number.isSafeInteger(value)) {
+      throw new TypeError(`invalid "long"`);
+    }
+    return value;
+  },
+  toJSON: (value: number | bigint) => value,
+  compare: (a: number | bigint, b: number | bigint) => (a < b ? -1 : a > b ? 1 : 0),
+});
+
+/** The number that a long is, where that is exact. */
+export function shortest(value: bigint): number | bigint {
+  const number = Number(value);
+  return Number.isSafeInteger(number) ? number : value;
+}
+
+/** From the value as a whole down to a part of it. */
+export type Path = readonly (string | number)[];
+
+/** What does not fit, and how far down. */
+export class Misfit extends TypeError {
+  readonly path: Path;
+  readonly what: string;
+
+  constructor(path: Path, what: string) {
+    super(`${path.join(".") || "the value"} ${what}`);
+    this.path = path;
+    this.what = what;
+  }
+}
+
+/** An error of a part, told by its place in the whole. */
+export function placed(error: unknown, step: string | number): unknown {
+  return error instanceof Misfit ? new Misfit([step, ...error.path], error.what) : error;
+}
+
+/** A type that is told apart by what its schema says beyond it; its values are those of the type underneath. */
+export class NamedLogicalType extends avsc.types.LogicalType {
+  readonly attributes: { readonly logicalType: string; readonly precision?: number; readonly scale?: number };
+
+  constructor(schema: avsc.Schema, options: unknown) {
+    super(schema, options);
+    this.attributes = schema as unknown as NamedLogicalType["attributes"];
+    if (this.underlyingType.typeName === "long") {
+      // A definition that says more than the name gets avsc's own.
+      Object.assign(this, { _underlyingType: long });
+    }
+  }
+  override _fromValue(value: unknown): unknown {
+    return value;
+  }
+  override _toValue(value: unknown): unknown {
+    return value;
+  }
+  override _resolve(): undefined {}
+}
+
+/** Types by their names. avsc adds those of the schema, and one may be called as what all objects have. */
+const registry = () => Object.assign(Object.create(null), { long }) as { [name: string]: avsc.Type };
+
+const logicalTypes = Object.fromEntries(logicalNames.map((name) => [name, NamedLogicalType]));
+
+/** A schema's type, and the defaults of its fields that the type does not know. */
+export interface AvroType {
+  readonly type: avsc.Type;
+  readonly defaults: Defaults;
+}
+
+/** A schema as values are written by it: values of unions are there by the names of their branches. */
+export interface Writer extends AvroType {}
+
+export function writerOf(schema: unknown): Writer {
+  const definition = forAvsc(schema, true);
+  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), logicalTypes, wrapUnions: true });
+  return { type, defaults: otherDefaults(type, definition) };
+}
+
+/**
+ * A schema as values are read by it: those of a union are as they are, unless only the name tells the branch. `named`: by the names of their
+ * branches, all of them.
+ */
+export function readerOf(schema: unknown, named = false): AvroType {
+  const definition = forAvsc(schema, false);
+  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: named || "auto" });
+  return { type, defaults: otherDefaults(type, definition) };
+}
+
+/** What a field has that was not written. */
+export function defaultOf({ defaults }: AvroType, field: avsc.types.Field, path: Path = []): unknown {
+  const value = defaults.has(field) ? defaults.get(field)?.() : field.defaultValue();
+  if (value === undefined) {
+    throw new Misfit([...path, field.name], "is not there, and has no default");
+  }
+  return value;
+}

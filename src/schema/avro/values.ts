@@ -1,0 +1,281 @@
+import avsc from "avsc";
+import { kindOf } from "../../lib/check.ts";
+import { classOf } from "../../lib/cross-realm.ts";
+import { Buffer } from "./buffer.ts";
+import type { Defaults } from "./definition.ts";
+import { isInexact, logicalHint, logicalValue } from "./logical.ts";
+import { Misfit, type NamedLogicalType, placed, type Writer } from "./types.ts";
+
+const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
+const { RecordType, StringType, WrappedUnionType } = avsc.types;
+
+/** A field of a value that its record does not have. */
+export interface UnknownField {
+  readonly record: string;
+  readonly field: string;
+}
+
+/** How a value is taken: with what is left out of it, or not at all where something would be (`strict`). */
+interface Taking {
+  readonly defaults: Defaults;
+  readonly strict: boolean;
+  /** Whether the value is of JSON, where bytes are strings of the characters 0 to 255, and unions name their branches. */
+  readonly isJson: boolean;
+  readonly unknown: UnknownField[];
+  /** Whether something was taken for what it is not quite: a number was rounded, or a text read as a date. */
+  isInexact: boolean;
+}
+
+/** A value of JSON, Avro's own or any other, to be sent as Avro. */
+export class JsonValue {
+  readonly json: unknown;
+
+  constructor(json: unknown) {
+    this.json = json;
+  }
+}
+
+/**
+ * A value of a program's as the writer takes it, and the fields that it would leave out. Throws a `TypeError` that names the place where
+ * it does not fit the schema.
+ */
+export function writable(
+  { type, defaults }: Writer,
+  value: unknown,
+  strict: boolean,
+): { value: unknown; unknown: UnknownField[] } {
+  const isJson = value instanceof JsonValue;
+  const taking = { defaults, strict, isJson, unknown: [], isInexact: false };
+  return { value: fitted(type, isJson ? value.json : value, taking), unknown: taking.unknown };
+}
+
+function fitted(type: avsc.Type, given: unknown, taking: Taking): unknown {
+  if (type instanceof WrappedUnionType) {
+    return fittedBranch(type, given, taking);
+  }
+  if (type instanceof LogicalType) {
+    return fittedLogical(type as NamedLogicalType, given, taking);
+  }
+  if (type instanceof ArrayType && Array.isArray(given)) {
+    return given.map((item, i) => fittedPart(type.itemsType, item, i, taking));
+  }
+  const entries = entriesOf(given);
+  if (type instanceof MapType && entries) {
+    return Object.fromEntries(
+      entries.map(([name, inner]) => [name, fittedPart(type.valuesType, inner, String(name), taking)]),
+    );
+  }
+  if (type instanceof RecordType && entries) {
+    return fittedRecord(type, given, entries, taking);
+  }
+  const value = scalar(type, given, taking);
+  // avsc's own types cannot even look at a bigint.
+  const isOther = type instanceof MapType || type instanceof RecordType || (typeof value === "bigint" && !isLong(type));
+  if (isOther || !type.isValid(value) || isChanged(type, value, taking)) {
+    throw new Misfit([], `is ${kindBeside(given, type)}, and the schema wants ${type.toString()}`);
+  }
+  return value;
+}
+
+/** An item or a member, whose errors tell its place. */
+function fittedPart(type: avsc.Type, given: unknown, step: string | number, taking: Taking): unknown {
+  try {
+    return fitted(type, given, taking);
+  } catch (error) {
+    throw placed(error, step);
+  }
+}
+
+function fittedLogical(type: NamedLogicalType, given: unknown, taking: Taking): unknown {
+  const value = logicalValue(type, given);
+  taking.isInexact ||= isInexact(type, given);
+  try {
+    return fitted(type.underlyingType, value, taking);
+  } catch (error) {
+    const hint = logicalHint(type);
+    throw error instanceof Misfit && hint !== undefined
+      ? new Misfit([], `is ${kindOf(given)}, and the schema wants ${type.underlyingType.toString()}: ${hint}`)
+      : error;
+  }
+}
+
+function scalar(type: avsc.Type, given: unknown, taking: Taking): unknown {
+  if (type instanceof BytesType || type instanceof FixedType) {
+    const isText = taking.isJson && typeof given === "string" && /^[\0-\xff]*$/.test(given);
+    taking.isInexact ||= isText;
+    return isText ? Buffer.from(given, "latin1") : bufferOf(given);
+  }
+  // JSON has one kind of number.
+  return taking.isJson && typeof given === "bigint" && (type instanceof DoubleType || type instanceof FloatType)
+    ? Number(given)
+    : given;
+}
+
+/** Whether it would be another value once it is read, which avsc does not see. */
+function isChanged(type: avsc.Type, value: unknown, taking: Taking): boolean {
+  if (type instanceof FloatType) {
+    const float = Math.fround(value as number);
+    taking.isInexact ||= !Object.is(float, value);
+    return Number.isFinite(value) && !Number.isFinite(float);
+  }
+  // Only floats and doubles have it.
+  taking.isInexact ||= Object.is(value, -0) && !(type instanceof DoubleType);
+  return type instanceof StringType
+    ? !(value as string).isWellFormed()
+    : type instanceof EnumType && !type.symbols.includes(value as string);
+}
+
+function isLong({ typeName }: avsc.Type): boolean {
+  return typeName === "abstract:long";
+}
+
+/** The members of an object, or of a Map. */
+function entriesOf(given: unknown): [unknown, unknown][] | undefined {
+  const kind = typeof given === "object" ? classOf(given) : "";
+  return kind === "Map"
+    ? [...(given as Map<unknown, unknown>)]
+    : kind === "Object"
+      ? Object.entries(given as object)
+      : undefined;
+}
+
+function fittedRecord(
+  type: avsc.types.RecordType,
+  given: unknown,
+  entries: [unknown, unknown][],
+  taking: Taking,
+): unknown {
+  const { defaults, strict, unknown } = taking;
+  // Getters of a class are members too, which are not among the entries.
+  const members = classOf(given) === "Map" ? Object.fromEntries(entries) : (given as Record<string, unknown>);
+  for (const [field, value] of entries) {
+    // Of a name that all objects have, such as `constructor`, avsc gives what they have.
+    if (value !== undefined && type.field(String(field))?.type === undefined) {
+      if (strict) {
+        throw new Misfit([String(field)], `is no field of ${type.name ?? "the record"}`);
+      }
+      unknown.push({ record: type.name ?? "the record", field: String(field) });
+    }
+  }
+  const record: Record<string, unknown> = {};
+  for (const field of type.fields) {
+    const member = members[field.name];
+    // What every object has is no member, such as `constructor`.
+    const value = member === Object.prototype[field.name as keyof object] ? undefined : member;
+    if (value !== undefined || (field.defaultValue() === undefined && !defaults.has(field))) {
+      record[field.name] = fittedPart(field.type, value, field.name, taking);
+    } else if (defaults.has(field)) {
+      record[field.name] = defaults.get(field)?.();
+    }
+  }
+  return record;
+}
+
+/**
+ * A value of a union: the first branch that has it without losing anything, or else the first one that has it. It may name its branch, as
+ * in Avro's JSON encoding, `{ int: 5 }`: that comes before what loses something, and first of all where only names tell branches apart.
+ */
+function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking: Taking): unknown {
+  const named = namedBranch(union, given);
+  const asNamed = named && attempt(named.branch, named.value, taking);
+  if (asNamed?.value !== undefined && named?.isFull && (taking.isJson || isAmbiguous(union))) {
+    return asNamed.take();
+  }
+  // What is missing is null, where that is allowed.
+  const value = given === undefined && union.types.some(({ branchName }) => branchName === "null") ? null : given;
+  // An attempt that fails takes longer than all else, and most unions are of null and one other type.
+  const branches = union.types.filter(({ typeName }) => (typeName === "null") === (value === null));
+  const attempts = branches.map((branch) => attempt(branch, value, taking));
+  const fits = attempts.filter((one) => one.value !== undefined);
+  const exact = fits.find(({ isExact }) => isExact);
+  // What only leaves out fields is not meant where a branch is named.
+  const inexact = fits.find(({ isWhole }) => isWhole) ?? (asNamed ? undefined : fits[0]);
+  const best = exact ?? (asNamed?.value !== undefined ? asNamed : inexact);
+  if (best) {
+    return best.take();
+  }
+  // The branch that was meant is the one in which it went furthest.
+  const misfits = [asNamed, ...attempts].flatMap((one) => one?.misfit ?? []);
+  const deepest = misfits.sort((a, b) => b.path.length - a.path.length)[0];
+  throw (deepest && deepest.path.length > 0) || (deepest && asNamed?.misfit)
+    ? deepest
+    : new Misfit([], `is ${kindOf(given)}, and the schema wants ${union.toString()}`);
+}
+
+interface ConversionAttempt {
+  /** As the writer takes it; `undefined` where it does not fit. */
+  readonly value?: unknown;
+  readonly misfit?: Misfit;
+  readonly isExact?: boolean;
+  /** Whether no field is left out. */
+  readonly isWhole?: boolean;
+  /** Gives the value, and notes what it leaves out. */
+  take(): unknown;
+}
+
+function attempt(branch: avsc.Type, given: unknown, taking: Taking): ConversionAttempt {
+  const within: Taking = { ...taking, unknown: [], isInexact: false };
+  try {
+    const inner = fitted(branch, given, within);
+    const value = inner === null ? null : { [branch.branchName as string]: inner };
+    const isWhole = within.unknown.length === 0;
+    return {
+      value,
+      isWhole,
+      isExact: isWhole && !within.isInexact,
+      take() {
+        taking.unknown.push(...within.unknown);
+        taking.isInexact ||= within.isInexact;
+        return value;
+      },
+    };
+  } catch (error) {
+    if (!(error instanceof Misfit)) {
+      throw error;
+    }
+    return { misfit: error, take: () => undefined };
+  }
+}
+
+/** `isFull`: by its whole name, and not without the namespace. */
+function namedBranch(
+  union: avsc.types.WrappedUnionType,
+  given: unknown,
+): { branch: avsc.Type; value: unknown; isFull: boolean } | undefined {
+  const [[name, value] = [], ...more] = entriesOf(given) ?? [];
+  if (typeof name !== "string" || more.length > 0) {
+    return undefined;
+  }
+  const full = union.types.find(({ branchName }) => branchName === name);
+  const branch = full ?? union.types.find(({ branchName }) => branchName?.endsWith(`.${name}`));
+  return branch && { branch, value, isFull: branch === full };
+}
+
+// biome-ignore format: a table
+const kinds: Record<string, string> = {
+  int: "number", long: "number", "abstract:long": "number", float: "number", double: "number",
+  string: "string", enum: "string", bytes: "bytes", fixed: "bytes", map: "object", record: "object", error: "object",
+};
+
+/** Whether values of two branches look alike: so avsc has it, which gives them back by the names of their branches. */
+function isAmbiguous({ types }: avsc.types.WrappedUnionType): boolean {
+  const found = types.map((type) => {
+    const { typeName } = type instanceof LogicalType ? type.underlyingType : type;
+    return kinds[typeName] ?? typeName;
+  });
+  return new Set(found).size < found.length;
+}
+
+const numeric: readonly string[] = ["int", "abstract:long", "float", "double"];
+
+function kindBeside(found: unknown, { typeName }: avsc.Type): string {
+  return typeof found === "number" && numeric.includes(typeName) ? "another kind of number" : kindOf(found);
+}
+
+/** avsc takes Buffers only. */
+function bufferOf(given: unknown): unknown {
+  if (ArrayBuffer.isView(given)) {
+    return Buffer.from(given.buffer, given.byteOffset, given.byteLength);
+  }
+  return classOf(given) === "ArrayBuffer" ? Buffer.from(given as ArrayBuffer) : given;
+}

@@ -1,0 +1,130 @@
+// Types, lists of values and limits: the keywords that have no schemas in them.
+
+import { sameDefinition } from "../definitions.ts";
+import { type Constraints, type Form, matches, valuesOf } from "./evolution-schema.ts";
+
+const allTypes: readonly string[] = ["null", "boolean", "number", "string", "array", "object"];
+
+export const isEqual = (a: unknown, b: unknown): boolean =>
+  a === b || (typeof a === "object" && typeof b === "object" && sameDefinition(JSON.stringify(a), JSON.stringify(b)));
+
+export function typeOf(value: unknown): string {
+  return value === null ? "null" : Array.isArray(value) ? "array" : Number.isInteger(value) ? "integer" : typeof value;
+}
+
+export function allows(form: Form, type: string): boolean {
+  return valuesOf(form, "type").every((types) =>
+    [types].flat().some((one) => one === type || (one === "number" && type === "integer")),
+  );
+}
+
+export function typesOf(form: Form): string[] {
+  const isWhole = !allows(form, "number") || valuesOf(form, "multipleOf").some(Number.isInteger);
+  const types = [valuesOf<string[]>(form, "type")[0] ?? allTypes].flat();
+  return types.map((type) => (type === "number" && isWhole ? "integer" : type)).filter((type) => allows(form, type));
+}
+
+export function named(form: Form): string {
+  return valuesOf(form, "type").length === 0 ? "anything" : typesOf(form).join(" or ");
+}
+
+/** All values of a form that lists them. */
+export function listOf(form: Form): unknown[] | undefined {
+  const [first, ...others] = valuesOf<unknown[]>(form, "enum");
+  return first?.filter(
+    (value) => allows(form, typeOf(value)) && others.every((list) => list.some((one) => isEqual(one, value))),
+  );
+}
+
+/** One value, in all keywords that can say something of it. */
+export function exactly(value: unknown): Constraints {
+  const [type, parts] = [typeOf(value), Object.entries(typeof value === "object" ? (value ?? {}) : {})];
+  const size = typeof value === "string" ? [...value].length : typeof value === "number" ? value : parts.length;
+  const [least, most] = limitsOf[type] ?? [];
+  return {
+    enum: [value],
+    ...(least && most && { [least]: size, [most]: size, multipleOf: size }),
+    properties: Object.fromEntries(parts.map(([name, part]) => [name, { const: part }])),
+    required: parts.map(([name]) => name),
+    additionalProperties: false,
+    prefixItems: parts.map(([, part]) => ({ const: part })),
+    items: false,
+  };
+}
+
+const limitsOf: Readonly<Record<string, readonly string[]>> = {
+  number: ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"],
+  integer: ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"],
+  string: ["minLength", "maxLength"],
+  array: ["minItems", "maxItems"],
+  object: ["minProperties", "maxProperties"],
+};
+
+/** The limits that other keywords imply. */
+function implied(form: Form): Form {
+  const closed = form.map(({ items, prefixItems = [], additionalProperties, patternProperties, properties = {} }) => ({
+    ...(items === false && { maxItems: prefixItems.length }),
+    ...(additionalProperties === false && !patternProperties && { maxProperties: Object.keys(properties).length }),
+  }));
+  return [...closed, { minLength: 0, minItems: 0, minProperties: new Set(valuesOf(form, "required").flat()).size }];
+}
+
+function limitFaults(reading: Constraints, writing: Form, type: string): string[] {
+  // Upper limits get the other sign, so that more is always stricter.
+  const boundsOf = (form: Form) =>
+    (limitsOf[type] ?? []).flatMap((keyword) =>
+      valuesOf(form, keyword)
+        .filter((limit) => typeof limit === "number")
+        .map((limit) => {
+          const [sign, isOpen] = [/min/i.test(keyword) ? 1 : -1, keyword.startsWith("exclusive")];
+          const whole = isOpen ? Math.floor(sign * limit) + 1 : Math.ceil(sign * limit);
+          return {
+            keyword,
+            limit,
+            sign,
+            ...(type === "number" ? { from: sign * limit, isOpen } : { from: whole, isOpen: false }),
+          };
+        }),
+    );
+  return boundsOf([reading]).flatMap((wanted) => {
+    const [known] = boundsOf([...writing, ...implied(writing)])
+      .filter(({ sign }) => sign === wanted.sign)
+      .sort((a, b) => b.from - a.from || Number(b.isOpen) - Number(a.isOpen));
+    const fits =
+      known && (known.from > wanted.from || (known.from === wanted.from && (known.isOpen || !wanted.isOpen)));
+    const written = known ? `${known.keyword} ${known.limit}` : `no ${wanted.keyword}`;
+    return fits ? [] : [`written with ${written}, read with ${wanted.keyword} ${wanted.limit}`];
+  });
+}
+
+export const unknownRule = (keyword: string): string =>
+  `read with a "${keyword}" that it may not have been written with`;
+
+/** What `reading` refuses of the values of one type. */
+export function valueFaults(reading: Constraints, writing: Form, type: string): string[] {
+  const known = listOf(writing) ?? (type === "null" ? [null] : type === "boolean" ? [true, false] : undefined);
+  const { enum: readable, pattern, multipleOf } = reading;
+  // 0.3 is a multiple of 0.1, which doubles do not quite say.
+  const isMultiple = (step: number) => Number.isInteger(Number((step / Number(multipleOf)).toPrecision(15)));
+  const holds = {
+    pattern: type !== "string" || known?.every((text) => matches(String(pattern), String(text))),
+    format: type !== "string",
+    multipleOf:
+      type === "integer"
+        ? [1, ...valuesOf<number>(writing, "multipleOf")].some(isMultiple)
+        : type !== "number" || valuesOf<number>(writing, "multipleOf").some(isMultiple),
+    uniqueItems: type !== "array" || limitFaults({ maxItems: 1 }, writing, type).length === 0,
+    not: false,
+  };
+  const isListed = !readable || known?.every((value) => readable.some((one) => isEqual(one, value)));
+  return [
+    ...(isListed ? [] : [`may be anything, and must be ${readable.map((one) => JSON.stringify(one)).join(" or ")}`]),
+    ...limitFaults(reading, writing, type),
+    ...Object.entries(holds)
+      .filter(
+        ([keyword, does]) =>
+          reading[keyword] && !does && !writing.some((one) => isEqual(one[keyword], reading[keyword])),
+      )
+      .map(([keyword]) => unknownRule(keyword)),
+  ];
+}

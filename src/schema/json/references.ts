@@ -1,0 +1,100 @@
+import { inside, isObject } from "./definition.ts";
+
+type Node = Record<string, unknown>;
+
+/** The schemas of one or more documents, by the URLs that `$ref` can name them with. */
+export class JsonReferences {
+  /** Each schema, with the URL that its references are relative to. */
+  readonly bases: Map<Node, string> = new Map();
+  readonly #places = new Map<string, { schema: unknown; pointer: string }>();
+
+  /** `pointer`: where the document stands in the whole. */
+  add(document: unknown, url: string, pointer: string = ""): this {
+    const [, old] = /draft-0?([467])/.exec(String(Object(document).$schema)) ?? [];
+    const visit = (schema: unknown, outer: string, pointer: string): void => {
+      if (isObject(schema)) {
+        const [base, fragment] = resolve(
+          old && schema !== document && schema["$ref"] ? "" : schema[old === "4" ? "id" : "$id"],
+          outer,
+        );
+        for (const name of [base === outer ? undefined : "", fragment || undefined, schema["$anchor"]]) {
+          if (name !== undefined) {
+            this.#places.set(`${base}#${name}`, { schema, pointer });
+          }
+        }
+        this.bases.set(schema, base);
+        for (const [keyword, value] of Object.entries(schema)) {
+          inside(keyword, value, (inner, ...path) => visit(inner, base, pointer + path.map(step).join("")));
+        }
+      }
+    };
+    this.#places.set(`${url}#`, { schema: document, pointer });
+    visit(document, url, pointer);
+    return this;
+  }
+
+  /** Where the `$ref` of a schema leads. Only `url` where its document is not here. */
+  follow(from: Node): { url: string; schema?: unknown; pointer?: string } {
+    const [url, fragment] = resolve(from["$ref"], this.bases.get(from) as string);
+    const path = fragment.startsWith("/") ? fragment : "";
+    const place = this.#places.get(`${url}#${path ? "" : fragment}`);
+    const schema = decodeURIComponent(path)
+      .split("/")
+      .slice(1)
+      .reduce((outer, name) => Object(outer)[name.replaceAll("~1", "/").replaceAll("~0", "~")], place?.schema);
+    return place ? { url, schema, pointer: place.pointer + path } : { url };
+  }
+}
+
+const step = (name: string) => `/${encodeURI(name.replaceAll("~", "~0").replaceAll("/", "~1")).replaceAll("#", "%23")}`;
+
+function resolve(reference: unknown, base: string): [url: string, fragment: string] {
+  const whole = typeof reference === "string" && URL.canParse(reference, base) ? new URL(reference, base).href : base;
+  const [url = "", fragment = ""] = whole.split("#");
+  return [url, fragment];
+}
+
+/**
+ * One document with those that it refers to, since the registry keeps one text. `undefined` where it needs no other. `load` gives the document of a URL, if it
+ * has one, and is told that of the first.
+ */
+export function bundleJson(
+  document: unknown,
+  url: string,
+  load: (url: string, root: string) => unknown,
+): object | undefined {
+  const copy = (value: unknown): Node => JSON.parse(JSON.stringify(value));
+  const root = copy(document);
+  const references = new JsonReferences().add(root, url);
+  const draftOf = (one: Node) => /draft\D*(\d+)/.exec(String(one["$schema"]))?.[1];
+  const draft = draftOf(Object(root)) ?? "2020";
+  const keyword = Number(draft) < 2019 ? "definitions" : "$defs";
+  const loaded = new Set<string>();
+  // The loop also comes to the schemas that it adds.
+  for (const schema of references.bases.keys()) {
+    const target = typeof schema["$ref"] === "string" ? references.follow(schema) : undefined;
+    const found =
+      target && !("pointer" in target) && !loaded.has(target.url)
+        ? load(target.url, references.bases.get(root) as string)
+        : undefined;
+    if (target && found !== undefined) {
+      const [other, name] = [copy(found), `file-${loaded.add(target.url).size}`];
+      if ((draftOf(other) ?? draft) !== draft) {
+        throw new TypeError(`${schema["$ref"]} is of another draft than the schema that refers to it`);
+      }
+      root[keyword] = { ...(root[keyword] as object), [name]: other };
+      references.add(other, target.url, `/${keyword}/${name}`);
+    }
+  }
+  for (const schema of references.bases.keys()) {
+    const pointer = typeof schema["$ref"] === "string" ? references.follow(schema).pointer : undefined;
+    if (pointer !== undefined) {
+      schema["$ref"] = `#${pointer}`;
+    }
+    // Pointers count from the nearest id.
+    for (const name of schema === root ? [] : ["$id", "id", "$schema", "$anchor"]) {
+      delete schema[name];
+    }
+  }
+  return loaded.size > 0 ? root : undefined;
+}

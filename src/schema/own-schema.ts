@@ -1,0 +1,13 @@
+import type { Schema } from "./schema.ts";
+
+/**
+ * Declares a custom schema and infers its types. Optional: every entry point also accepts a plain {@link Schema}.
+ *
+ * @example
+ * ```ts
+ * const csv = ownSchema<string[]>({ subject: "rows", encode: (row) => new TextEncoder().encode(row.join(",")) });
+ * ```
+ */
+export function ownSchema<T, Decoded = T>(schema: Schema<T, Decoded>): Schema<T, Decoded> {
+  return schema;
+}

@@ -1,0 +1,174 @@
+import { type DescField, type DescMessage, type DescOneof, isMessage, ScalarType } from "@bufbuild/protobuf";
+import { isWrapperDesc, timestampFromDate } from "@bufbuild/protobuf/wkt";
+import { kindOf } from "../../lib/check.ts";
+import { classOf, isBytes, isPlain } from "../../lib/cross-realm.ts";
+
+// protobuf-es passes over what it does not know of an object, and sends the rest. Here each value is right, or refused by its place.
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * The fields of a message as protobuf-es takes them, which is the object itself if nothing is to be changed. Members of a oneof may be given by
+ * their own names, Timestamps as a Date, and maps as a Map. Throws a `TypeError` that names what does not fit.
+ */
+export function fieldsOf(descriptor: DescMessage, given: Fields, path: string): Fields {
+  let fields = given;
+  for (const name of Object.keys(given)) {
+    const value = given[name];
+    if (value === undefined || value === null || name === "$typeName" || name === "$unknown") {
+      continue;
+    }
+    const field = Object.hasOwn(descriptor.field, name) ? descriptor.field[name] : undefined;
+    const group = field ? field.oneof : descriptor.oneofs.find(({ localName }) => localName === name);
+    if (!field && !group) {
+      throw new TypeError(`"${path}" has ${JSON.stringify(name)}, which is no field of ${descriptor.typeName}`);
+    }
+    if (field && group) {
+      const { case: other } = Object(fields[group.localName]) as { case?: string };
+      if (other !== undefined) {
+        throw new TypeError(`"${path}" has both ${other} and ${name}, and may have one of them`);
+      }
+      fields = { ...fields, [group.localName]: { case: name, value: fieldValue(field, value, path, name) } };
+      continue;
+    }
+    const fitted = field ? fieldValue(field, value, path, name) : chosen(group as DescOneof, value, `${path}.${name}`);
+    if (fitted !== value) {
+      fields = { ...fields, [name]: fitted };
+    }
+  }
+  return fields;
+}
+
+/** A oneof in the form of protobuf-es, `{ case: "email", value: "…" }`. */
+function chosen(group: DescOneof, given: unknown, path: string): unknown {
+  const { case: name, value } = Object(given) as { case?: unknown; value?: unknown };
+  if (
+    name === undefined &&
+    Object.values(Object(given)).every((one) => one === undefined) &&
+    typeof given === "object"
+  ) {
+    return given;
+  }
+  const field = group.fields.find(({ localName }) => localName === name);
+  if (!field) {
+    const names = group.fields.map(({ localName }) => localName);
+    throw new TypeError(`"${path}" must have a case, which is one of ${names.join(", ")}, and its value`);
+  }
+  if (value === undefined && field.message) {
+    // An empty message.
+    return given;
+  }
+  if (value === undefined || value === null) {
+    throw new TypeError(`"${path}" has the case ${field.localName}, and no value`);
+  }
+  const fitted = fieldValue(field, value, path, "value");
+  return fitted === value ? given : { case: name, value: fitted };
+}
+
+/** `name`: within `path`, which are put together where they are needed only, since that takes time. */
+function fieldValue(field: DescField, given: unknown, path: string, name: string): unknown {
+  if (field.fieldKind === "list") {
+    // Of numbers, also an Int32Array.
+    if (!Array.isArray(given) && !ArrayBuffer.isView(given)) {
+      throw new TypeError(`"${path}.${name}" must be an array, not ${kindOf(given)}`);
+    }
+    const at = `${path}.${name}`;
+    return field.message
+      ? (given as unknown[]).map((item, i) => single(field, item, at, String(i)))
+      : eachScalar(field, given, at);
+  }
+  if (field.fieldKind === "map") {
+    const isMap = !isFields(given) && classOf(given) === "Map";
+    const fields = isMap ? Object.fromEntries(given as Map<string, unknown>) : given;
+    if (!isFields(fields)) {
+      throw new TypeError(`"${path}.${name}" must be an object or a Map, not ${kindOf(given)}`);
+    }
+    const at = `${path}.${name}`;
+    return field.message
+      ? Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, single(field, value, at, key)]))
+      : eachScalar(field, fields, at);
+  }
+  return single(field, given, path, name);
+}
+
+function eachScalar(field: DescField, given: object, path: string): object {
+  if (!ArrayBuffer.isView(given)) {
+    for (const [name, value] of Object.entries(given)) {
+      single(field, value, path, name);
+    }
+  }
+  return given;
+}
+
+/** A value, or one of a list or a map. */
+function single(field: DescField, given: unknown, path: string, name: string): unknown {
+  const { message } = field;
+  if (!message) {
+    return field.scalar === undefined ? given : scalar(field.scalar, given, path, name);
+  }
+  if (field.fieldKind === "message" && !field.oneof && isWrapperDesc(message)) {
+    return scalar(message.fields[0]?.scalar as ScalarType, given, path, name);
+  }
+  const at = `${path}.${name}`;
+  if (message.typeName === "google.protobuf.Struct" && field.parent.typeName !== "google.protobuf.Value") {
+    checkJson(given, at);
+    return given;
+  }
+  if (isMessage(given, message)) {
+    return given;
+  }
+  const isTimestamp = message.typeName === "google.protobuf.Timestamp";
+  if (isTimestamp && classOf(given) === "Date") {
+    if (Number.isNaN((given as Date).getTime())) {
+      throw new TypeError(`"${at}" is an invalid Date`);
+    }
+    return timestampFromDate(given as Date);
+  }
+  if (!isFields(given) || isMessage(given)) {
+    const date = isTimestamp ? "a Date, " : "";
+    throw new TypeError(`"${at}" must be ${date}a ${message.typeName}, or an object with its fields`);
+  }
+  return fieldsOf(message, given, at);
+}
+
+/** Also an instance of a user's class. */
+function isFields(given: unknown): given is Fields {
+  return (
+    typeof given === "object" &&
+    given !== null &&
+    (Object.getPrototypeOf(given) === Object.prototype || classOf(given) === "Object")
+  );
+}
+
+/** What protobuf-es would write as another value; the rest it refuses itself. */
+function scalar(type: ScalarType, given: unknown, path: string, name: string): unknown {
+  const isWrong =
+    type === ScalarType.BOOL
+      ? typeof given === "string" || typeof given === "object"
+      : type === ScalarType.STRING
+        ? typeof given === "object" || (typeof given === "string" && !given.isWellFormed())
+        : type === ScalarType.BYTES
+          ? !isBytes(given) && !(Array.isArray(given) && given.every((byte) => (byte & 0xff) === byte))
+          : type === ScalarType.DOUBLE && typeof given !== "number" && Number.isNaN(Number(given));
+  if (isWrong) {
+    const kind = typeof given === "string" && type === ScalarType.STRING ? "well-formed Unicode" : ScalarType[type];
+    throw new TypeError(`"${path}.${name}" must be ${kind.toLowerCase()}, and is ${kindOf(given)}`);
+  }
+  return given;
+}
+
+/** A Struct has JSON's values. Of a Date protobuf-es would make an empty object, and of a bigint null. */
+function checkJson(given: unknown, path: string): void {
+  if (["bigint", "function", "symbol"].includes(typeof given)) {
+    throw new TypeError(`"${path}" must be JSON, and is ${typeof given}`);
+  }
+  if (typeof given !== "object" || given === null) {
+    return;
+  }
+  if (!Array.isArray(given) && !isPlain(given)) {
+    throw new TypeError(`"${path}" must be JSON, and is ${classOf(given)}`);
+  }
+  for (const [name, value] of Object.entries(given)) {
+    checkJson(value, `${path}.${name}`);
+  }
+}

@@ -1,0 +1,179 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { fullBuild } from "../../../src/client/builds/full.ts";
+import type { ConnectOptions } from "../../../src/client/options.ts";
+import { connectShared } from "../../../src/client/workers/shared-client.ts";
+import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+import type { DanubeEvent } from "../../../src/events.ts";
+import { int64, text } from "../../../src/schema/plain.ts";
+import { nodeTransports } from "../../../src/transport/tables/node.ts";
+
+// What requests share, and what not. That nothing is shared that may not be is tried in workerd, in test/workers.
+
+const topic = "/default/kept";
+const closing: (() => unknown)[] = [];
+let serving = "a";
+
+beforeEach(() => {
+  serving = "a";
+});
+
+afterEach(async () => {
+  await Promise.all(closing.splice(0).map((close) => close()));
+});
+
+async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
+  const broker = await startBroker({ loadMs: 20, ...options });
+  closing.push(broker.close);
+  return broker;
+}
+
+function keep(broker: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
+  const events: DanubeEvent[] = [];
+  const danube = connectShared(
+    { brokers: broker.urls, onEvent: (event) => events.push(event), ...options },
+    fullBuild(nodeTransports),
+    () => {
+      const mine = serving;
+      return () => mine === serving;
+    },
+  );
+  closing.unshift(async () => {
+    for (const request of ["a", "b", "c"]) {
+      serving = request;
+      await danube.close({ timeoutMs: 0 });
+    }
+  });
+  return { danube, events };
+}
+
+test("the token is asked for once, and again by the request to which it was refused", async () => {
+  const broker = await start({ tokens: ["token-of-today", "token-of-tomorrow"] });
+  const tokens = ["token-of-yesterday", "token-of-today", "token-of-tomorrow"];
+  let asked = 0;
+  const { danube } = keep(broker, { token: () => tokens[asked++] as string });
+  for (const request of ["a", "b", "c"]) {
+    serving = request;
+    await (await danube.createProducer({ topic })).send(request);
+  }
+  expect(asked).toBe(2);
+  expect(broker.messages(topic)).toHaveLength(3);
+});
+
+test("each request has connections of its own; the producer is created once", async () => {
+  const broker = await start();
+  const { danube } = keep(broker);
+  const producer = await danube.createProducer({ topic });
+  for (const request of ["a", "b", "c"]) {
+    serving = request;
+    const one = await danube.createProducer({ topic });
+    await Promise.all([producer.send(`${request}1`), one.send(`${request}2`)]);
+  }
+  expect([broker.calls("CreateProducer"), danube.status().counters]).toMatchObject([
+    1,
+    { transports: 3, lookups: 1, messagesAcknowledged: 6n },
+  ]);
+  expect(danube.status().connections).toHaveLength(1);
+});
+
+test("what makes producers differ makes them differ here, too", async () => {
+  const broker = await start();
+  const { danube } = keep(broker);
+  const one = { topic, schema: text("words") };
+  for (const options of [
+    one,
+    { ...one, name: "other" },
+    { ...one, dispatch: "non-reliable" },
+    { topic, schema: text("words") },
+  ]) {
+    const wanted = options as Parameters<typeof danube.createProducer>[0];
+    const before = broker.calls("CreateProducer");
+    await danube.createProducer(wanted);
+    expect(broker.calls("CreateProducer")).toBeGreaterThan(before);
+    const after = broker.calls("CreateProducer");
+    serving = serving === "a" ? "b" : "a";
+    await danube.createProducer(wanted);
+    expect(broker.calls("CreateProducer")).toBe(after);
+  }
+});
+
+test.each(["0.4", "0.5", "0.6"] as const)(
+  "brokers of %s: known to the next request, with its schema's bytes",
+  async (generation) => {
+    const broker = await start({ generation });
+    const { danube, events } = keep(broker);
+    const schema = int64("numbers");
+    const kept = await danube.createProducer({ topic, schema });
+    await kept.send(1n);
+    const before = broker.calls("CreateProducer");
+    for (const request of ["b", "c"]) {
+      serving = request;
+      await kept.send(2n);
+      await (await danube.createProducer({ topic, schema })).send(3n);
+    }
+    const generations = events.flatMap((event) => (event.type === "protocol-found" ? [event.protocol] : []));
+    expect([broker.calls("CreateProducer") - before, generations]).toEqual([
+      0,
+      generation === "0.6" ? [] : [generation],
+    ]);
+    const messages = broker.messages(topic).map(({ payload }) => payload);
+    expect([messages.length, new Set(messages.map(({ length }) => length)).size]).toEqual([5, 1]);
+  },
+);
+
+test("partitions: producers that are made for one message each do not all begin with the first", async () => {
+  const broker = await start();
+  const { danube } = keep(broker);
+  for (let i = 0; i < 40; i++) {
+    serving = String(i);
+    await (await danube.createProducer({ topic, partitions: 2 })).send("x");
+  }
+  for (const i of [0, 1]) {
+    expect(broker.messages(`${topic}-part-${i}`).length).toBeGreaterThan(5);
+  }
+});
+
+test("a warning is told once, not by each request", async () => {
+  const broker = await start();
+  const { danube, events } = keep(broker);
+  for (const request of ["a", "b"]) {
+    serving = request;
+    await danube.createProducer({ topic, access: "exclusive" });
+  }
+  expect(events.filter(({ type }) => type === "warning")).toHaveLength(1);
+  expect(danube.status().warnings).toHaveLength(1);
+});
+
+test("within a request, two exclusive producers are one too many", async () => {
+  const broker = await start();
+  const { danube } = keep(broker);
+  await danube.createProducer({ topic, access: "exclusive" });
+  await expect(danube.createProducer({ topic, access: "exclusive" })).rejects.toMatchObject({
+    code: "EXCLUSIVE_PRODUCER",
+  });
+});
+
+test("what is taken out of it works: schemas, ready, writable, flush, close", async () => {
+  const broker = await start();
+  const { danube } = keep(broker);
+  const { schemas, ready } = danube;
+  await ready();
+  const { register, latest } = schemas;
+  await register("numbers", { type: "number" });
+  serving = "b";
+  expect(await latest("numbers")).toMatchObject({ version: 1, type: "number" });
+  const { writable, flush, close, send } = await danube.createProducer({ topic });
+  serving = "a";
+  const writer = writable().getWriter();
+  await writer.write("one");
+  await writer.close();
+  void send("two");
+  await flush();
+  expect(broker.messages(topic).map(({ text }) => text)).toEqual(["one", "two"]);
+  await close();
+  serving = "c";
+  await expect(send("three")).rejects.toMatchObject({ code: "CLOSED", outcome: "not-sent" });
+});
+
+test("wrong options are told at once, and without a request", () => {
+  expect(() => connectShared("ftp://b", fullBuild(nodeTransports), () => () => true)).toThrow(TypeError);
+});

@@ -1,0 +1,34 @@
+import { fromBinary } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { AckRequestSchema } from "../../../../gen/danube/danube_api_pb.ts";
+import { createAckEncoder } from "../../../../src/consumer/partition/ack-encoder.ts";
+import { prefixed } from "../../../../src/transport/grpc/messages.ts";
+import { ack, type DeliveredMessage } from "../../../../src/wire/consumer.ts";
+import { check, uint64, unicode } from "../../support/property.ts";
+import { delivered } from "../messages.ts";
+
+test("encodes an acknowledgement as its field table does", async () => {
+  const encode = createAckEncoder("s é");
+  // The encoder caches by producer, so some values have to repeat.
+  const id = fc.oneof(uint64, fc.constantFrom(0n, 1n));
+  const name = fc.oneof(unicode, fc.constantFrom("", "/default/t"));
+  const msgIds = fc.record({ producerId: id, topicName: name, brokerAddr: name, topicOffset: uint64 });
+  const property = fc.property(uint64, msgIds, (requestId, msgId) => {
+    const expected = { requestId, msgId: { ...msgId }, subscriptionName: "s é" };
+    const encoded = encode(delivered(0, { requestId, msgId }));
+    expect(encoded).toEqual(prefixed(ack.input.encode(expected)));
+    expect(fromBinary(AckRequestSchema, encoded.subarray(5))).toMatchObject(expected);
+  });
+  await check(property, 1_000);
+});
+
+test("messages of more producers than are remembered, and one without an id", () => {
+  const encode = createAckEncoder("s");
+  const written = (message: DeliveredMessage) => fromBinary(AckRequestSchema, encode(message).subarray(5)).msgId;
+  for (let producer = 0; producer < 300; producer++) {
+    const msgId = { producerId: BigInt(producer % 150), topicName: "t", brokerAddr: `b${producer}`, topicOffset: 5n };
+    expect(written(delivered(5, { msgId }))).toMatchObject(msgId);
+  }
+  expect(written(delivered(5, { msgId: undefined }))).toBeUndefined();
+});

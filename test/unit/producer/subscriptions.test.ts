@@ -1,0 +1,336 @@
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import { type ConnectOptions, connect, type DanubeEvent, type ProducerOptions } from "../../../src/entries/main.ts";
+import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
+
+// Producers that come before the consumers of a reliable topic.
+
+const topic = "/default/orders";
+const types = ["shared", "exclusive", "failover", "key-shared"] as const;
+const texts = Array.from({ length: 20 }, (_, i) => `order ${i}`);
+
+async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
+  const broker = await startBroker(options);
+  onTestFinished(() => broker.close());
+  return broker;
+}
+
+function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
+  const events: DanubeEvent[] = [];
+  const danube = connect({ brokers: urls, onEvent: (event) => events.push(event), ...options });
+  onTestFinished(() => danube.close({ timeoutMs: 0 }));
+  const warnings = () =>
+    events.flatMap((event) => (event.type === "warning" ? [`${event.code}: ${event.message}`] : []));
+  return { danube, events, warnings };
+}
+
+function administration({ urls, adminUrl }: EmbeddedBroker) {
+  const admin = connectAdmin({ url: adminUrl ?? (urls[0] as string) });
+  onTestFinished(() => admin.close());
+  return admin;
+}
+
+/** Publishes all texts, and then has a worker read them that was not there before. */
+async function publishAndRead(broker: EmbeddedBroker, options: Partial<ProducerOptions>, names: readonly string[]) {
+  const { danube, warnings } = client(broker);
+  const producer = await danube.createProducer({ topic, ...options });
+  await Promise.all(texts.map((text, i) => producer.send(text, { key: `k${i}` })));
+  await danube.close();
+  const worker = client(broker);
+  const read = await Promise.all(
+    names.map(async (subscription) => {
+      const type = options.subscriptions?.find(({ name }) => name === subscription)?.type;
+      const orders = await worker.danube.subscribe({ topic, subscription, type });
+      const found: string[] = [];
+      for await (const order of orders.messages({ limit: texts.length, forMs: 10_000 })) {
+        found.push(order.text());
+      }
+      return found.toSorted((a, b) => Number(a.slice(6)) - Number(b.slice(6)));
+    }),
+  );
+  return { producer, read, warnings: [...warnings(), ...worker.warnings()].filter((one) => !/^KEY_SHARED/.test(one)) };
+}
+
+describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+  // With key-shared it takes seconds, and is the same for both.
+  test.each(generation === "0.15" ? types : types.slice(0, 3))(
+    "%s: what is published before the worker starts comes to it",
+    async (type) => {
+      const subscriptions = [{ name: "billing", type }];
+      const { producer, read, warnings } = await publishAndRead(await start({ generation }), { subscriptions }, [
+        "billing",
+      ]);
+      expect(producer.dispatch).toBe("reliable");
+      expect(read).toEqual([texts]);
+      expect(warnings).toEqual([]);
+    },
+  );
+
+  test("several subscriptions, over all partitions", async () => {
+    const subscriptions = [{ name: "billing", type: "exclusive" as const }, { name: "mail" }];
+    const options = { subscriptions, partitions: 3, order: "key" as const };
+    const { read, warnings } = await publishAndRead(await start({ generation }), options, ["billing", "mail"]);
+    expect(read).toEqual([texts, texts]);
+    expect(warnings).toEqual([]);
+  });
+});
+
+/** A topic that was there before, with a worker that runs. */
+async function running(broker: EmbeddedBroker, name?: string) {
+  await broker.createTopic(topic, { dispatch: "reliable" });
+  const worker = client(broker);
+  const orders = await worker.danube.subscribe({ topic, subscription: "billing", type: "exclusive", name });
+  return { orders, events: worker.events, count: worker.events.length };
+}
+
+test.each([
+  ["0.15", undefined],
+  ["0.15", "worker-1"],
+  ["0.19", undefined],
+  ["0.19", "worker-1"],
+] as const)("Danube %s: a worker that runs is not disturbed (its name: %s)", async (generation, name) => {
+  const broker = await start({ generation });
+  const { orders, events, count } = await running(broker, name);
+  const { danube, warnings } = client(broker);
+  const producer = await danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
+  await producer.send("x");
+  expect((await orders.run(() => {}, { limit: 1 })).handled).toBe(1);
+  expect(events.slice(count)).toEqual([]);
+  expect(warnings()).toEqual([]);
+});
+
+describe("a topic that was there before, and lacks one of two subscriptions", () => {
+  const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
+
+  test("Danube 0.19: it is created", async () => {
+    const broker = await start({ generation: "0.19" });
+    const { events, count } = await running(broker);
+    const { danube, warnings } = client(broker);
+    await danube.createProducer({ topic, subscriptions });
+    expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing", "mail"]);
+    expect([warnings(), events.slice(count)]).toEqual([[], []]);
+  });
+
+  test.each(["0.15", "0.19"] as const)("where %s does not tell, a warning names the command", async (generation) => {
+    const broker = await start({ generation });
+    await running(broker);
+    const heal = broker.fault({
+      rpc: "ListSubscriptions",
+      times: 2,
+      code: 7,
+      message: "no binding grants ManageTopic",
+    });
+    const { danube, warnings } = client(broker);
+    await danube.createProducer({ topic, subscriptions });
+    heal();
+    expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
+    expect(warnings()).toEqual([
+      expect.stringMatching(/^SUBSCRIPTION_MISSING: .*`danube subscriptions create \/default\/orders mail`/),
+    ]);
+  });
+
+  test("and with the option admin it is created, also if it has a failure policy", async () => {
+    const broker = await start();
+    const { events, count } = await running(broker);
+    const admin = administration(broker);
+    await admin.subscriptions.setFailurePolicy(topic, "mail", { ackTimeoutMs: 60_000 });
+    expect(await Promise.all(["billing", "mail"].map((name) => admin.subscriptions.exists(topic, name)))).toEqual([
+      true,
+      false,
+    ]);
+    const { danube, warnings } = client(broker);
+    await danube.createProducer({ topic, subscriptions, admin });
+    expect(await admin.subscriptions.exists(topic, "mail")).toBe(true);
+    expect([warnings(), events.slice(count)]).toEqual([[], []]);
+  });
+});
+
+test("a partition that is added gets the subscriptions of the others", async () => {
+  const broker = await start();
+  const { danube, warnings } = client(broker);
+  const subscriptions = [{ name: "billing" }];
+  await danube.createProducer({ topic, subscriptions, partitions: 2 });
+  const options = { partitions: 3, grow: true, route: () => 2, name: "grown" };
+  const { send } = await danube.createProducer({ topic, subscriptions, ...options });
+  await send("a");
+  const orders = await danube.subscribe({ topic, subscription: "billing" });
+  expect((await orders.run(() => {}, { limit: 1, forMs: 10_000 })).handled).toBe(1);
+  expect(warnings()).toEqual([]);
+});
+
+test("brokers that answer late", async () => {
+  const broker = await start();
+  for (const rpc of ["Nack", "CreateProducer", "Subscribe", "ReceiveMessages"] as const) {
+    broker.fault({ rpc, delayMs: 200 });
+  }
+  const { read } = await publishAndRead(broker, { subscriptions: [{ name: "billing", type: "exclusive" }] }, [
+    "billing",
+  ]);
+  expect(read).toEqual([texts]);
+});
+
+test("PERMISSION_DENIED: a client that may not consume, before it creates the topic", async () => {
+  const broker = await start();
+  broker.fault({ rpc: "Nack", code: 7, message: "no binding grants Consume on Topic" });
+  const created = client(broker).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  await expect(created).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
+  expect(broker.topics()).toEqual([]);
+});
+
+test.each([1, 3])("services that start at the same moment: %i brokers", async (brokers) => {
+  const broker = await start({ brokers });
+  const clients = Array.from({ length: 6 }, () => client(broker));
+  const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
+  await Promise.all(
+    clients.map(async ({ danube }, i) => {
+      const producer = await danube.createProducer({ topic, subscriptions, name: `service-${i}` });
+      await producer.send(`order ${i}`);
+    }),
+  );
+  expect(clients.flatMap(({ warnings }) => warnings())).toEqual([]);
+  for (const { name, ...one } of subscriptions) {
+    const { danube } = client(broker);
+    const orders = await danube.subscribe({ topic, subscription: name, ...one });
+    const found = new Set<string>();
+    await orders.run((order) => void found.add(order.text()), { limit: clients.length, forMs: 10_000 });
+    expect([...found].sort()).toEqual(texts.slice(0, clients.length));
+  }
+});
+
+test("UNSUPPORTED: before 0.10 a shared subscription keeps nothing, and the topic is not created; an exclusive one does", async () => {
+  const broker = await start({ generation: "0.7" });
+  const { danube } = client(broker);
+  const shared = danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  await expect(shared).rejects.toMatchObject({ code: "UNSUPPORTED", message: expect.stringContaining("exclusive") });
+  expect(broker.topics()).toEqual([]);
+  const subscriptions = [{ name: "billing", type: "exclusive" }] as const;
+  const { read, warnings } = await publishAndRead(broker, { subscriptions }, ["billing"]);
+  expect([read, warnings]).toEqual([[texts], []]);
+});
+
+test("UNSUPPORTED: before 0.5 no subscription keeps anything", async () => {
+  const { danube } = client(await start({ generation: "0.4" }));
+  const created = danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
+  await expect(created).rejects.toMatchObject({ code: "UNSUPPORTED" });
+});
+
+test("DISPATCH_MISMATCH: a topic that keeps no messages", async () => {
+  const broker = await start();
+  await broker.createTopic(topic, { dispatch: "non-reliable" });
+  const { danube } = client(broker);
+  const created = danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  await expect(created).rejects.toMatchObject({
+    code: "DISPATCH_MISMATCH",
+    message: expect.stringContaining("subscriptions"),
+  });
+  expect(danube.status().producers).toEqual([]);
+});
+
+test.each([
+  [{ subscriptions: "billing" }, /an array/],
+  [{ subscriptions: [{ name: "" }] }, /subscriptions\[0\]\.name/],
+  [{ subscriptions: [{ name: "a" }, { name: "b", type: "sharde" }] }, /subscriptions\[1\]\.type/],
+  [{ subscriptions: [{ name: "a", keys: [] }] }, /"subscriptions\[0\]" cannot have "keys"/],
+  [{ subscriptions: [{ name: "a" }, { name: "a", type: "exclusive" }] }, /"a" twice/],
+  [{ subscriptions: [{ name: "a" }], dispatch: "non-reliable" }, /reliable/],
+  [{ subscriptions: [{ name: "a" }], admin: {} }, /connectAdmin/],
+  [{ subscriptions: [{ name: "a" }], topic: "orders" }, /"topic"/],
+])("a TypeError, before anything is done: %j", async (options, message) => {
+  const { danube } = client(await start());
+  const wrong = danube.createProducer({ topic, ...options } as ProducerOptions);
+  await expect(wrong).rejects.toThrow(TypeError);
+  await expect(wrong).rejects.toThrow(message);
+  expect(danube.status().connections).toEqual([]);
+});
+
+describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that nobody subscribes to", () => {
+  const dispatch = "reliable";
+
+  test("once, with the remedy", async () => {
+    const { danube, warnings } = client(await start());
+    const producer = await danube.createProducer({ topic, dispatch });
+    expect(warnings()).toEqual([]);
+    await producer.send("a");
+    await vi.waitFor(() =>
+      expect(warnings()).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING: .*subscriptions: \[/)]),
+    );
+    await producer.send("b");
+    await (await danube.createProducer({ topic, dispatch, name: "second" })).send("c");
+    expect(warnings()).toHaveLength(1);
+  });
+
+  test.each<[why: string, prepare: (broker: EmbeddedBroker) => Promise<{ warnings(): string[] }>]>([
+    [
+      "the client subscribes before it",
+      async (broker) => {
+        const { danube, warnings } = client(broker);
+        const { send } = await danube.createProducer({ topic, dispatch });
+        const orders = await danube.subscribe({ topic, subscription: "billing" });
+        await orders.close();
+        await send("a");
+        return { warnings };
+      },
+    ],
+    [
+      "the client is subscribing",
+      async (broker) => {
+        const { danube, warnings } = client(broker);
+        const subscribing = danube.subscribe({ topic, subscription: "billing" });
+        await (await danube.createProducer({ topic, dispatch })).send("a");
+        await subscribing;
+        return { warnings };
+      },
+    ],
+    [
+      "the topic was there before",
+      async (broker) => {
+        await broker.createTopic(topic, { dispatch });
+        const { danube, warnings } = client(broker);
+        await (await danube.createProducer({ topic })).send("a");
+        return { warnings };
+      },
+    ],
+    [
+      "the program says that nothing has to wait",
+      async (broker) => {
+        const { danube, warnings } = client(broker);
+        await (await danube.createProducer({ topic, dispatch, subscriptions: [] })).send("a");
+        return { warnings };
+      },
+    ],
+    [
+      "the topic is not reliable",
+      async (broker) => {
+        const { danube, warnings } = client(broker);
+        await (await danube.createProducer({ topic })).send("a");
+        return { warnings };
+      },
+    ],
+    [
+      "another client has subscribed, as brokers tell from 0.17 on",
+      async (broker) => {
+        const { danube, warnings } = client(broker);
+        const { send } = await danube.createProducer({ topic, dispatch });
+        await client(broker).danube.subscribe({ topic, subscription: "billing" });
+        await send("a");
+        return { warnings };
+      },
+    ],
+  ])("not if %s", async (_, prepare) => {
+    const { warnings } = await prepare(await start({ generation: "0.19" }));
+    // As long as the broker may take to tell of subscriptions.
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    expect(warnings()).toEqual([]);
+  });
+});
+
+test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(next) => next] }])(
+  "calls of the administration also go by Connect: %o",
+  async (options) => {
+    const broker = await start({ generation: "0.19" });
+    await broker.createTopic(topic);
+    await client(broker, options).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+    expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
+  },
+);

@@ -1,0 +1,115 @@
+import { describe, expect, test } from "vitest";
+import { connectAdmin } from "../../../src/entries/admin.ts";
+import { connect } from "../../../src/entries/main.ts";
+import { has } from "../../../src/protocol/features.ts";
+import { generations, versionOf } from "../../../src/testing/generations.ts";
+import { startBroker } from "../../../src/testing/start.ts";
+import type { BrokerOptions } from "../../../src/testing/types.ts";
+import { rejection } from "../support/outcomes.ts";
+
+// Whether a topic is reliable, which brokers tell only by what they refuse: on all brokers that tell it at all.
+
+const telling = generations.filter((generation) => has(versionOf(generation), "dispatchCompared"));
+const dispatches = ["reliable", "non-reliable"] as const;
+const topic = "/default/t";
+
+async function setUp(options: BrokerOptions) {
+  const broker = await startBroker(options);
+  const danube = connect({ brokers: broker.urls });
+  return {
+    broker,
+    danube,
+    async [Symbol.asyncDispose]() {
+      await danube.close();
+      await broker.close();
+    },
+  };
+}
+
+describe.each(telling)("%s", (generation) => {
+  test("left out, it is that of the topic, and a new topic is non-reliable", async () => {
+    await using world = await setUp({ generation });
+    const { broker, danube } = world;
+    for (const dispatch of dispatches) {
+      await broker.createTopic(`/default/${dispatch}`, { dispatch });
+      expect(await danube.createProducer({ topic: `/default/${dispatch}` })).toMatchObject({ dispatch });
+    }
+    expect(await danube.createProducer({ topic })).toMatchObject({ dispatch: "non-reliable" });
+    expect(broker.topics().find((one) => one.topic === topic)).toMatchObject({ dispatch: "non-reliable" });
+  });
+
+  test("given, another one is DISPATCH_MISMATCH", async () => {
+    await using world = await setUp({ generation });
+    for (const [dispatch, other] of [dispatches, dispatches.toReversed()] as const) {
+      const name = `/default/${dispatch}`;
+      await world.broker.createTopic(name, { dispatch });
+      expect(await rejection(world.danube.createProducer({ topic: name, dispatch: other }))).toMatchObject({
+        code: "DISPATCH_MISMATCH",
+        message: expect.stringContaining(`${name} is ${dispatch}, and ${other} was asked for`),
+      });
+    }
+  });
+});
+
+describe.each(["0.15", "0.17"] as const)("%s", (generation) => {
+  test("a topic that is deleted before its producer is created comes back as a new one: non-reliable", async () => {
+    await using world = await setUp({ generation });
+    const { broker, danube } = world;
+    await broker.createTopic(topic, { dispatch: "reliable" });
+    broker.fault({ rpc: "CreateProducer", delayMs: 300 });
+    const producer = danube.createProducer({ topic });
+    await expect.poll(() => broker.calls("CreateProducer")).toBe(1);
+    expect(await connectAdmin(broker.adminUrl).topics.delete(topic)).toBe(true);
+    expect(await producer).toMatchObject({ dispatch: "non-reliable" });
+    expect(broker.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
+  });
+
+  test("clients that create a topic at once agree on what it is", async () => {
+    await using world = await setUp({ generation, brokers: 3 });
+    const { broker } = world;
+    const clients = Array.from({ length: 4 }, () => connect({ brokers: broker.urls }));
+    const created = new Set<string>();
+    for (let i = 0; i < 20; i++) {
+      const name = `/default/t${i}`;
+      // One of them asks for a reliable one, and may come too late.
+      const others = clients.map((danube, k) =>
+        danube.createProducer({ topic: name, dispatch: k === i ? "reliable" : undefined }),
+      );
+      const all = await Promise.allSettled(others);
+      const made = broker.topics().find((one) => one.topic === name)?.dispatch;
+      for (const [k, one] of all.entries()) {
+        expect(one).toMatchObject(
+          k === i && made === "non-reliable"
+            ? { reason: { code: "DISPATCH_MISMATCH" } }
+            : { value: { dispatch: made } },
+        );
+      }
+      created.add(`${i < 4} ${made}`);
+    }
+    expect(created).not.toContain("false reliable");
+    await Promise.all(clients.map((danube) => danube.close()));
+  });
+});
+
+test.each([
+  ["0.15", "non-reliable", 1],
+  ["0.15", "reliable", 2],
+  // That it is not reliable, only a refusal tells.
+  ["0.17", "non-reliable", 2],
+  ["0.17", "reliable", 2],
+] as const)(
+  "%s: the producer of a %s topic takes one lookup, and CreateProducer %i times",
+  async (generation, dispatch, times) => {
+    await using world = await setUp({ generation });
+    const { broker, danube } = world;
+    for (const i of [0, 1, 2]) {
+      await broker.createTopic(`/default/t${i}`, { dispatch });
+    }
+    for (const i of [0, 1, 2]) {
+      await danube.createProducer({ topic: `/default/t${i}` });
+      expect([broker.calls("TopicLookup"), broker.calls("CreateProducer")]).toEqual([i + 1, times * (i + 1)]);
+    }
+    // Once for the broker.
+    expect(broker.calls("ExtendVisibility")).toBe(1);
+  },
+);
