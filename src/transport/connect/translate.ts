@@ -5,8 +5,43 @@ import type { CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { TransportFactory } from "../select-transport.ts";
 import type { TransportOptions } from "../transport-options.ts";
-import { httpStatus, toCallFailure } from "./failure.ts";
-import { overConnect } from "./over-connect.ts";
+import { type CallFacts, httpStatus, toCallFailure } from "./failure.ts";
+import { type ConnectTransport, overConnect } from "./over-connect.ts";
+
+/** The connection below a Connect transport of ours. */
+export interface Connection {
+  /** See {@link CallFacts}. Absent where that cannot be seen. */
+  spokeHttp2?(): boolean;
+  connected?(): boolean;
+  /** Ends all calls, including future ones. */
+  close(): void;
+}
+
+/** Makes the calls of `transport` reject with {@link CallFailure}. */
+export function withCallFailures(transport: Transport, url: string, connection: Connection): ConnectTransport {
+  let closed = false;
+
+  function toFailure(reason: unknown, signal: AbortSignal | undefined): CallFailure {
+    if (closed && !signal?.aborted) {
+      return new CallFailure("lost", `the connection to ${url} was given up`, { cause: reason });
+    }
+    const facts: CallFacts = {
+      url,
+      signal,
+      spokeHttp2: connection.spokeHttp2?.(),
+      connected: connection.connected?.(),
+    };
+    return toCallFailure(reason, facts);
+  }
+
+  return {
+    ...translated(transport, toFailure),
+    close() {
+      closed = true;
+      connection.close();
+    },
+  };
+}
 
 /** `transport`, with its failures as `failure` understands them. */
 export function translated(

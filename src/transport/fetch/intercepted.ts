@@ -1,6 +1,8 @@
+import { createTransport } from "@connectrpc/connect/protocol-grpc-web";
 import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
 import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
-import { transportOver } from "../connect/transport-over.ts";
+import { protocolOptions } from "../connect/protocol-options.ts";
+import { withCallFailures } from "../connect/translate.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createPostWeb } from "./calls.ts";
 import { createFetchHttpClient } from "./http-client.ts";
@@ -8,7 +10,7 @@ import { createFetchHttpClient } from "./http-client.ts";
 /** Connect's gRPC-Web over the runtime's `fetch`. */
 export function fetchConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
   const { send, close } = createFetchHttpClient(createPostWeb(url, maxReceiveBytes));
-  return transportOver("grpc-web", url, options, { httpClient: send, close });
+  return withCallFailures(createTransport(protocolOptions(url, send, options)), url, { close });
 }
 
 /** The transport `"fetch"`, with interceptors around every call. */

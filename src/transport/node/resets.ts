@@ -1,7 +1,6 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
-import { cancel } from "../http2/error-code.ts";
 import { createResets } from "../http2/resets.ts";
 
 /** What is given up with more than this still to be sent is reset at once: it would be kept for as long as it waits. */
@@ -13,10 +12,10 @@ interface ResetBudget {
 }
 
 /**
- * For calls that are given up over node:http2, which by itself resets them at once, as many as there are. Gets each stream that begins, and
- * gives what resets it when it may be.
+ * Paces the resets of canceled calls, since brokers close a connection that resets too many streams at once. The result
+ * takes each new stream, and returns a function that schedules its reset.
  */
-export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2Stream) => () => void {
+export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2Stream) => (reset: () => void) => void {
   const resets = createResets<ResetBudget>({
     reset: (stream) => stream.reset(),
     ask: () => session.destroyed || session.settings({}),
@@ -30,13 +29,12 @@ export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2St
 
   return (stream) => {
     const place = ++begun;
-    const reset = () => void stream.close(cancel);
     stream.once("response", () => {
       resets.onAnswer({ id: stream.id as number });
       resets.next();
     });
     stream.once("close", () => ended++);
-    return () => {
+    return (reset) => {
       // They leave in turn, as many as the peer takes at once. One that has not is not to leave any more.
       // Bun before 1.4 has no remoteSettings until the peer has sent them.
       const left = place <= ended + (session.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
@@ -46,8 +44,6 @@ export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2St
       }
       const givenUp: ResetBudget = { id: stream.id as number, reset };
       stream.once("close", () => resets.delete(givenUp));
-      // An answer that comes before is to end it, and ends only where it is read.
-      stream.removeAllListeners("data").resume();
       resets.add(givenUp);
     };
   };

@@ -12,8 +12,8 @@ import { spaceResets } from "./resets.ts";
 /** A request that was sent, or waits for its turn. */
 export interface NodeRequest {
   readonly stream: ClientHttp2Stream;
-  /** The caller has given it up: it is reset when it may be. */
-  giveUp(): void;
+  /** Stops keeping the process alive, and calls `reset` as soon as the stream may be reset. */
+  cancel(reset: () => void): void;
 }
 
 /** The connection to one broker over node:http2: opened by the first request, and again when it is lost or the broker wants another one. */
@@ -57,8 +57,9 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     const { signal } = abandoned;
     let resolve: (connected: Connected) => void = () => {};
     let reject: (failure: CallFailure) => void = () => {};
-    const ready = new Promise<Connected>((...both) => {
-      [resolve, reject] = both;
+    const ready = new Promise<Connected>((onConnected, onFailure) => {
+      resolve = onConnected;
+      reject = onFailure;
     });
     const sockets: Socket[] = [];
     let retained = 0;
@@ -141,16 +142,16 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
   }
 
   function track(stream: ClientHttp2Stream, { spaceReset }: Connected, release: () => void): NodeRequest {
-    const reset = spaceReset(stream);
+    const scheduleReset = spaceReset(stream);
     stream.once("response", () => {
       spoke = true;
     });
     stream.once("close", release);
     return {
       stream,
-      giveUp() {
+      cancel(reset) {
         release();
-        reset();
+        scheduleReset(reset);
       },
     };
   }

@@ -1,18 +1,42 @@
-import type { CreateStreamingTransport } from "../broker-transport.ts";
+import type { Transport } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { type CreateStreamingTransport, maxReceiveBytes } from "../broker-transport.ts";
 import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
-import { transportOver } from "../connect/transport-over.ts";
+import { withCallFailures } from "../connect/translate.ts";
 import { inTurns } from "../connect/turns.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
-import { createNodeHttpClient } from "./http-client.ts";
 import { createNodeSession } from "./session.ts";
+import { createSessionManager } from "./session-manager.ts";
 
-/** Connect's gRPC over node:http2: Node, Deno and Bun. The first call opens the connection. */
+/** connect-node's gRPC transport, over a connection that we manage. The first call opens it. */
 export function nodeConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
+  const { interceptors = [] } = options;
   const session = createNodeSession(url, options);
-  return transportOver("grpc", url, options, {
-    httpClient: createNodeHttpClient(session, url),
-    close: session.close,
-  });
+
+  /** connect-node does not pass a call's signal to its session manager, so each call gets its own. */
+  function prepareCall(callerSignal: AbortSignal | undefined): { transport: Transport; signal: AbortSignal } {
+    const sessionManager = createSessionManager(session, url, callerSignal);
+    const transport = createGrpcTransport({
+      baseUrl: url,
+      sessionManager,
+      interceptors,
+      acceptCompression: [],
+      readMaxBytes: maxReceiveBytes,
+    });
+    return { transport, signal: sessionManager.signal };
+  }
+
+  const perCall: Transport = {
+    unary(method, callerSignal, ...rest) {
+      const { transport, signal } = prepareCall(callerSignal);
+      return transport.unary(method, signal, ...rest);
+    },
+    stream(method, callerSignal, ...rest) {
+      const { transport, signal } = prepareCall(callerSignal);
+      return transport.stream(method, signal, ...rest);
+    },
+  };
+  return withCallFailures(perCall, url, session);
 }
 
 export const createNodeTransport: CreateStreamingTransport = inTurns((url, options) =>

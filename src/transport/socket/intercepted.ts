@@ -1,6 +1,8 @@
+import { createTransport } from "@connectrpc/connect/protocol-grpc";
 import type { CreateStreamingTransport } from "../broker-transport.ts";
 import { type ConnectTransport, overConnect } from "../connect/over-connect.ts";
-import { transportOver } from "../connect/transport-over.ts";
+import { protocolOptions } from "../connect/protocol-options.ts";
+import { withCallFailures } from "../connect/translate.ts";
 import { inTurns } from "../connect/turns.ts";
 import type { Dial } from "../dial/byte-stream.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
@@ -12,10 +14,8 @@ export function socketConnect(dial: Dial): (url: string, options: BrokerTranspor
   const sessions = socketSessions(dial);
   return (url, options) => {
     const session = sessions(url, options);
-    return transportOver("grpc", url, options, {
-      httpClient: createHttpClient(session, url),
-      close: session.close,
-    });
+    const transport = createTransport(protocolOptions(url, createHttpClient(session, url), options));
+    return withCallFailures(transport, url, { close: session.close });
   };
 }
 

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer, type Http2Server, type ServerHttp2Stream } from "node:http2";
+import { constants, createServer, type Http2Server, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createNodeSession, type NodeSession } from "../../../../src/transport/node/session.ts";
@@ -35,7 +35,8 @@ describe("calls that are given up over node:http2", () => {
     const request = await session.request("/", {});
     request.stream.on("error", () => {});
     request.stream.end("a message");
-    return request;
+    const { stream } = request;
+    return { stream: stream.resume(), giveUp: () => request.cancel(() => stream.close(constants.NGHTTP2_CANCEL)) };
   }
 
   const calls = (count: number) => Promise.all(Array.from({ length: count }, call));

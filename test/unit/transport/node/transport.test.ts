@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type ServerHttp2Stream } from "node:http2";
-import type { AddressInfo } from "node:net";
-import { expect, test } from "vitest";
+import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { createNodeTransport } from "../../../../src/transport/node/transport.ts";
 import { read } from "../../support/reading.ts";
 
@@ -26,4 +26,86 @@ test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]
     transport.close();
     server.close();
   }
+});
+
+describe("where connect-node's own session manager crashes or hangs", () => {
+  const frame = (type: number, stream: number, payload: number[], flags = 0) =>
+    Uint8Array.of(0, 0, payload.length, type, flags, 0, 0, 0, stream, ...payload);
+  const uint32 = (value: number) => [0, 0, 0, value];
+  const settings = frame(4, 0, []);
+
+  /** Starts a call without a time limit to a server that runs `misbehave` once the request has arrived. */
+  async function callTo(misbehave: (socket: Socket) => void) {
+    const server = createTcpServer((socket) => {
+      socket.on("error", () => {}).write(settings);
+      socket.once("data", () => setTimeout(misbehave, 100, socket));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const transport = createNodeTransport(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {});
+    onTestFinished(() => {
+      transport.close();
+      server.close();
+    });
+    const reading = read(transport);
+    await reading.over;
+    return { transport, told: reading.told };
+  }
+
+  test("close() after an invalid frame throws no uncaught exception", { timeout: 10_000 }, async () => {
+    const { transport, told } = await callTo((socket) => socket.write(frame(0, 0, [1, 2, 3])));
+    transport.close();
+    // Vitest fails the run for an uncaught exception.
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    expect(told).toEqual(["lost"]);
+  });
+
+  test("RST_STREAM(NO_ERROR) before a response fails the call", { timeout: 10_000 }, async () => {
+    expect((await callTo((socket) => socket.write(frame(3, 1, uint32(0))))).told).toEqual(["lost"]);
+  });
+
+  test("GOAWAY followed by a TCP reset fails the call", { timeout: 10_000 }, async () => {
+    const { told } = await callTo((socket) => {
+      socket.write(frame(7, 0, [...uint32(1), ...uint32(0)]));
+      setTimeout(() => socket.resetAndDestroy(), 50);
+    });
+    expect(told).toEqual(["lost"]);
+  });
+
+  test("a call beyond the last stream of a GOAWAY counts as never sent", { timeout: 10_000 }, async () => {
+    const { told } = await callTo((socket) => socket.write(frame(7, 0, [...uint32(0), ...uint32(0)])));
+    expect(told).toEqual(["refused"]);
+  });
+});
+
+test("a call to a closed port counts as never sent", async () => {
+  const server = createTcpServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  await once(server.close(), "close");
+  const reading = read(createNodeTransport(url, {}));
+  await reading.over;
+  expect(reading.told).toEqual(["unreachable"]);
+});
+
+test("canceled calls are reset 16 at a time", async () => {
+  let taken = 0;
+  let reset = 0;
+  const server = createServer().on("stream", (stream) => {
+    taken++;
+    stream.on("error", () => {}).once("aborted", () => reset++);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const transport = createNodeTransport(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, {});
+  onTestFinished(() => {
+    transport.close();
+    server.close();
+  });
+  const readings = Array.from({ length: 50 }, () => read(transport));
+  await expect.poll(() => taken).toBe(50);
+  for (const { stream } of readings) {
+    stream.cancel();
+  }
+  await expect.poll(() => reset).toBe(16);
+  await new Promise((resolve) => setTimeout(resolve, 200));
+  expect(reset).toBe(16);
 });

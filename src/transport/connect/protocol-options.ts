@@ -1,0 +1,23 @@
+import type { CommonTransportOptions, UniversalClientFn } from "@connectrpc/connect/protocol";
+import { maxReceiveBytes } from "../broker-transport.ts";
+import type { BrokerTransportOptions } from "../transport-options.ts";
+
+/** Options for Connect's gRPC and gRPC-Web protocols over one of our HTTP clients: binary and uncompressed. */
+export function protocolOptions(
+  baseUrl: string,
+  httpClient: UniversalClientFn,
+  { interceptors = [] }: BrokerTransportOptions,
+): CommonTransportOptions {
+  return {
+    baseUrl,
+    httpClient,
+    interceptors,
+    useBinaryFormat: true,
+    acceptCompression: [],
+    sendCompression: null,
+    compressMinBytes: Number.MAX_SAFE_INTEGER,
+    readMaxBytes: maxReceiveBytes,
+    // The producer enforces the size limit, with a clearer error.
+    writeMaxBytes: Number.MAX_SAFE_INTEGER,
+  };
+}
