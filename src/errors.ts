@@ -1,4 +1,5 @@
 import { bunBuildHint } from "./lib/bun-build-hint.ts";
+import { detailsOf, withDetails } from "./lib/error-details.ts";
 import { CallFailure } from "./transport/call-failure.ts";
 
 /** What went wrong, as a stable string: branch on this, never on a message. */
@@ -151,7 +152,8 @@ export function isDanubeError(value: unknown): value is DanubeError {
 
 /** A copy of `error` that tells what became of the message. */
 export function withOutcome(error: DanubeError, outcome: SendOutcome): DanubeError {
-  return new DanubeError(error.code, error.message, { cause: error.cause, retryable: error.retryable, outcome });
+  const { code, message, cause, retryable } = error;
+  return withDetails(new DanubeError(code, message, { cause, retryable, outcome }), detailsOf(error));
 }
 
 /** What comes of a call to something that was closed. */
@@ -159,7 +161,12 @@ export function closedError(what: string): DanubeError {
   return new DanubeError("CLOSED", `${what} is closed`);
 }
 
-/** For what the small entry points lack. */
+/** The error of an operation that cannot create the topic. */
+export function topicNotFound(topic: string): DanubeError {
+  return withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`), { isTopicMissing: true });
+}
+
+/** The error for what the publish-only entry points lack. */
 export function inFullEntries(name: string): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",

@@ -1,4 +1,5 @@
 import type { DanubeError } from "./errors.ts";
+import { type ErrorDetails, withDetails } from "./lib/error-details.ts";
 import { callAside } from "./lib/user-callbacks.ts";
 import type { Generation } from "./wire/generation.ts";
 
@@ -220,7 +221,7 @@ export interface EventLog {
   readonly tally: Tally;
   emit(event: DanubeEvent): void;
   /** Emits a warning. */
-  warn(code: WarningEvent["code"], message: string): void;
+  warn(code: WarningEvent["code"], message: string, details?: ErrorDetails): void;
   /** The newest events, oldest first. */
   recent(): DanubeEvent[];
   warnings(): WarningEvent[];
@@ -242,7 +243,7 @@ export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefin
   const counts = new Map<string, number>();
   const log: EventLog = {
     tally: { lookups: 0, transports: 0, acknowledged: 0, failed: 0 },
-    warn: (code, message) => log.emit({ type: "warning", code, message }),
+    warn: (code, message, details) => log.emit(withDetails({ type: "warning", code, message }, details)),
     emit(event) {
       if (event.type === "warning") {
         const { code } = event;

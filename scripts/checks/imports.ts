@@ -22,6 +22,12 @@ function importsOf(file: string): Import[] {
   }));
 }
 
+/** The files of ours that a file loads with `import()`. */
+function lazyImportsOf(file: string): Import[] {
+  const calls = readFileSync(file, "utf8").matchAll(/\bimport\("(\.[^"]+)"\)/g);
+  return [...calls].map(([, specifier = ""]) => ({ types: false, specifier, target: join(file, "..", specifier) }));
+}
+
 /** The folders and files of src/, from the bottom up. Each imports only those before it. */
 const layerOrder = [
   "globals.d.ts",
@@ -66,7 +72,7 @@ export function layers(): void {
     if (layerOf(file) === -1) {
       throw new Error(`${file} is in no layer; add its folder to scripts/checks/imports.ts and architecture.md`);
     }
-    for (const { specifier, target = "" } of importsOf(file)) {
+    for (const { specifier, target = "" } of [...importsOf(file), ...lazyImportsOf(file)]) {
       if (specifier.startsWith("node:") && !/^src\/(transport|testing|cli)\//.test(file)) {
         throw new Error(`${file} imports ${specifier}: only transport/, testing/ and cli/ may depend on a runtime`);
       }
@@ -82,7 +88,7 @@ export function layers(): void {
   }
 }
 
-/** No file of src/ imports itself by way of others. Types count too: to read one such file is to read them all. */
+/** The files of src/ form no import cycle. Type imports and `import()` count too. */
 export function noCircles(): void {
   const circles: string[] = [];
   const done = new Set<string>();
@@ -90,7 +96,7 @@ export function noCircles(): void {
     if (path.includes(file)) {
       circles.push([...path.slice(path.indexOf(file)), file].join(" → "));
     } else if (!done.has(file)) {
-      for (const { target } of importsOf(file)) {
+      for (const { target } of [...importsOf(file), ...lazyImportsOf(file)]) {
         if (target !== undefined) {
           visit(target, [...path, file]);
         }

@@ -1,5 +1,6 @@
 import { type BindingDefinition, SecurityAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import type { Plain } from "../wire/message.ts";
 import type { AdminBindings, AdminRoles, Binding, Permission, PrincipalType } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
@@ -68,7 +69,7 @@ export function createAdminBindings({ call }: AdminCalls): AdminBindings {
 
 function checkList(name: string, list: unknown): asserts list is readonly unknown[] {
   if (!Array.isArray(list) || list.length === 0) {
-    throw new TypeError(`"${name}" must be an array that is not empty`);
+    throw optionError(name, "must be an array that is not empty");
   }
 }
 
@@ -77,7 +78,11 @@ function placeOf({ namespace, resource }: Pick<Binding, "namespace" | "resource"
   resourceName: string;
 } {
   if (namespace !== undefined && resource !== undefined) {
-    throw new TypeError(`"namespace" and "resource" exclude each other: a topic has its namespace in its name`);
+    throw optionError(
+      "namespace",
+      'and "resource" exclude each other: a topic has its namespace in its name',
+      "resource",
+    );
   }
   for (const [name, value] of Object.entries({ namespace, resource })) {
     if (value !== undefined) {

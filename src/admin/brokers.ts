@@ -1,6 +1,7 @@
 import { BrokerAdmin, type BrokerInfo, TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { checkBoolean, checkNonEmptyString, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import type { AdminBrokers, TopicSummary, UnloadResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
@@ -66,7 +67,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       checkOptions("the options of unload()", options, ["namespaces", "dryRun"]);
       const { namespaces = [], dryRun = false } = options;
       if (!Array.isArray(namespaces)) {
-        throw new TypeError(`"namespaces" must be an array of names`);
+        throw optionError("namespaces", "must be an array of names");
       }
       for (const [i, namespace] of namespaces.entries()) {
         checkNonEmptyString(`namespaces[${i}]`, namespace);

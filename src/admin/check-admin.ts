@@ -1,9 +1,10 @@
 import { describe } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import type { Admin } from "./admin.ts";
 
 /** Validates the `admin` option of `createProducer` and `subscribe`. */
 export function checkAdmin(name: string, admin: unknown): void {
   if (typeof (admin as Partial<Admin> | null)?.subscriptions?.unsubscribe !== "function") {
-    throw new TypeError(`"${name}" must be what connectAdmin() gives, not ${describe(admin)}`);
+    throw optionError(name, `must be what connectAdmin() gives, not ${describe(admin)}`);
   }
 }

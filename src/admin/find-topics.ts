@@ -1,6 +1,7 @@
 import { TopicAdmin, type TopicInfo } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { checkString } from "../lib/check.ts";
+import { withDetails } from "../lib/error-details.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
@@ -12,7 +13,9 @@ export const newTopicMs = 500;
 export function checkName(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   if (!/^\/[^/]*\//.test(topic)) {
-    throw new TypeError(`"topic" must be "/namespace/topic", not ${JSON.stringify(topic.slice(0, 200))}`);
+    const invalidTopic = topic.slice(0, 200);
+    const error = new TypeError(`"topic" must be "/namespace/topic", not ${JSON.stringify(invalidTopic)}`);
+    throw withDetails(error, { options: ["topic"], invalidTopic });
   }
 }
 

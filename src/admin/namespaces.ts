@@ -1,6 +1,7 @@
 import { BrokerAdmin, NamespaceAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { checkString } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import type { AdminNamespaces, NamespacePolicies } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { says } from "./errors.ts";
@@ -47,8 +48,9 @@ export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
 function checkNamespace(namespace: unknown): asserts namespace is string {
   checkString("namespace", namespace);
   if (!/^(?!\.\.?$)[\w.-]+$/.test(namespace)) {
-    throw new TypeError(
-      `"namespace" must be of letters, digits, "_", "-" and ".", not ${JSON.stringify(namespace.slice(0, 200))}`,
+    throw optionError(
+      "namespace",
+      `must be of letters, digits, "_", "-" and ".", not ${JSON.stringify(namespace.slice(0, 200))}`,
     );
   }
 }

@@ -2,6 +2,7 @@ import { isLoopback, typedUrl } from "../cluster/broker-url.ts";
 import { isToken, type TokenSource, tokenForm } from "../cluster/credentials.ts";
 import { listedIn } from "../cluster/seed-urls.ts";
 import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { tlsNames } from "../transport/dial/check-tls.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
 import { atOwnPort } from "./own-port.ts";
@@ -58,19 +59,23 @@ export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): Res
     checkOptions('"tls"', tls, tlsNames);
   }
   if (token !== undefined && typeof token !== "function" && !isToken(token)) {
-    throw new TypeError(`"token" must be ${tokenForm}`);
+    throw optionError("token", `must be ${tokenForm}`);
   }
   checkNonEmptyString("url", options.url);
   const urls = listedIn(options.url).map((one) => resolveUrl(one, tls !== undefined));
   if (urls.length === 0) {
-    throw new TypeError('"url" must name a broker');
+    throw optionError("url", "must name a broker");
   }
   for (const url of urls.flat().filter((one) => one.startsWith("http:"))) {
     if (tls !== undefined) {
-      throw new TypeError(`"tls" is given, and "url" says that there is none: write https://`);
+      throw optionError("tls", 'is given, and "url" says that there is none: write https://', "url");
     }
     if (token !== undefined && !isLoopback(url) && !allowInsecure) {
-      throw new TypeError(`"token" would be sent to ${url} without TLS: write https://, or set "allowInsecure"`);
+      throw optionError(
+        "token",
+        `would be sent to ${url} without TLS: write https://, or set "allowInsecure"`,
+        "allowInsecure",
+      );
     }
   }
   return { ...others, urls };
@@ -84,6 +89,6 @@ function resolveUrl(address: string, secure: boolean): string[] {
     return isBare ? [atOwnPort(url), url] : [url];
   } catch (error) {
     // Without the address, which may have a password in it.
-    throw new TypeError(`"url" is no URL of a broker: ${(error as Error).message}`);
+    throw optionError("url", `is no URL of a broker: ${(error as Error).message}`);
   }
 }

@@ -1,6 +1,7 @@
 import type { BrokerInfo } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { normaliseUrl, typedUrl } from "../cluster/broker-url.ts";
 import { DanubeError } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import { has } from "./errors.ts";
 
@@ -54,7 +55,7 @@ export async function findOwnPort(url: string, { listBrokers, mapBrokerUrl }: Ow
     why = `, as before Danube 0.17, and port ${ownPort} of the same host ${why}`;
   }
   const message = `${url} has no administration${why}; "url" must name the port for it`;
-  throw new DanubeError("UNSUPPORTED", message, { cause });
+  throw withDetails(new DanubeError("UNSUPPORTED", message, { cause }), { options: ["url"] });
 }
 
 function portOf(url: string): string {

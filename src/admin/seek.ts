@@ -1,6 +1,7 @@
 import { DanubeError } from "../errors.ts";
 import { describe } from "../lib/check.ts";
 import { classOf } from "../lib/cross-realm.ts";
+import { optionError } from "../lib/error-details.ts";
 import type { Ask } from "../wire/rpc.ts";
 import { getTimeRange, seekSubscription } from "../wire/topic-admin.ts";
 
@@ -14,7 +15,7 @@ export function checkPosition(name: string, position: unknown): asserts position
   const isDate = classOf(position) === "Date";
   const number = isDate ? Math.max(0, Number(position)) : position;
   if (position !== "next" && position !== "beginning" && !(Number.isSafeInteger(number) && (number as number) >= 0)) {
-    throw new TypeError(`"${name}" must be "next", "beginning", a valid Date or an offset, not ${describe(position)}`);
+    throw optionError(name, `must be "next", "beginning", a valid Date or an offset, not ${describe(position)}`);
   }
 }
 

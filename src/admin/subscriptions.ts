@@ -6,6 +6,7 @@ import {
 } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import type { Plain } from "../wire/message.ts";
 import { isKept } from "../wire/topic-admin.ts";
 import type { AdminSubscriptions, FailurePolicy } from "./admin.ts";
@@ -161,7 +162,7 @@ function checkedPolicy(given: Partial<FailurePolicy>): FailurePolicy {
   checkOneOf("backoffStrategy", policy.backoffStrategy, Object.keys(backoffs));
   checkOneOf("poisonPolicy", policy.poisonPolicy, Object.keys(poisons));
   if ((policy.poisonPolicy === "dead-letter") !== (policy.deadLetterTopic !== undefined)) {
-    throw new TypeError(`"deadLetterTopic" and the "poisonPolicy" "dead-letter" go together`);
+    throw optionError("deadLetterTopic", 'and the "poisonPolicy" "dead-letter" go together', "poisonPolicy");
   }
   if (policy.deadLetterTopic !== undefined) {
     checkName(policy.deadLetterTopic);

@@ -3,6 +3,7 @@ import { checkTopic } from "../cluster/topic-name.ts";
 import { maxPartitions, namesAtBrokers } from "../cluster/topic-shape.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { sleep } from "../lib/sleep.ts";
 import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -119,7 +120,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       }
       checkNonEmptyString("namespace", of.namespace);
       if (of.namespace.includes("/")) {
-        throw new TypeError(`"namespace" must be a name without slashes, not ${JSON.stringify(of.namespace)}`);
+        throw optionError("namespace", `must be a name without slashes, not ${JSON.stringify(of.namespace)}`);
       }
       return topicsIn(calls, of.namespace);
     },

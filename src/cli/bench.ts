@@ -3,10 +3,10 @@ import { flood, type Load, onSchedule, smallestSize, watchArrivals } from "./ben
 import { asJson, asText, type Report } from "./bench/report.ts";
 import { self } from "./called.ts";
 import { type Command, command } from "./command.ts";
-import { connectionOptions, connectTo } from "./connection.ts";
+import { connectionOptions, connectTo, ownPortOption } from "./connection.ts";
 import { describeError } from "./describe.ts";
 import { interrupted, onInterrupt } from "./interrupt.ts";
-import { ownPortOption, withNearAdmin } from "./near-admin.ts";
+import { withNearAdmin } from "./near-admin.ts";
 import type { Values } from "./options.ts";
 import { checked, duration, wholeNumber } from "./usage.ts";
 

@@ -8,6 +8,7 @@ import { generations } from "../wire/generation.ts";
 import type { Values } from "./options.ts";
 import { tellTrouble } from "./trouble.ts";
 import { checked, oneOf, UsageError } from "./usage.ts";
+import { inFlags } from "./wording.ts";
 
 const seedOptions = {
   broker: {
@@ -74,6 +75,15 @@ export const connectionOptions: typeof seedOptions & typeof accessOptions & type
 };
 
 export type ConnectionValues = Values<typeof connectionOptions>;
+
+/** For brokers whose administration has a port that nothing leads to. */
+export const ownPortOption = {
+  admin: {
+    type: "string",
+    value: "URL",
+    help: "the port for administration, for brokers before 0.17 that have another one than 50051 (default: $DANUBE_ADMIN_URL, or found by --broker)",
+  },
+} as const;
 
 /** Of {@link ConnectOptions}, what {@link accessOptions} say. */
 interface Access {
@@ -145,7 +155,7 @@ export function urlsOf(
     return resolveSeeds(brokers, tls !== undefined);
   } catch (error) {
     const from = broker ? "--broker" : "DANUBE_URL";
-    throw new UsageError((error as Error).message.replace(/"brokers(\[\d+\])?"/, from));
+    throw new UsageError(inFlags(error as Error, { brokers: from }));
   }
 }
 

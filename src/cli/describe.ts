@@ -11,7 +11,7 @@ const advice: { readonly [code in DanubeErrorCode]?: string } = {
 export function describeError(error: unknown): string {
   if (isDanubeError(error)) {
     const outcome = error.outcome === "unknown" ? "unknown whether it arrived" : error.outcome;
-    return `${error.code}: ${inFlags(error.message)}${advice[error.code] ?? ""}${outcome ? ` (${outcome})` : ""}`;
+    return `${error.code}: ${inFlags(error)}${advice[error.code] ?? ""}${outcome ? ` (${outcome})` : ""}`;
   }
-  return error instanceof Error ? inFlags(error.message) : String(error);
+  return error instanceof Error ? inFlags(error) : String(error);
 }

@@ -2,15 +2,6 @@ import process from "node:process";
 import type { Admin } from "../admin/admin.ts";
 import { type ConnectionValues, connectOptions } from "./connection.ts";
 
-/** For brokers whose administration has a port that nothing leads to. */
-export const ownPortOption = {
-  admin: {
-    type: "string",
-    value: "URL",
-    help: "the port for administration, for brokers before 0.17 that have another one than 50051 (default: $DANUBE_ADMIN_URL, or found by --broker)",
-  },
-} as const;
-
 /**
  * Does `work` with the administration of the brokers that `values` name, for commands that talk to brokers, too. Those that only clean up by it say nothing of
  * its time.

@@ -1,6 +1,7 @@
 import type { DanubeEvent } from "../events.ts";
+import { detailsOf } from "../lib/error-details.ts";
 import { self } from "./called.ts";
-import { inFlags } from "./wording.ts";
+import { causesOf, inFlags } from "./wording.ts";
 
 /**
  * A listener of a client's events that tells on standard error what a user at a terminal wants to know: every warning, and that no broker answers,
@@ -25,17 +26,17 @@ export function tellTrouble(
       if (!hasAnswered && !isTold && attempt > 3 && error.code === "UNAVAILABLE") {
         isTold = true;
         const reason = error.cause instanceof Error ? error.cause.message : error.message;
-        tell(`${reason}; trying again, for up to ${timeoutMs / 1_000} s${adviceFor(reason)}`);
+        tell(`${reason}; trying again, for up to ${timeoutMs / 1_000} s${adviceFor(error)}`);
       }
     } else if (event.type === "warning" && !(event.code === "NO_BROKER_ANSWERS" && isTold)) {
       isTold ||= event.code === "NO_BROKER_ANSWERS";
-      tell(inFlags(event.message));
+      tell(inFlags(event));
     }
   };
 }
 
-function adviceFor(reason: string): string {
-  return /127\.0\.0\.1:6650: connect ECONNREFUSED/.test(reason)
+function adviceFor(error: unknown): string {
+  return causesOf(error).some((cause) => detailsOf(cause).unreachableUrl === "http://127.0.0.1:6650")
     ? `\n(\`${self} broker\` runs one for development there; --broker names others)`
     : "";
 }

@@ -1,7 +1,7 @@
 import { type ParseArgsConfig, parseArgs } from "node:util";
 import type { Option } from "./options.ts";
 import { similar } from "./similar.ts";
-import { inArguments } from "./wording.ts";
+import { inFlags } from "./wording.ts";
 
 /** The command was called wrongly: exit code 2. */
 export class UsageError extends Error {
@@ -92,6 +92,6 @@ export async function checked<T>(work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    throw error instanceof TypeError ? new UsageError(inArguments(error.message)) : error;
+    throw error instanceof TypeError ? new UsageError(inFlags(error)) : error;
   }
 }

@@ -1,78 +1,89 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { detailsOf, type ErrorDetails } from "../lib/error-details.ts";
 import { self } from "./called.ts";
 
-// The library speaks to programmers: of its options, and of packages that a project lacks. Here it is a command that is called.
+/** Library options whose counterpart on the command line is not their name in kebab case. */
+const flags: Readonly<Record<string, string>> = {
+  attributes: "--attribute",
+  brokers: "--broker",
+  createTimeoutMs: "--timeout-ms",
+  dispatch: "--reliable or --non-reliable",
+  mapBrokerUrl: "--map-broker",
+  namespace: "NAMESPACE",
+  sendTimeoutMs: "--timeout-ms",
+  subject: "SUBJECT",
+  tls: "TLS",
+  "tls.passphrase": "$DANUBE_TLS_PASSPHRASE",
+  token: "the token",
+  topic: "TOPIC",
+  url: "--admin",
+};
 
-/** Where the package is installed with others, and no project has it, it was installed by `npm install -g`. */
-const isGlobal = (): boolean => {
+/**
+ * The message of an error or a warning of the library, in the terms of the command line. `sources` says where the values
+ * of options came from, if not from their usual flags.
+ */
+export function inFlags(error: { readonly message: string }, sources: Readonly<Record<string, string>> = {}): string {
+  const { invalidTopic, isTopicMissing, timeout } = detailsOf(error);
+  const suggestion = invalidTopic === undefined ? undefined : suggestTopic(invalidTopic);
+  if (suggestion) {
+    return `TOPIC must be /namespace/topic; is ${suggestion} meant?`;
+  }
+
+  let message = timeout ? describeTimeout(timeout, (error as Error).cause) : error.message;
+  // Messages quote those of their causes.
+  for (const { options = [], apiHint } of causesOf(error).map(detailsOf)) {
+    for (const option of options) {
+      message = message.replaceAll(`"${option}"`, () => flagOf(option, sources));
+    }
+    if (apiHint) {
+      message = message.replace(apiHint, "");
+    }
+  }
+  if (isTopicMissing) {
+    message += `; ${self} topics create makes it`;
+  }
+  return isInstalledGlobally() ? message.replaceAll("npm install ", "npm install -g ") : message;
+}
+
+/** An error and all of its causes. */
+export function causesOf(error: unknown): unknown[] {
+  const found = new Set([error]);
+  for (const current of found) {
+    const { cause, errors } = Object(current) as Partial<AggregateError>;
+    for (const next of [cause ?? [], errors ?? []].flat()) {
+      found.add(next);
+    }
+  }
+  return [...found];
+}
+
+function flagOf(option: string, sources: Readonly<Record<string, string>>): string {
+  const name = option.replace(/\[\d+\]$/, "");
+  const known = sources[name] ?? flags[name];
+  if (known !== undefined) {
+    return known;
+  }
+  // Members of other options, such as a single attribute, have no flag.
+  const hasFlag = /^(tls\.)?\w+$/.test(name);
+  return hasFlag ? `--${name.replace(".", "-").replace(/[A-Z]/g, "-$&").toLowerCase()}` : `"${option}"`;
+}
+
+function describeTimeout({ operation, ms }: NonNullable<ErrorDetails["timeout"]>, cause: unknown): string {
+  const problem = operation.name === "subscribe" ? "not subscribed to" : "no way to send to";
+  return `${problem} ${operation.topic} within ${ms} ms: ${cause instanceof Error ? cause.message : "nothing has answered yet"}`;
+}
+
+/** Completes a topic name that lacks its namespace or its leading slash. */
+function suggestTopic(given: string): string | undefined {
+  const [, parents = "default/", name] = /^\/?((?:[\w-][\w.-]*\/)+)?([\w-][\w.-]*)$/.exec(given) ?? [];
+  const suggestion = `/${parents}${name}`;
+  return name === undefined || suggestion === given ? undefined : suggestion;
+}
+
+/** `npm install -g` puts the package into a `node_modules` that belongs to no project. */
+function isInstalledGlobally(): boolean {
   const [, folder] = /^(.*)[\\/]node_modules[\\/]@danube-messaging[\\/]/s.exec(fileURLToPath(import.meta.url)) ?? [];
   return folder !== undefined && !existsSync(`${folder}/package.json`);
-};
-
-const words: readonly (readonly [RegExp, string | (() => string)])[] = [
-  [/"tls\.(ca|cert|key)"/g, "--tls-$1"],
-  [/"tls\.serverName"/g, "--tls-server-name"],
-  [/"tls\.passphrase"/g, "$DANUBE_TLS_PASSPHRASE"],
-  [/"tls" is given, and (\S+) in "brokers" says that there is none/g, "TLS files are given, and $1 is without TLS"],
-  [/set "?allowInsecure"?/g, "add --allow-insecure"],
-  [/\ballowInsecure would/g, "--allow-insecure would"],
-  [/"apiKey"/g, "--api-key"],
-  [/in "brokers"/g, "by --broker"],
-  [/as "token"/g, "by --token"],
-  [/with mapBrokerUrl/g, "with --map-broker"],
-  [/"url" must name the port/g, "--admin must name the port"],
-  [/leave "dispatch" out/g, "leave --reliable and --non-reliable out"],
-  [/^(\/\S+) does not exist$/, `$1 does not exist; ${self} topics create makes it`],
-  [/^createProducer for (\S+): not done within (\d+) ms/, "no way to send to $1 within $2 ms"],
-  [/^subscribe to (\S+): not done within (\d+) ms/, "not subscribed to $1 within $2 ms"],
-  // Node remembers for as long as the broker runs that there is no such package, and the hint is about other brokers.
-  [/(the embedded broker needs the package \S+ for this: npm install \S+);.*/, "$1, and start the broker again"],
-  [/type "exclusive" with partitions: \{ share, of \}/g, "--type exclusive with --partition"],
-  [/; a loop is left by break or stop\(\)/, ""],
-  [/unless "dispatch" is given/g, "unless --reliable or --non-reliable is given"],
-  [/protocol: "([\d.]+)", which connect\(\) was told/g, "--protocol $1"],
-  [/needs type "key-shared"/g, "needs --type key-shared"],
-  [/though "create" asks/g, "though --create asks"],
-  [/subscribe\(\) creates it with "create"/g, "--create makes it"],
-  [/register: "([\w-]+)"/g, "--register $1"],
-  [/"from"/g, "--from"],
-  [/, by createProducer\(\{ subscriptions \}\)/g, `, by ${self} subscriptions create`],
-  [/, or createProducer\(\{ subscriptions: \[\{ name \}\] \}\),/g, ""],
-  [/"strict: true"/g, "--strict"],
-  [/subscribe\(\) waits for it, (\d+)\d{3} ms at most; "create"/g, "waiting for it, for up to $1 s; --create"],
-  [/\bnpm install (?!-g)/g, () => (isGlobal() ? "npm install -g " : "npm install ")],
-];
-
-const names: Readonly<Record<string, string>> = {
-  topic: "TOPIC",
-  subject: "SUBJECT",
-  namespace: "NAMESPACE",
-  token: "the token",
-  brokers: "--broker",
-  attributes: "--attribute",
-  createTimeoutMs: "--timeout-ms",
-  sendTimeoutMs: "--timeout-ms",
-};
-
-/** What the library says, in the words of the command line. */
-export function inFlags(message: string): string {
-  let text = message;
-  for (const [pattern, replacement] of words) {
-    text = text.replace(pattern, replacement as string);
-  }
-  return text;
-}
-
-/** The same for a `TypeError`, which begins with the option that is wrong. */
-export function inArguments(message: string): string {
-  const [, parents = "default/", topic] =
-    /^"topic" must be .* not "\/?((?:[\w-][\w.-]*\/)+)?([\w-][\w.-]*)"$/.exec(message) ?? [];
-  return topic === undefined
-    ? inFlags(message).replace(/^"(\w+)"/, (_, name: string) => names[name] ?? `--${kebab(name)}`)
-    : `TOPIC must be /namespace/topic; is /${parents}${topic} meant?`;
-}
-
-function kebab(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }

@@ -14,6 +14,7 @@ import {
   checkOneOf,
   checkOptions,
 } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { ProducerCache } from "../producer/producer-state.ts";
 import { tlsNames } from "../transport/dial/check-tls.ts";
@@ -178,25 +179,25 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
     checkOneOf("transport", transport, transportNames);
   }
   if (!Array.isArray(interceptors) || !interceptors.every((one) => typeof one === "function")) {
-    throw new TypeError(`"interceptors" must be an array of functions`);
+    throw optionError("interceptors", "must be an array of functions");
   }
   if (token !== undefined && typeof token !== "function") {
     checkNonEmptyString("token", token);
     if (!isToken(token)) {
-      throw new TypeError(`"token" must be ${tokenForm}`);
+      throw optionError("token", `must be ${tokenForm}`);
     }
   }
   if (apiKey !== undefined) {
     checkNonEmptyString("apiKey", apiKey);
     if (token !== undefined) {
-      throw new TypeError(`"apiKey" and "token" exclude each other`);
+      throw optionError("apiKey", 'and "token" exclude each other', "token");
     }
   }
   if (cache !== undefined && typeof cache?.open !== "function") {
-    throw new TypeError(`"cache" must be what cacheIn() makes`);
+    throw optionError("cache", "must be what cacheIn() makes");
   }
   if (telemetry !== undefined && typeof telemetry?.instrument !== "function") {
-    throw new TypeError(`"telemetry" must have a function "instrument": openTelemetry() makes one`);
+    throw optionError("telemetry", 'must have a function "instrument": openTelemetry() makes one');
   }
   if (protocol !== undefined) {
     checkOneOf("protocol", protocol, generations);
@@ -208,11 +209,15 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
   const seeds = resolveSeeds(brokers, tls !== undefined);
   for (const seed of seeds) {
     if (tls && seed.startsWith("http:")) {
-      throw new TypeError(`"tls" is given, and ${seed} in "brokers" says that there is none: write https://`);
+      throw optionError("tls", `is given, and ${seed} in "brokers" says that there is none: write https://`, "brokers");
     }
     const secret = token !== undefined ? "token" : apiKey !== undefined ? "apiKey" : undefined;
     if (secret && seed.startsWith("http:") && !isLoopback(seed) && !allowInsecure) {
-      throw new TypeError(`"${secret}" would be sent to ${seed} without TLS: write https://, or set "allowInsecure"`);
+      throw optionError(
+        secret,
+        `would be sent to ${seed} without TLS: write https://, or set "allowInsecure"`,
+        "allowInsecure",
+      );
     }
   }
   return {
@@ -241,7 +246,7 @@ function resolveBackoff(backoff: ConnectOptions["backoff"]): Backoff {
     ] as const) {
       const value = backoff[name];
       if (value !== undefined && !(typeof value === "number" && value >= min && value <= max)) {
-        throw new TypeError(`"backoff.${name}" must be a number from ${min} to ${max}`);
+        throw optionError(`backoff.${name}`, `must be a number from ${min} to ${max}`);
       }
     }
   }

@@ -1,4 +1,5 @@
 import type { TopicLookupResponse } from "../../gen/danube/danube_api_pb.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { printable } from "../lib/printable.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -79,12 +80,12 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
         return known;
       }
       if (overTls && !isSecure(mapped) && !allowInsecure) {
-        throw new TypeError("who names it uses TLS, and this address does not; allowInsecure would allow it");
+        throw new TypeError('who names it uses TLS, and this address does not; "allowInsecure" would allow it');
       }
       return mapped;
     } catch (error) {
       const message = `${asked} names the broker address ${quoted(advertised)}: ${errorText(error)}`;
-      throw new CallFailure("garbled", message, { cause: error });
+      throw withDetails(new CallFailure("garbled", message, { cause: error }), { options: ["allowInsecure"] });
     }
   }
 

@@ -1,4 +1,5 @@
 import { DanubeError } from "../errors.ts";
+import { detailsOf, type ErrorDetails, withDetails } from "../lib/error-details.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Internal, NotFound } from "../wire/code.ts";
 import type { Ask } from "../wire/rpc.ts";
@@ -23,20 +24,23 @@ export interface NewFeature {
   readonly permission?: string;
   /** What a program can do without it. */
   readonly instead: string;
+  readonly details?: ErrorDetails;
 }
 
 /** A judge whose errors say what is missing for the feature. */
-export function judgeFor({ name, permission = "ManageTopic", instead }: NewFeature): Judge<string> {
+export function judgeFor({ name, permission = "ManageTopic", instead, details }: NewFeature): Judge<string> {
   return (call, reason, topic) => {
     const verdict = judge(call, reason, topic);
-    const { code, message, cause } = verdict.error;
-    const right = /HTTP 403/.test(message)
-      ? `a proxy that lets ${call} pass`
-      : `the permission ${permission} on ${topic}`;
-    const needs = code === "UNSUPPORTED" ? "Danube 0.17 or later" : code === "PERMISSION_DENIED" && right;
-    return needs && call !== "TopicLookup"
-      ? { ...verdict, error: new DanubeError(code, `${name} needs ${needs}; ${instead}`, { cause }) }
-      : verdict;
+    const { code, cause } = verdict.error;
+    if (call === "TopicLookup" || (code !== "UNSUPPORTED" && code !== "PERMISSION_DENIED")) {
+      return verdict;
+    }
+    const access =
+      detailsOf(reason).httpStatus === 403
+        ? `a proxy that lets ${call} pass`
+        : `the permission ${permission} on ${topic}`;
+    const message = `${name} needs ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${instead}`;
+    return { ...verdict, error: withDetails(new DanubeError(code, message, { cause }), details) };
   };
 }
 

@@ -1,5 +1,6 @@
 import { DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
+import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { now } from "../lib/time.ts";
 import type { BrokerTransport, CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -162,8 +163,8 @@ export function openConnection<T extends { url: string }>(
       if (kind !== "untrusted" || !proven.has(url)) {
         return failure;
       }
-      events.warn("BROKER_UNTRUSTED", `${message}; it is waited for`);
-      return new CallFailure("unreachable", message, { cause });
+      events.warn("BROKER_UNTRUSTED", `${message}; it is waited for`, detailsOf(failure));
+      return withDetails(new CallFailure("unreachable", message, { cause }), detailsOf(failure));
     },
     done(reason, call) {
       if (reason instanceof CallFailure) {

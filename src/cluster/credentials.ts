@@ -1,4 +1,5 @@
 import { DanubeError } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { singleFlight } from "../lib/single-flight.ts";
 import { isLoopback } from "./broker-url.ts";
 import { createTokenForm, type TokenForm } from "./token-form.ts";
@@ -99,8 +100,10 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
         return undefined;
       }
       if (!allowInsecure && url.startsWith("http:") && !isLoopback(url)) {
-        const message = `the token is not sent to ${url} without TLS; use https:// or set allowInsecure`;
-        throw new DanubeError("UNAUTHENTICATED", message, { outcome: "not-sent" });
+        const message = `the token is not sent to ${url} without TLS; use https:// or set "allowInsecure"`;
+        throw withDetails(new DanubeError("UNAUTHENTICATED", message, { outcome: "not-sent" }), {
+          options: ["allowInsecure"],
+        });
       }
       const { kept } = tokenState;
       if (kept && Date.now() < kept.expiresAtMs - expiryMarginMs) {

@@ -1,6 +1,8 @@
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../errors.ts";
+import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import { CallFailure, type FailureKind } from "../transport/call-failure.ts";
+import { inadequateSecurity } from "../transport/http2/error-code.ts";
 import {
   Aborted,
   AlreadyExists,
@@ -25,8 +27,8 @@ export const undecodable: RegExp = /failed to decode|invalid wire type|buffer un
 // What each failure of each call means, and what recovery does about it. Brokers overload UNAVAILABLE,
 // PERMISSION_DENIED and ALREADY_EXISTS, so some rows go by the text, without regard to case or to what stands
 // around it. The first row that fits decides. No row makes a loop: "again" is counted, "locate" is bounded by
-// the time of the call and slowed by the backoff. Code that makes optional calls brings their rows with it
-// (judgeWith), so that a page that only publishes does not load them.
+// the time of the call and slowed by the backoff. Code that makes other calls adds their rows with
+// `judgeWith`.
 
 /** The calls that every producer makes. */
 export type CallName =
@@ -56,6 +58,10 @@ export interface Row<C extends string = CallName> {
   status?: number;
   /** Must occur in the broker's message. */
   text?: RegExp;
+  /** The status of a response that was not gRPC. */
+  httpStatus?: number;
+  /** The error code of an RST_STREAM frame. */
+  resetCode?: number;
   code: DanubeErrorCode;
   /** Default `"fail"`. */
   action?: Action;
@@ -63,6 +69,8 @@ export interface Row<C extends string = CallName> {
   outcome?: SendOutcome;
   /** What to do about it, where the broker's words do not tell. Those themselves are in test/errors/rows. */
   hint?: string;
+  /** The options that `hint` mentions. */
+  options?: readonly string[];
 }
 
 const create: readonly CallName[] = ["CreateProducer"];
@@ -76,24 +84,25 @@ const rows: readonly Row[] = [
   { kind: "refused", code: "UNAVAILABLE", action: "repeat", outcome: "not-sent" },
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other codes of RST_STREAM stand for statuses that may pass.
-  { kind: "reset", text: /INADEQUATE_SECURITY/, code: "PERMISSION_DENIED" },
+  { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
   // Its handler crashed, most likely, and would again.
   { kind: "reset", code: "UNAVAILABLE", action: "again" },
   { kind: "deadline", code: "TIMEOUT", action: "locate" },
   { kind: "aborted", code: "CANCELED" },
   { kind: "untrusted", code: "PROTOCOL", outcome: "not-sent" },
-  { kind: "forbidden", text: /HTTP 407/, code: "UNAUTHENTICATED", outcome: "not-sent" },
+  { kind: "forbidden", httpStatus: 407, code: "UNAUTHENTICATED", outcome: "not-sent" },
   { kind: "forbidden", code: "PERMISSION_DENIED", outcome: "not-sent" },
   { kind: "garbled", code: "PROTOCOL" },
 
   // Any call: the client's rights, and whether broker and client understand each other.
   { status: Unauthenticated, code: "UNAUTHENTICATED" },
   { status: FailedPrecondition, text: /JWT support is not enabled/i, code: "UNAUTHENTICATED" },
-  // By the broker, or with HTTP's 403 by a proxy before it.
-  { status: PermissionDenied, text: /no binding grants| with HTTP 403/i, code: "PERMISSION_DENIED" },
+  { status: PermissionDenied, text: /no binding grants/i, code: "PERMISSION_DENIED" },
+  // From a proxy in front of the broker.
+  { status: PermissionDenied, httpStatus: 403, code: "PERMISSION_DENIED" },
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
   { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
-  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'brokers from 0.11 on want a JWT as "token"' },
+  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'brokers from 0.11 on want a JWT as "token"', options: ["token"] },
   { status: Internal, text: undecodable, code: "PROTOCOL" },
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
 
@@ -189,17 +198,20 @@ function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
       outcome,
       retryable: action !== "fail" && action !== "ask",
     });
-    return { error, action };
+    return { error: withDetails(error, row.options && { options: row.options }), action };
   };
 }
 
 export const judge: Judge<CallName> = judgeBy([...rows, ...remainder]);
 
 function fits<C extends string>(row: Row<C>, call: C, failure: CallFailure, words: string): boolean {
+  const { httpStatus, resetCode } = detailsOf(failure);
   return (
     (row.calls === undefined || row.calls.includes(call)) &&
     (row.kind === undefined ? failure.kind === "status" : row.kind === failure.kind) &&
     (row.status === undefined || row.status === failure.status) &&
+    (row.httpStatus === undefined || row.httpStatus === httpStatus) &&
+    (row.resetCode === undefined || row.resetCode === resetCode) &&
     (row.text === undefined || row.text.test(words))
   );
 }

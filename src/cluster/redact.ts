@@ -1,6 +1,6 @@
 import { isError } from "../lib/cross-realm.ts";
 import { printable } from "../lib/printable.ts";
-import { CallFailure } from "../transport/call-failure.ts";
+import { CallFailure, reworded } from "../transport/call-failure.ts";
 import { findCause, isConnectError } from "../transport/error-causes.ts";
 
 /** `text` without the secrets that it may repeat. */
@@ -20,7 +20,7 @@ function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hid
   const cause = redactCause(outer, failure.cause, hide);
   return message === failure.message && cause === failure.cause && failure.metadata === undefined
     ? failure
-    : new CallFailure(failure.kind, message, { status: failure.status, cause });
+    : reworded(failure, message, cause);
 }
 
 /** The runtime's own error, or a user's; `undefined` where there is none that says no more than it may. */

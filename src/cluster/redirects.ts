@@ -1,8 +1,9 @@
-import type { WarningEvent } from "../events.ts";
+import type { EventLog } from "../events.ts";
+import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { printable } from "../lib/printable.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
-import { CallFailure } from "../transport/call-failure.ts";
+import { CallFailure, reworded } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import { isUnspecified } from "./broker-url.ts";
 import { directTarget, type Target, targetKey } from "./connection-pool.ts";
@@ -42,7 +43,7 @@ export interface Inquiry {
   namesFrom(target: Target, prefix: string): Promise<string[] | undefined>;
   /** The seeds, and every broker that brokers told of. */
   brokers(): Target[];
-  warn(code: WarningEvent["code"], message: string): void;
+  readonly warn: EventLog["warn"];
 }
 
 const maxRedirects = 4;
@@ -117,14 +118,15 @@ async function elsewhere(inquiry: Inquiry, redirect: Answer, reason: unknown): P
   if (other) {
     return other;
   }
-  const remedy = "if that means nothing here, rewrite it with mapBrokerUrl, or use the brokers' proxy mode";
+  const remedy = `if that means nothing here, rewrite it with "mapBrokerUrl", or use the brokers' proxy mode`;
   const message = proxied
     ? `the broker ${nameOf(target)} cannot be reached through ${target.url}: ${reason.message}`
     : `the broker at ${target.url} (as ${asked.url} advertises it) cannot be reached: ${reason.message}; ${remedy}`;
+  const details = { ...detailsOf(reason), options: ["mapBrokerUrl"] };
   if (reason.kind === "unreachable" && !proxied && (isUnspecified(target.url) || isUnknownHost(reason))) {
-    inquiry.warn("BROKER_ADDRESS", message);
+    inquiry.warn("BROKER_ADDRESS", message, details);
   }
-  throw new CallFailure(reason.kind, message, { status: reason.status, cause: reason });
+  throw withDetails(reworded(reason, message, reason), details);
 }
 
 /** A proxy that cannot reach a broker answers in its place. */
@@ -175,8 +177,9 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   if (namesake && seeds.length === 1 && redirect.target.behindProxy === undefined) {
     // The real owner may be a broker that we have not heard of. To go on would split the topic.
     const message = `brokers name ${redirect.target.url} for ${topic}, which it does not serve: they may mean ${printable(namesake, 200)}. Give all brokers in "brokers"`;
-    inquiry.warn("AMBIGUOUS_OWNER", message);
-    throw new CallFailure("status", message, { status: Code.Unavailable });
+    const details = { options: ["brokers"] };
+    inquiry.warn("AMBIGUOUS_OWNER", message, details);
+    throw withDetails(new CallFailure("status", message, { status: Code.Unavailable }), details);
   }
   return redirect;
 }

@@ -1,4 +1,5 @@
 import { checkNonEmptyString, checkString } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { normaliseUrl, typedUrl } from "./broker-url.ts";
 
 /** The addresses in a list as environment variables have it: with commas or new lines between them, and perhaps at its end. */
@@ -12,15 +13,15 @@ export function listedIn(text: string): string[] {
 /** The URLs of `brokers`, as they are dialled, each once. Throws `TypeError` for what is none. */
 export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
   if ([brokers].flat().map(String).includes("undefined")) {
-    throw new TypeError('"brokers" must be a URL, not undefined; is an environment variable not set?');
+    throw optionError("brokers", "must be a URL, not undefined; is an environment variable not set?");
   }
   const list = typeof brokers === "string" ? [brokers] : brokers;
   if (!Array.isArray(list) || list.length === 0) {
-    throw new TypeError(`"brokers" must be a URL or a non-empty array of URLs${likely(brokers, secure)}`);
+    throw optionError("brokers", `must be a URL or a non-empty array of URLs${likely(brokers, secure)}`);
   }
   const addresses = list.flatMap((one: unknown, i) => {
     if (typeof one === "number") {
-      throw new TypeError(`"brokers[${i}]" must be a string${likely(one, secure)}`);
+      throw optionError(`brokers[${i}]`, `must be a string${likely(one, secure)}`);
     }
     checkString(`brokers[${i}]`, one);
     return listedIn(one);
@@ -30,8 +31,9 @@ export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
     try {
       return typedUrl(address, secure);
     } catch (error) {
-      throw new TypeError(
-        `"brokers" has ${JSON.stringify(withoutSecrets(address))}, which is no broker URL: ${(error as Error).message}${likely(address, secure)}`,
+      throw optionError(
+        "brokers",
+        `has ${JSON.stringify(withoutSecrets(address))}, which is no broker URL: ${(error as Error).message}${likely(address, secure)}`,
       );
     }
   });

@@ -1,6 +1,6 @@
 import { inTurn } from "../lib/in-turn.ts";
 import { now } from "../lib/time.ts";
-import { CallFailure, type FailureKind } from "../transport/call-failure.ts";
+import { CallFailure, type FailureKind, reworded } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 
@@ -108,5 +108,5 @@ function summary(failures: CallFailure[]): CallFailure {
   const hope =
     failures.find(isSaidByAny) ?? failures.find(({ kind }) => !hopeless.includes(kind)) ?? (only as CallFailure);
   const words = [...new Set(failures.map((failure) => failure.message))].filter(Boolean).join("; ");
-  return new CallFailure(hope.kind, words, { status: hope.status, cause: new AggregateError(failures, words) });
+  return reworded(hope, words, new AggregateError(failures, words));
 }

@@ -1,4 +1,5 @@
 import { checkString } from "../lib/check.ts";
+import { withDetails } from "../lib/error-details.ts";
 
 /** What helps where a broker refuses a name that {@link checkTopic} lets through. */
 export const nameHint = 'dots and a third "/" need Danube 0.17';
@@ -11,8 +12,9 @@ export function checkTopic(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   // From 0.17 on, brokers write the dead letters of a partition to a topic called `-part-0-dlq`.
   if (!/^(?!.*-part-(?!\d+-dlq$))(\/(?!\.\.?(\/|$))[\w.-]+){2,}$/.test(topic)) {
-    throw new TypeError(
-      `"topic" must be /namespace/topic, of letters, digits, "_", "-" and ".", without "-part-", not ${JSON.stringify(topic.slice(0, 200))}`,
-    );
+    const invalidTopic = topic.slice(0, 200);
+    const form = '/namespace/topic, of letters, digits, "_", "-" and ".", without "-part-"';
+    const error = new TypeError(`"topic" must be ${form}, not ${JSON.stringify(invalidTopic)}`);
+    throw withDetails(error, { options: ["topic"], invalidTopic });
   }
 }

@@ -1,4 +1,5 @@
 import { closedError, DanubeError, isDanubeError } from "../errors.ts";
+import { type TopicOperation, withDetails } from "../lib/error-details.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 import type { Cluster } from "./cluster.ts";
 
@@ -6,6 +7,8 @@ import type { Cluster } from "./cluster.ts";
 export interface CallLimits {
   /** The call, for messages. */
   name: string;
+  /** The same as data, for the calls that the CLI words differently. */
+  operation?: TopicOperation;
   timeoutMs: number;
   /** Aborted when the client is closed. */
   closing: AbortSignal;
@@ -19,7 +22,7 @@ export interface CallLimits {
  */
 export async function withinTime<T>(
   { outages }: Cluster,
-  { name, timeoutMs, closing, signal }: CallLimits,
+  { name, operation, timeoutMs, closing, signal }: CallLimits,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const limit = timeLimit(timeoutMs, closing, signal);
@@ -36,7 +39,10 @@ export async function withinTime<T>(
     if (limit.isOver()) {
       const cause = isDanubeError(reason) ? reason : undefined;
       const why = cause?.message ?? "nothing has answered yet";
-      throw new DanubeError("TIMEOUT", `${name}: not done within ${timeoutMs} ms: ${why}`, { cause });
+      throw withDetails(
+        new DanubeError("TIMEOUT", `${name}: not done within ${timeoutMs} ms: ${why}`, { cause }),
+        operation && { timeout: { operation, ms: timeoutMs } },
+      );
     }
     throw reason;
   } finally {

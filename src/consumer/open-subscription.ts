@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
-import { withinTime } from "../cluster/within-time.ts";
+import { type CallLimits, withinTime } from "../cluster/within-time.ts";
 import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { checkInteger, checkOptions } from "../lib/check.ts";
@@ -93,8 +93,15 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   async open(): Promise<Subscription<T>> {
     const { cluster, keepOpenUntil, open, clientClosing: closing } = this.context;
     const { topic, schema, deadLetter, ack, create, createTimeoutMs: timeoutMs, signal } = this.options;
+    const limits: CallLimits = {
+      name: `subscribe to ${topic}`,
+      operation: { name: "subscribe", topic },
+      timeoutMs,
+      closing,
+      signal,
+    };
     try {
-      await withinTime(cluster, { name: `subscribe to ${topic}`, timeoutMs, closing, signal }, async (signal) => {
+      await withinTime(cluster, limits, async (signal) => {
         await (schema && prepare(schema));
         if (typeof deadLetter === "string" && !/^\/[\w-]+\/[\w-]+$/.test(deadLetter)) {
           // Brokers before 0.17 refuse such a name, which the program should not learn by its first dead letter.

@@ -13,6 +13,7 @@ import {
   checkSignal,
   describe,
 } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { type Dispatch, dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { getsAll, type SubscriptionType, subscriptionTypes } from "../protocol/subscription-type.ts";
 import type { PayloadDecoder } from "../schema/schema.ts";
@@ -158,7 +159,7 @@ export function resolveSubscribeOptions<T>(
   checkGiven(checkAdmin, { admin });
   checkBoolean("sharedStorage", sharedStorage);
   if (sharedStorage && !admin) {
-    throw new TypeError('"sharedStorage" needs "admin"');
+    throw optionError("sharedStorage", 'needs "admin"', "admin");
   }
   if (schema !== undefined) {
     checkDecoder(schema);
@@ -181,28 +182,28 @@ export function resolveSubscribeOptions<T>(
 
 function checkKeys(keys: readonly string[], type: SubscriptionType): void {
   if (type !== "key-shared") {
-    throw new TypeError(`"keys" needs type "key-shared"`);
+    throw optionError("keys", 'requires "type" to be key-shared', "type");
   }
   if (!Array.isArray(keys) || keys.length === 0) {
-    throw new TypeError('"keys" must be an array of keys or patterns, or be left out');
+    throw optionError("keys", "must be an array of keys or patterns, or be left out");
   }
   [...keys].forEach((key, i) => void checkNonEmptyString(`keys[${i}]`, key));
 }
 
 function checkDeadLetter(deadLetter: unknown, topic: string): void {
   if (typeof deadLetter !== "string") {
-    throw new TypeError(`"deadLetter" must be the name of a topic or a function, not ${describe(deadLetter)}`);
+    throw optionError("deadLetter", `must be the name of a topic or a function, not ${describe(deadLetter)}`);
   }
   checkTopic(deadLetter);
   if (deadLetter === topic) {
-    throw new TypeError('"deadLetter" must be another topic than the one that is subscribed to');
+    throw optionError("deadLetter", "must be another topic than the one that is subscribed to");
   }
 }
 
 function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
   if (Array.isArray(partitions)) {
     if (partitions.length === 0) {
-      throw new TypeError('"partitions" must name a partition, or be left out');
+      throw optionError("partitions", "must name a partition, or be left out");
     }
     [...partitions].forEach((one, i) => void checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1));
   } else if (partitions !== undefined) {

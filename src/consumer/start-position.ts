@@ -2,13 +2,17 @@ import { offsetOfPartitions, type Position, seek } from "../admin/seek.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { DanubeError } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { isNonReliable } from "../protocol/is-non-reliable.ts";
 import { hasSubscription } from "../protocol/known-subscription.ts";
 import { getFailurePolicy, isKept, listSubscriptions } from "../wire/topic-admin.ts";
 
+const apiHint = " or createProducer({ subscriptions })";
+const details = { options: ["from"], apiHint };
 const feature: NewFeature = {
   name: '"from"',
-  instead: "without it, create the subscription before the first message, by createProducer({ subscriptions })",
+  instead: `without it, create the subscription before the first message, with \`danube subscriptions create\`${apiHint}`,
+  details,
 };
 
 /**
@@ -31,14 +35,17 @@ export async function setStartPosition(
   await askOwner(cluster, feature, name, signal, async (ask, target) => {
     const { subscriptions } = await ask(listSubscriptions, { name });
     if (await isNonReliable(brokers, target, name, { timeoutMs, signal })) {
-      throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, and keeps no messages for "from"`);
+      throw withDetails(
+        new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, and keeps no messages for "from"`),
+        details,
+      );
     }
     // Each subscription that has had a consumer has a policy, but an administrator may set one before that.
     const hasPolicy = (await ask(getFailurePolicy, { topic: name, subscription })).policy.length > 0;
     const isServed = () => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal });
     if (hasPolicy && (isKept(subscriptions, subscription) !== false || (await isServed()))) {
       const words = `the subscription ${subscription} of ${topic} exists, and keeps its place: "from" is for new ones`;
-      return events.warn("FROM_IGNORED", `${words}; admin.subscriptions.seek() moves it`);
+      return events.warn("FROM_IGNORED", `${words}; admin.subscriptions.seek() moves it`, details);
     }
     const offset = await seek(ask, name, subscription, from);
     if (typeof from === "number" && offset > from) {

@@ -3,6 +3,7 @@ import { findShape } from "../cluster/find-shape.ts";
 import type { TopicShape } from "../cluster/topic-shape.ts";
 import { DanubeError } from "../errors.ts";
 import { EndSignal } from "../lib/end-signal.ts";
+import { withDetails } from "../lib/error-details.ts";
 import type { KeyedLock } from "../lib/keyed-lock.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
@@ -101,7 +102,7 @@ export class TopicConsumers {
   async #existing(signal: AbortSignal): Promise<TopicShape> {
     const { cluster, producers, lock } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
-    const warn = (words: string) => cluster.events.warn("TOPIC_MISSING", `${topic} ${words}`);
+    const warn = (words: string) => cluster.events.warn("TOPIC_MISSING", `${topic} ${words}`, { options: ["create"] });
     const isFirst = this.#state === "opening";
     let missingSince: number | undefined;
     do {
@@ -123,13 +124,15 @@ export class TopicConsumers {
         continue;
       }
       if (isSure && isFirst) {
-        warn(`does not exist: subscribe() waits for it, ${createTimeoutMs} ms at most; "create" makes it`);
+        warn(`does not exist: waiting for it, for up to ${createTimeoutMs / 1_000} s; "create" makes it`);
       } else if (isSure) {
         warn(`was deleted: the subscription ${subscription} waits until it is created again`);
       }
       await sleep(missingPollMs, signal);
     } while (!signal.aborted);
-    throw new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist; subscribe() creates it with "create"`);
+    throw withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist; "create" makes it`), {
+      options: ["create"],
+    });
   }
 
   /** Gives the consumers that are new. */

@@ -31,9 +31,10 @@ export function watchUnsubscribedTopics(
       .then(({ target }) => subscriptionsOf(brokers, target, first, { timeoutMs: listTimeoutMs }))
       .catch(() => undefined);
     if (!listed?.length) {
-      const fix = `\`danube subscriptions create ${topic} NAME\`, or createProducer({ subscriptions: [{ name }] }), creates one before that`;
+      const apiHint = ", or createProducer({ subscriptions: [{ name }] }),";
+      const fix = `\`danube subscriptions create ${topic} NAME\`${apiHint} creates one before that`;
       const message = `${topic} is new, and nobody subscribes to it, as far as this client knows: what is published now does not come to subscriptions of later; ${fix}`;
-      events.warn("SUBSCRIPTION_MISSING", message);
+      events.warn("SUBSCRIPTION_MISSING", message, { apiHint });
     }
   }
 

@@ -1,18 +1,20 @@
+import { optionError } from "./error-details.ts";
+
 // Wrong arguments are the program's mistakes, not the broker's: TypeErrors that name the option, before any I/O.
 
 export function checkString(name: string, value: unknown): asserts value is string {
   if (typeof value !== "string") {
-    throw new TypeError(`"${name}" must be a string, not ${kindOf(value)}`);
+    throw optionError(name, `must be a string, not ${kindOf(value)}`);
   }
   if (!value.isWellFormed()) {
-    throw new TypeError(`"${name}" is not well-formed Unicode: it has half of a surrogate pair`);
+    throw optionError(name, "is not well-formed Unicode: it has half of a surrogate pair");
   }
 }
 
 export function checkNonEmptyString(name: string, value: unknown): asserts value is string {
   checkString(name, value);
   if (value === "") {
-    throw new TypeError(`"${name}" must not be empty`);
+    throw optionError(name, "must not be empty");
   }
 }
 
@@ -23,21 +25,22 @@ export function checkInteger(
   max: number = Number.MAX_SAFE_INTEGER,
 ): asserts value is number {
   if (typeof value !== "number" || !Number.isInteger(value) || value < min || value > max) {
-    throw new TypeError(
-      `"${name}" must be an integer of at least ${min}${max < Number.MAX_SAFE_INTEGER ? ` and at most ${max}` : ""}, not ${describe(value)}`,
+    throw optionError(
+      name,
+      `must be an integer of at least ${min}${max < Number.MAX_SAFE_INTEGER ? ` and at most ${max}` : ""}, not ${describe(value)}`,
     );
   }
 }
 
 export function checkBoolean(name: string, value: unknown): asserts value is boolean {
   if (typeof value !== "boolean") {
-    throw new TypeError(`"${name}" must be true or false, not ${describe(value)}`);
+    throw optionError(name, `must be true or false, not ${describe(value)}`);
   }
 }
 
 export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== "function") {
-    throw new TypeError(`"${name}" must be a function, not ${describe(value)}`);
+    throw optionError(name, `must be a function, not ${describe(value)}`);
   }
 }
 
@@ -55,7 +58,7 @@ export function checkGiven(
 
 export function checkOneOf<T extends string>(name: string, value: unknown, choices: readonly T[]): asserts value is T {
   if (!(choices as readonly unknown[]).includes(value)) {
-    throw new TypeError(`"${name}" must be one of ${quoted(choices)}, not ${describe(value)}`);
+    throw optionError(name, `must be one of ${quoted(choices)}, not ${describe(value)}`);
   }
 }
 
@@ -79,7 +82,7 @@ export function checkSignal(name: string, value: unknown): asserts value is Abor
   // Those of other realms and of polyfills are signals too.
   const { aborted, addEventListener, removeEventListener } = Object(value) as Partial<AbortSignal>;
   if (typeof aborted !== "boolean" || typeof (addEventListener && removeEventListener) !== "function") {
-    throw new TypeError(`"${name}" must be an AbortSignal, not ${describe(value)}`);
+    throw optionError(name, `must be an AbortSignal, not ${describe(value)}`);
   }
 }
 

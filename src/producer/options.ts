@@ -14,6 +14,7 @@ import {
   checkString,
   describe,
 } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import {
   checkDispatch,
   type Dispatch,
@@ -283,14 +284,14 @@ function resolveDispatch({
     dispatch = dispatchOfIntent(create.intent, dispatch);
   }
   if (subscriptions && dispatch === "non-reliable") {
-    throw new TypeError('"subscriptions" needs dispatch "reliable": brokers keep nothing for those of other topics');
+    throw optionError("subscriptions", 'needs dispatch "reliable": brokers keep nothing for those of other topics');
   }
   return { dispatch: subscriptions?.length ? "reliable" : dispatch, retention };
 }
 
 function checkSubscriptions(name: string, subscriptions: unknown): void {
   if (!Array.isArray(subscriptions)) {
-    throw new TypeError(`"${name}" must be an array, as [{ name: "billing" }], not ${describe(subscriptions)}`);
+    throw optionError(name, `must be an array, as [{ name: "billing" }], not ${describe(subscriptions)}`);
   }
   const names = new Set<string>();
   for (const [i, subscription] of subscriptions.entries()) {
@@ -301,7 +302,7 @@ function checkSubscriptions(name: string, subscriptions: unknown): void {
       checkOneOf(`${path}.type`, subscription.type, subscriptionTypes);
     }
     if (names.has(subscription.name)) {
-      throw new TypeError(`"${name}" has ${describe(subscription.name)} twice`);
+      throw optionError(name, `has ${describe(subscription.name)} twice`);
     }
     names.add(subscription.name);
   }
@@ -324,7 +325,7 @@ export function checkSendOptions(options: SendOptions): void {
   if (attributes !== undefined) {
     // What is iterable (a Map, Headers, an array) would lose its entries in silence.
     if (typeof attributes !== "object" || attributes === null || Symbol.iterator in attributes) {
-      throw new TypeError(`"attributes" must be a plain object of strings`);
+      throw optionError("attributes", "must be a plain object of strings");
     }
     for (const [attribute, value] of Object.entries(attributes)) {
       checkString("attributes: a name", attribute);

@@ -82,7 +82,13 @@ async function loadOrCreate(
 }
 
 function limitsOf({ closing }: ClientContext, { topic, createTimeoutMs, signal }: ResolvedProducerOptions): CallLimits {
-  return { name: `createProducer for ${topic}`, timeoutMs: createTimeoutMs, closing, signal };
+  return {
+    name: `createProducer for ${topic}`,
+    operation: { name: "createProducer", topic },
+    timeoutMs: createTimeoutMs,
+    closing,
+    signal,
+  };
 }
 
 function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHooks {

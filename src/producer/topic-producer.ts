@@ -3,7 +3,8 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import type { Owner } from "../cluster/ownership.ts";
-import { DanubeError } from "../errors.ts";
+import { DanubeError, topicNotFound } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { type SingleFlight, singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import type { Dispatch, ReliableDispatch } from "../protocol/dispatch.ts";
@@ -121,7 +122,7 @@ export function createTopicProducer(
   async function createOnOwner(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
     try {
       if (options.mustExist && (await findShape(cluster, topic, signal)).kind === "none") {
-        throw new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`);
+        throw topicNotFound(topic);
       }
       if (plain && !state.last && !owner.certain) {
         await refusePartitions(signal);
@@ -223,5 +224,10 @@ function explain({ error, action }: Verdict, owner: Owner | undefined, asked: Di
     // It looks like one that is being moved; the difference is only time.
     message = `${owner.topic} exists, but no broker serves it`;
   }
-  return { action, error: message ? new DanubeError(error.code, message, { cause: error }) : error };
+  return {
+    action,
+    error: message
+      ? withDetails(new DanubeError(error.code, message, { cause: error }), { options: ["dispatch"] })
+      : error,
+  };
 }

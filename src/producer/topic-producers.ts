@@ -3,6 +3,7 @@ import { findShape } from "../cluster/find-shape.ts";
 import { partitionName, type TopicShape } from "../cluster/topic-shape.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { createProducerCall } from "./create-producer-call.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducersState } from "./producer-state.ts";
@@ -113,7 +114,7 @@ async function attach(
     const like = await known?.get(signal);
     if (like && !like.dispatchIsSure && count > existing) {
       const message = `${topic} cannot grow unless "dispatch" is given: brokers of 0.4 do not tell it`;
-      throw new DanubeError("UNSUPPORTED", message);
+      throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["dispatch"] });
     }
     const all = Array.from({ length: count }, (_, i) =>
       known && i === existing - 1 ? known : one({ likely: known?.dispatch() ?? (i > 0 ? dispatch : undefined) }, i),

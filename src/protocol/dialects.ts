@@ -33,5 +33,5 @@ export const everyGeneration: CreateProtocol = (options) => {
   const dialects = createDialects(options);
   return told === undefined
     ? createDetectingProtocol({ ...options, dialects })
-    : createOneGeneration(dialects[told], `protocol: "${told}", which connect() was told; left out, it is found out`);
+    : createOneGeneration(dialects[told], `"protocol" ${told}; omit it to detect the version`);
 };

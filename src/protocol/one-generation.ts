@@ -1,4 +1,5 @@
 import { DanubeError } from "../errors.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { newest } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
@@ -17,7 +18,9 @@ export function createOneGeneration(dialect: Dialect, why: string): Protocol {
         if (!isForeign(reason) || missing || (reason as Error).cause === onlyLater) {
           throw reason;
         }
-        throw new DanubeError("PROTOCOL", `the broker does not understand ${why}`, { cause: reason });
+        throw withDetails(new DanubeError("PROTOCOL", `the broker does not understand ${why}`, { cause: reason }), {
+          options: ["protocol"],
+        });
       }
     },
     generation: () => dialect.generation,

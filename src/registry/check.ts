@@ -1,4 +1,5 @@
 import { checkBoolean, checkOneOf, checkOptions, checkString } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { schemaTypes } from "../schema/schema.ts";
 import type { CheckOptions, Compatibility, DefinitionOptions, RegisterOptions, ValidationOptions } from "./schemas.ts";
 
@@ -10,7 +11,7 @@ function checkDefinition(options: DefinitionOptions, more: readonly string[]): v
   const { type, definition } = options;
   const named = type === "avro" || type === "json_schema" || type === "protobuf";
   if (named && (definition === undefined || definition === "")) {
-    throw new TypeError(`"definition" is needed for type "${type}"`);
+    throw optionError("definition", `is needed for type "${type}"`);
   }
   if (definition !== undefined && (typeof definition !== "object" || definition === null)) {
     checkString("definition", definition);
@@ -28,7 +29,7 @@ export function checkRegisterOptions(options: RegisterOptions): void {
   checkString("description", description);
   checkString("createdBy", createdBy);
   if (!Array.isArray(tags)) {
-    throw new TypeError(`"tags" must be an array of strings`);
+    throw optionError("tags", "must be an array of strings");
   }
   for (const [i, tag] of tags.entries()) {
     checkString(`tags[${i}]`, tag);
@@ -48,7 +49,7 @@ export function checkCompatibility(compatibility: unknown): asserts compatibilit
 
 export function checkSchemaId(schemaId: unknown): asserts schemaId is bigint {
   if (typeof schemaId !== "bigint" || schemaId < 0n || schemaId >= 2n ** 64n) {
-    throw new TypeError(`"schemaId" must be a bigint of 64 bits, not ${String(schemaId)}`);
+    throw optionError("schemaId", `must be a bigint of 64 bits, not ${String(schemaId)}`);
   }
 }
 

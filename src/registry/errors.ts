@@ -27,6 +27,8 @@ const registry: readonly RegistryCall[] = [...subjects, ...topicSchema];
 // Whatever goes wrong while the registry works is INTERNAL "Failed to …: …".
 // biome-ignore format: a table, with a row a line
 const registryRows: readonly Row<RegistryCall>[] = [
+  // The embedded broker, without an optional package.
+  { calls: registry, status: Unimplemented, text: /npm install/, code: "UNSUPPORTED" },
   { calls: registry, status: Unimplemented, code: "UNSUPPORTED", hint: "brokers before 0.6 have no schema registry, and not all of later ones have all of its calls" },
   { calls: topicSchema, status: NotFound, text: /not found on this broker/i, code: "UNAVAILABLE", action: "locate" },
   { calls: topicSchema, status: FailedPrecondition, text: /no schema subject/i, code: "SCHEMA_NOT_FOUND" },

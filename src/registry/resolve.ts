@@ -1,5 +1,6 @@
 import { DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { singleFlight } from "../lib/single-flight.ts";
 import { sleep } from "../lib/sleep.ts";
 import type { Sweeper } from "../lib/sweeper.ts";
@@ -255,11 +256,12 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     if (own) {
       return own;
     }
-    const message = `${subject} exists, and no version of it has the definition that is given here; register: "evolve" adds it. ${difference(schema, newestOf)}`;
+    const message = `${subject} exists, and no version of it has the definition that is given here; set "register" to evolve to add it. ${difference(schema, newestOf)}`;
+    const details = { options: ["register"] };
     if (schema.exact) {
-      throw new DanubeError("SCHEMA_MISMATCH", message);
+      throw withDetails(new DanubeError("SCHEMA_MISMATCH", message), details);
     }
-    events.warn("SCHEMA_DIFFERS", message);
+    events.warn("SCHEMA_DIFFERS", message, details);
     return newestOf;
   }
 

@@ -3,7 +3,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { partitionName } from "../cluster/topic-shape.ts";
-import { DanubeError } from "../errors.ts";
+import { topicNotFound } from "../errors.ts";
 import { jsonable } from "../lib/bigint-json.ts";
 import type { Limits, TopicSchema } from "../protocol/dialect.ts";
 import type { Protocol } from "../protocol/protocol.ts";
@@ -64,7 +64,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
   async function namesOf(topic: string, signal: AbortSignal): Promise<string[]> {
     const shape = await findShape(cluster, topic, signal);
     if (shape.kind === "none") {
-      throw new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`);
+      throw topicNotFound(topic);
     }
     return shape.kind === "plain"
       ? [topic]

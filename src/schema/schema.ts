@@ -9,6 +9,7 @@ import {
   checkOptions,
   describe,
 } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 
 /** The type of a subject's definition, as the broker calls it. */
 export type SchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
@@ -133,7 +134,7 @@ export function checkSchemaArguments(subject: unknown, options: SchemaOptions): 
 export function checkSubject(subject: unknown): asserts subject is string {
   checkNonEmptyString("subject", subject);
   if (/^\/|\/$/.test(subject)) {
-    throw new TypeError(`"subject" must neither begin nor end with a slash, not ${describe(subject)}`);
+    throw optionError("subject", `must neither begin nor end with a slash, not ${describe(subject)}`);
   }
 }
 
@@ -147,7 +148,7 @@ function checkVersion(version: unknown): asserts version is SchemaVersion | unde
     return;
   }
   if (typeof version === "string") {
-    throw new TypeError(`"version" must be "latest", a number or { min }, not ${JSON.stringify(version)}`);
+    throw optionError("version", `must be "latest", a number or { min }, not ${JSON.stringify(version)}`);
   }
   checkInteger("version", version, 1, maxVersion);
 }
@@ -157,7 +158,7 @@ export const maxVersion = 0xffff_ffff;
 
 function checkRegister(register: unknown): void {
   if (register !== undefined && register !== false && register !== "if-missing" && register !== "evolve") {
-    throw new TypeError(`"register" must be "if-missing", "evolve" or false, not ${describe(register)}`);
+    throw optionError("register", `must be "if-missing", "evolve" or false, not ${describe(register)}`);
   }
 }
 
@@ -165,7 +166,7 @@ function checkRegister(register: unknown): void {
 export function checkSchema(schema: unknown): asserts schema is Schema<unknown, unknown> {
   const { encode, decode, prepare } = Object(schema) as Partial<Schema<unknown, unknown>>;
   if (typeof encode !== "function" || !("subject" in (schema as object))) {
-    throw new TypeError(`"schema" must be one of the library's, or an object with a "subject" and a function "encode"`);
+    throw optionError("schema", `must be one of the library's, or an object with a "subject" and a function "encode"`);
   }
   checkGiven(checkFunction, { "schema.decode": decode, "schema.prepare": prepare });
 }
@@ -191,10 +192,10 @@ export function checkRegistered(schema: Schema<never, unknown>): void {
     beforeRegistry !== undefined &&
     (beforeRegistry?.type !== "Int64" || typeof beforeRegistry.encode !== "function")
   ) {
-    throw new TypeError(`"schema.beforeRegistry" must have the type "Int64" and an "encode" function`);
+    throw optionError("schema.beforeRegistry", 'must have the type "Int64" and an "encode" function');
   }
   if (beforeRegistry?.decode !== undefined && typeof beforeRegistry.decode !== "function") {
-    throw new TypeError(`"schema.beforeRegistry.decode" must be a function`);
+    throw optionError("schema.beforeRegistry.decode", "must be a function");
   }
 }
 

@@ -1,4 +1,5 @@
 import { checkOneOf, describe } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { isWithin, type Range, type Version } from "../protocol/features.ts";
 import type { BrokerFault, BrokerOptions } from "./types.ts";
 
@@ -46,7 +47,7 @@ function askedFor(faults: BrokerOptions["faults"] = []): readonly BrokerFault[] 
   }
   if (!Array.isArray(faults)) {
     const versions = faultyVersions.map((one) => `"${one}"`).join(", ");
-    throw new TypeError(`"faults" must be one of ${versions}, or a list of names, not ${describe(faults)}`);
+    throw optionError("faults", `must be one of ${versions}, or a list of names, not ${describe(faults)}`);
   }
   for (const fault of faults) {
     checkOneOf("faults", fault, names);

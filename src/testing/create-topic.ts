@@ -1,5 +1,6 @@
 import { Schema_TypeSchema as Type } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { has } from "../protocol/features.ts";
 import { type IntentSettings, intentNames, intentOf } from "./intents.ts";
 import type { TopicRecord } from "./metadata.ts";
@@ -15,10 +16,10 @@ export function createTopic(shared: Shared, topic: string, options: NewTopicOpti
   if (options.intent !== undefined) {
     checkOneOf("intent", options.intent, intentNames);
     if (!has(version, "intents")) {
-      throw new TypeError(`"intent" is for brokers from 0.17 on: those of ${version} have none`);
+      throw optionError("intent", `is for brokers from 0.17 on: those of ${version} have none`);
     }
     if (options.dispatch !== undefined) {
-      throw new TypeError('"intent" decides about "dispatch": give one of them');
+      throw optionError("intent", 'decides about "dispatch": give one of them', "dispatch");
     }
   }
   const intent = options.intent && intentOf(options.intent);

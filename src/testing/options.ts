@@ -1,5 +1,6 @@
 import { isUnspecified, typedUrl } from "../cluster/broker-url.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions, describe } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
 import { has, type Version } from "../protocol/features.ts";
 import { resolveFaults } from "./broker-faults.ts";
 import { createRedelivery } from "./consumers/redelivery.ts";
@@ -48,18 +49,22 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   const { mode = canBeAlone && count === 1 ? "standalone" : "cluster" } = options;
   checkOneOf("mode", mode, ["standalone", "cluster"]);
   if (mode === "standalone" && !canBeAlone) {
-    throw new TypeError(`"mode" must be "cluster": brokers of ${version} are never alone`);
+    throw optionError("mode", `must be "cluster": brokers of ${version} are never alone`);
   }
   if (options.apiKeys && !has(version, "apiKeys")) {
-    throw new TypeError(`"apiKeys" are for brokers until 0.10: those of ${version} take "tokens" only`);
+    throw optionError("apiKeys", `are for brokers until 0.10: those of ${version} take "tokens" only`, "tokens");
   }
   for (const name of ["proxy", "connectUrl"] as const) {
     if (options[name] && has(version, "bareAddress")) {
-      throw new TypeError(`"${name}" is for brokers from 0.7.3 on: those of ${version} tell clients of no proxy`);
+      throw optionError(name, `is for brokers from 0.7.3 on: those of ${version} tell clients of no proxy`);
     }
   }
   if (options.proxy && options.connectUrl) {
-    throw new TypeError('"proxy" puts one in front, and "connectUrl" says where another one is: give one of them');
+    throw optionError(
+      "proxy",
+      'puts one in front, and "connectUrl" says where another one is: give one of them',
+      "connectUrl",
+    );
   }
   const urlHost = reachable(inUrls("host", host));
   const { advertisedHost, connectUrl } = options;
@@ -93,7 +98,7 @@ function inUrls(name: string, host: string): string {
   try {
     return new URL(typedUrl(`http://${isBare ? `[${host}]` : host}:1`, false)).hostname;
   } catch {
-    throw new TypeError(`"${name}" must be a host name or an IP address, not ${describe(host)}`);
+    throw optionError(name, `must be a host name or an IP address, not ${describe(host)}`);
   }
 }
 

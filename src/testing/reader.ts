@@ -3,7 +3,7 @@ import { createCluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { withinTime } from "../cluster/within-time.ts";
 import { createPartitionConsumer } from "../consumer/partition/partition-consumer.ts";
-import { DanubeError, isDanubeError } from "../errors.ts";
+import { DanubeError, isDanubeError, topicNotFound } from "../errors.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
@@ -111,7 +111,7 @@ export async function openReaderOver(
     await withinTime(cluster, limits, async (signal) => {
       const { kind } = await findShape(cluster, topic, signal);
       if (kind === "none") {
-        throw new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`);
+        throw topicNotFound(topic);
       }
       await partition.open(signal);
     });

@@ -1,3 +1,5 @@
+import { detailsOf, withDetails } from "../lib/error-details.ts";
+
 /**
  * How a call failed, in the terms that recovery needs. Every transport translates its runtime's errors into
  * these; nothing above a transport looks at a runtime's error codes.
@@ -61,4 +63,9 @@ export class CallFailure extends Error {
 /** Whether a broker said so, and not the client or the network. */
 export function isAnswer(reason: unknown): reason is CallFailure {
   return reason instanceof CallFailure && reason.kind === "status";
+}
+
+/** A copy of `failure` with another message and cause, and without its metadata. */
+export function reworded(failure: CallFailure, message: string, cause: unknown): CallFailure {
+  return withDetails(new CallFailure(failure.kind, message, { status: failure.status, cause }), detailsOf(failure));
 }

@@ -1,10 +1,10 @@
 import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
 import { connectAdmin } from "../../entries/admin.ts";
-import { accessOf, accessOptions, namedBrokers, urlsOf } from "../connection.ts";
-import { ownPortOption } from "../near-admin.ts";
+import { accessOf, accessOptions, namedBrokers, ownPortOption, urlsOf } from "../connection.ts";
 import type { Values } from "../options.ts";
 import { checked, UsageError, wholeNumber } from "../usage.ts";
+import { inFlags } from "../wording.ts";
 
 const ownOptions = {
   json: { type: "boolean", help: "print JSON" },
@@ -53,8 +53,7 @@ function connectTo(values: Values<typeof adminOptions>, timeoutMs: number | unde
       ...access,
     });
   } catch (error) {
-    const { message } = error as Error;
     const from = brokers ? "--broker" : values.admin === undefined ? "DANUBE_ADMIN_URL" : "--admin";
-    throw /^"url"/.test(message) ? new UsageError(message.replace('"url"', from)) : error;
+    throw error instanceof TypeError ? new UsageError(inFlags(error, { url: from })) : error;
   }
 }

@@ -21,7 +21,7 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
   if (assigned && (await isNonReliable(cluster.brokers, target, topicName, { timeoutMs: askMs }))) {
     const words = `${topic} exists and is not reliable, though "create" asks for that: what comes while nobody reads is lost`;
     const how = `delete it (danube topics delete ${topic}), and have its producers use dispatch: "reliable", too`;
-    cluster.events.warn("TOPIC_NOT_RELIABLE", `${words}; ${how}`);
+    cluster.events.warn("TOPIC_NOT_RELIABLE", `${words}; ${how}`, { options: ["create"] });
   }
 }
 
@@ -64,9 +64,8 @@ export function watchKeys(events: EventLog, partitions: number, options: RunOpti
 
 export function warnOfClose<T>({ inFlight, host }: Dispatcher<T>, subscription: string, timeoutMs: number): void {
   const isManual = [...inFlight].some(({ throughAt }) => throughAt !== undefined);
-  const [what, how] = isManual
-    ? ["ack() or nack() of", ""]
-    : ["the handling of", "; a loop is left by break or stop()"];
+  const what = isManual ? "ack() or nack() of" : "the handling of";
+  const apiHint = isManual ? "" : "; a loop is left by break or stop()";
   const words = `closing the subscription ${subscription} waits for ${what} ${inFlight.size} messages`;
-  host.events.warn("CLOSE_WAITS", `${words}, ${timeoutMs / 1_000} s at most${how}`);
+  host.events.warn("CLOSE_WAITS", `${words}, ${timeoutMs / 1_000} s at most${apiHint}`, { apiHint });
 }

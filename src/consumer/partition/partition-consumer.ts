@@ -4,6 +4,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { brokerUrlOf, targetKey } from "../../cluster/connection-pool.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { DanubeError } from "../../errors.ts";
+import { withDetails } from "../../lib/error-details.ts";
 import { hasConnectedConsumer } from "../../protocol/connected-consumers.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { knowsKeyShared } from "../../protocol/key-shared.ts";
@@ -54,7 +55,8 @@ class BrokerDriver implements Driver {
       // An older broker refuses the type only for a new subscription: one that is there would be shared, without a word.
       if (type === "key-shared" && !(await knowsKeyShared(brokers, owner.target, this.#limits(signal)))) {
         const words = `${owner.target.url} has no key-shared subscriptions, as brokers before 0.12`;
-        throw new DanubeError("UNSUPPORTED", `${words}: use type "exclusive" with partitions: { share, of }`);
+        const message = `${words}: use "type" exclusive, and give each process a share of the "partitions"`;
+        throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["type", "partitions"] });
       }
       return work(owner);
     };

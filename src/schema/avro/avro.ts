@@ -1,5 +1,6 @@
 import avsc from "avsc";
 import { checkBoolean, checkOneOf } from "../../lib/check.ts";
+import { withDetails } from "../../lib/error-details.ts";
 import { rejected } from "../encode.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions, type Warn } from "../schema.ts";
 import { Buffer } from "./buffer.ts";
@@ -102,7 +103,7 @@ function leftOut(subject: string, { record, field }: UnknownField): void {
   const name = JSON.stringify(field.slice(0, 100));
   warn?.(
     "FIELD_LEFT_OUT",
-    `schema ${subject}: ${record} has no field ${name}, which is left out of what is sent; "strict: true" refuses it`,
+    `schema ${subject}: ${record} has no field ${name}, which is left out of what is sent; the strict option rejects it`,
   );
 }
 
@@ -173,6 +174,8 @@ function typesOf(schema: object | string): { writer: Writer; reader: AvroType } 
     const json: unknown = typeof schema === "string" ? parseExact(schema) : schema;
     return { writer: writerOf(json), reader: readerOf(json) };
   } catch (cause) {
-    throw new TypeError(`"schema" is no Avro schema: ${(cause as Error).message}`, { cause });
+    throw withDetails(new TypeError(`"schema" is no Avro schema: ${(cause as Error).message}`, { cause }), {
+      options: ["schema"],
+    });
   }
 }

@@ -1,4 +1,5 @@
 import { checkBoolean } from "../../lib/check.ts";
+import { withDetails } from "../../lib/error-details.ts";
 import { utf8 } from "../../lib/utf8.ts";
 import { rejected } from "../encode.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "../schema.ts";
@@ -156,7 +157,9 @@ function parsedOrThrow(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new TypeError(`"schema" is not JSON: ${(cause as Error).message}`, { cause });
+    throw withDetails(new TypeError(`"schema" is not JSON: ${(cause as Error).message}`, { cause }), {
+      options: ["schema"],
+    });
   }
 }
 
@@ -179,6 +182,8 @@ async function loadCheck(definition: string): Promise<Check> {
     const complaintOf = jsonSchemaValidator(library, definition);
     return (value) => ({ value, complaint: complaintOf(value) });
   } catch (cause) {
-    throw new TypeError(`"schema" is no JSON Schema: ${(cause as Error).message}`, { cause });
+    throw withDetails(new TypeError(`"schema" is no JSON Schema: ${(cause as Error).message}`, { cause }), {
+      options: ["schema"],
+    });
   }
 }

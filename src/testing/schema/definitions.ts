@@ -104,7 +104,7 @@ async function needs<T>(name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } catch {
-    const message = `the embedded broker needs the package ${name} for this: npm install ${name}`;
+    const message = `the embedded broker needs the package ${name} for this: npm install ${name}, and start the broker again`;
     throw new ConnectError(message, Code.Unimplemented);
   }
 }

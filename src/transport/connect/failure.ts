@@ -1,8 +1,10 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { withDetails } from "../../lib/error-details.ts";
 import { CallFailure } from "../call-failure.ts";
 import { findCause, isForbidden, notHttp2Hint } from "../error-causes.ts";
 import { plainWords } from "../error-words.ts";
 import { byHttpStatus, failureByStatus, redirectTo, statusFailure } from "../grpc/status.ts";
+import { inadequateSecurity } from "../http2/error-code.ts";
 
 // One translation for every transport that is built on Connect. Codes alone do not tell what happened: a broker
 // that dies in the middle of a call shows as CANCELED, just as the caller's own abort does, and a refused stream
@@ -58,7 +60,13 @@ export function toCallFailure(reason: unknown, facts: CallFacts): CallFailure {
   }
   // A lost connection ends its calls in the same words.
   if (facts.connected && /stream closed with error code/i.test(plainWords(reason))) {
-    return new CallFailure("reset", `${facts.url} broke the call off: ${text}`, { cause: reason });
+    const failure = new CallFailure("reset", `${facts.url} broke the call off: ${text}`, { cause: reason });
+    // Node and connect-node report the code only as text. No other one changes what happens next.
+    return withDetails(failure, /INADEQUATE_SECURITY/.test(text) ? { resetCode: inadequateSecurity } : undefined);
+  }
+  // Connect reports this as INVALID_ARGUMENT, as if the caller were to blame.
+  if (facts.connected && text.includes("incomplete envelope")) {
+    return new CallFailure("garbled", `${facts.url} ended its answer within a message`);
   }
   return (
     notGrpc(error, facts) ??

@@ -1,5 +1,6 @@
 import { checkNonEmptyString, checkString } from "../../lib/check.ts";
 import { isBytes } from "../../lib/cross-realm.ts";
+import { optionError } from "../../lib/error-details.ts";
 import type { TlsOptions, TlsSettings } from "../transport-options.ts";
 
 export const tlsNames: readonly (keyof TlsOptions)[] = ["ca", "cert", "key", "passphrase", "serverName"];
@@ -12,17 +13,17 @@ export function checkTls(tls: TlsSettings): void {
     const isPem = (one: unknown) => (typeof one === "string" && one !== "") || isBytes(one);
     // With an empty list Bun goes by its own authorities.
     if (value !== undefined && typeof value !== "function" && (values.length === 0 || !values.every(isPem))) {
-      throw new TypeError(`"tls.${name}" must be the PEM itself, a string or bytes, and not empty`);
+      throw optionError(`tls.${name}`, "must be the PEM itself, a string or bytes, and not empty");
     }
   }
   if ((tls.cert === undefined) !== (tls.key === undefined)) {
-    throw new TypeError(`"tls.cert" and "tls.key" go together`);
+    throw optionError("tls.cert", 'and "tls.key" go together', "tls.key");
   }
   const { passphrase, serverName } = tls;
   if (passphrase !== undefined && typeof passphrase !== "function") {
     checkString("tls.passphrase", passphrase);
     if (tls.key === undefined) {
-      throw new TypeError(`"tls.passphrase" is that of "tls.key", which is missing`);
+      throw optionError("tls.passphrase", 'is that of "tls.key", which is missing', "tls.key");
     }
   }
   if (serverName !== undefined && typeof serverName !== "function") {

@@ -1,3 +1,4 @@
+import { withDetails } from "../../lib/error-details.ts";
 import { runtimeVersion } from "../../lib/runtime-version.ts";
 import { CallFailure } from "../call-failure.ts";
 import { findCause, isForbidden, messageOf } from "../error-causes.ts";
@@ -23,8 +24,12 @@ export function dialFailure(url: string, reason: unknown): CallFailure {
     return runtimeFailure(url, reason);
   }
   return url.startsWith("https:") && !isNetwork
-    ? new CallFailure("untrusted", `TLS with ${url} failed: ${text}${tlsHint(text)}`, { cause: reason })
-    : new CallFailure("unreachable", `cannot connect to ${url}: ${text}`, { cause: reason });
+    ? withDetails(new CallFailure("untrusted", `TLS with ${url} failed: ${text}${tlsHint(text)}`, { cause: reason }), {
+        options: ["tls.ca"],
+      })
+    : withDetails(new CallFailure("unreachable", `cannot connect to ${url}: ${text}`, { cause: reason }), {
+        unreachableUrl: url,
+      });
 }
 
 /** Classifies an error on an open connection. `hasReceived`: whether the peer has sent any data on it. */

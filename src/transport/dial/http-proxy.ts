@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { kindOf } from "../../lib/check.ts";
+import { optionError, withDetails } from "../../lib/error-details.ts";
 import { CallFailure } from "../call-failure.ts";
 import { plainWords } from "../error-words.ts";
 import { permissionDenial } from "./failure.ts";
@@ -17,7 +18,7 @@ export interface HttpProxy {
 /** Reads the option "proxy". Throws a `TypeError` that repeats no password. */
 export function readProxy(given: unknown): HttpProxy {
   const wrong = (why: string) =>
-    new TypeError(`"proxy" must be http://host:port or http://user:password@host:port${why}`);
+    optionError("proxy", `must be http://host:port or http://user:password@host:port${why}`);
   if (typeof given !== "string") {
     throw wrong(`, not ${kindOf(given)}`);
   }
@@ -57,7 +58,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text.replace(/%(?![0-9a-f]{2})/gi, "%25"));
   } catch {
-    throw new TypeError(`"proxy" has a user or a password that is no percent-encoded UTF-8`);
+    throw optionError("proxy", "has a user or a password that is no percent-encoded UTF-8");
   }
 }
 
@@ -126,7 +127,10 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
 function refusal(through: string, status: number): CallFailure {
   const said = `${through} answered HTTP ${status}`;
   if (status === 407) {
-    return new CallFailure("forbidden", `${said}: it wants a user and a password, or other ones, in "proxy"`);
+    return withDetails(
+      new CallFailure("forbidden", `${said}: it wants a user and a password, or other ones, in "proxy"`),
+      { httpStatus: status },
+    );
   }
   if (status === 401 || status === 403) {
     return new CallFailure("forbidden", `${said}: it does not allow this`);

@@ -1,4 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { optionError } from "../../lib/error-details.ts";
 import { isRuntimeBefore } from "../../lib/runtime-version.ts";
 import { plainWords } from "../error-words.ts";
 import type { TlsOptions } from "../transport-options.ts";
@@ -24,11 +25,13 @@ export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, Name | 
   const { secret, pem } = key === undefined ? { secret: undefined, pem: undefined } : privateKey(key, passphrase);
   const [own, ...others] = chain.map(({ certificate }) => certificate);
   if (canMatchKeys && own && secret && !own.checkPrivateKey(secret)) {
-    throw new TypeError(
-      others.some((other) => other.checkPrivateKey(secret))
-        ? `"tls.cert" must begin with the certificate of "tls.key"; those of authorities come behind it`
-        : `"tls.key" is not the key of "tls.cert"`,
-    );
+    throw others.some((other) => other.checkPrivateKey(secret))
+      ? optionError(
+          "tls.cert",
+          'must begin with the certificate of "tls.key"; those of authorities come behind it',
+          "tls.key",
+        )
+      : optionError("tls.key", 'is not the key of "tls.cert"', "tls.cert");
   }
   return {
     ...(ca !== undefined && { ca: [ca].flat().map((one) => joined(certificates("ca", one))) }),
@@ -58,7 +61,7 @@ function certificates(name: Name, value: string | Uint8Array): Certificate[] {
   }
   // A bundle of authorities may have some that this runtime does not know how to read.
   if (found.length === 0 || (reason !== undefined && name === "cert")) {
-    throw new TypeError(`"tls.${name}" has a certificate that cannot be read: ${plainWords(reason)}`);
+    throw optionError(`tls.${name}`, `has a certificate that cannot be read: ${plainWords(reason)}`);
   }
   return found;
 }
@@ -67,31 +70,30 @@ function privateKey(value: string | Uint8Array, passphrase: string | undefined):
   const [key = ""] = blocks("key", value, /PRIVATE KEY$/, "private key");
   const locked = /^-----BEGIN ENCRYPTED |^Proc-Type: *4, *ENCRYPTED/m.test(key);
   if (!locked) {
-    return { secret: read(() => createPrivateKey(key), `"tls.key" cannot be read`), pem: key };
+    return { secret: readKey(() => createPrivateKey(key), "cannot be read"), pem: key };
   }
   if (passphrase === undefined) {
-    throw new TypeError(`"tls.key" is encrypted, and "tls.passphrase" is missing`);
+    throw optionError("tls.key", 'is encrypted, and "tls.passphrase" is missing', "tls.passphrase");
   }
-  const secret = read(
+  const secret = readKey(
     () => createPrivateKey({ key, passphrase }),
-    `"tls.key" cannot be opened with "tls.passphrase"`,
+    'cannot be opened with "tls.passphrase"',
     "this runtime does not know how it is encrypted; openssl pkcs8 -topk8 -v2 aes-256-cbc does it as all do",
   );
   return {
     secret,
-    pem: read(() => secret.export({ type: "pkcs8", format: "pem" }) as string, `"tls.key" cannot be unlocked`),
+    pem: readKey(() => secret.export({ type: "pkcs8", format: "pem" }) as string, "cannot be unlocked"),
   };
 }
 
 /** `unknown`: what it is when the words are not about a wrong passphrase. */
-function read<T>(work: () => T, complaint: string, unknown?: string): T {
+function readKey<T>(work: () => T, problem: string, unknown?: string): T {
   try {
     return work();
   } catch (error) {
     const text = plainWords(error);
-    throw new TypeError(
-      `${complaint}: ${unknown === undefined || /decrypt/i.test(text) ? text : `${unknown} (${text})`}`,
-    );
+    const reason = unknown === undefined || /decrypt/i.test(text) ? text : `${unknown} (${text})`;
+    throw optionError("tls.key", `${problem}: ${reason}`, "tls.passphrase");
   }
 }
 
@@ -100,11 +102,11 @@ function blocks(name: Name, value: string | Uint8Array, kind: RegExp, wanted: st
   const text = typeof value === "string" ? value : new TextDecoder().decode(value);
   const all = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----[ \t]*\r?\n.*?\n[ \t]*-----END \1-----/gs)];
   if (all.length === 0) {
-    throw new TypeError(`"tls.${name}" must be the PEM itself, and ${whyNot(text)}`);
+    throw optionError(`tls.${name}`, `must be the PEM itself, and ${whyNot(text)}`);
   }
   const found = all.filter(([, label = ""]) => kind.test(label));
   if (found.length === 0) {
-    throw new TypeError(`"tls.${name}" must be a ${wanted}, and this is a ${all[0]?.[1]}`);
+    throw optionError(`tls.${name}`, `must be a ${wanted}, and this is a ${all[0]?.[1]}`);
   }
   return found.map(([block]) => `${block.replace(/^[ \t]+|[ \t\r]+$/gm, "")}\n`);
 }

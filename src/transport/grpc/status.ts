@@ -1,3 +1,4 @@
+import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import * as Code from "../../wire/code.ts";
 import { CallFailure } from "../call-failure.ts";
 
@@ -72,12 +73,15 @@ export function byHttpStatus(url: string, http: number, answer: HttpAnswer): Cal
   const status = byHttp[http] ?? Code.Unknown;
   const kind = ofProxies.includes(status) ? "status" : "garbled";
   const words = `${url} answered with HTTP ${http}${said ? ` (${said})` : ""} instead of ${wanted}`;
-  return new CallFailure(kind, kind === "garbled" && hint ? `${words}; ${hint}` : words, { status, cause });
+  return withDetails(
+    new CallFailure(kind, kind === "garbled" && hint ? `${words}; ${hint}` : words, { status, cause }),
+    { httpStatus: http },
+  );
 }
 
-/** Whether a failure is one of {@link byHttpStatus}. */
-export function isHttpAnswer({ message }: CallFailure): boolean {
-  return message.includes(" answered with HTTP ");
+/** Whether a proxy or another HTTP server responded in place of a broker. */
+export function isHttpAnswer(failure: CallFailure): boolean {
+  return detailsOf(failure).httpStatus !== undefined;
 }
 
 /** What is said of an answer's `location`, without what in it may be a secret. */

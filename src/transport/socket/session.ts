@@ -1,3 +1,4 @@
+import { withDetails } from "../../lib/error-details.ts";
 import { createEventLoopRef } from "../../lib/event-loop-ref.ts";
 import { nextMicrotask } from "../../lib/next-microtask.ts";
 import { delay } from "../../lib/sleep.ts";
@@ -175,7 +176,9 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
       return new CallFailure(how, hint, { cause: failure });
     }
     return kind === "reset"
-      ? new CallFailure("reset", `${url} broke the call off: ${named}`, { cause: failure })
+      ? withDetails(new CallFailure("reset", `${url} broke the call off: ${named}`, { cause: failure }), {
+          resetCode: failure.code,
+        })
       : new CallFailure("lost", `the connection to ${url} was lost: ${named}`, { cause: failure });
   }
 

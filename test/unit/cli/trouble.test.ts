@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { tellTrouble } from "../../../src/cli/trouble.ts";
 import { DanubeError } from "../../../src/entries/main.ts";
 import type { DanubeEvent } from "../../../src/events.ts";
+import { withDetails } from "../../../src/lib/error-details.ts";
 
 const url = "http://127.0.0.1:1";
 const retrying = (
@@ -44,5 +45,7 @@ test("nothing of failures that pass, nor of those that a broker answered with", 
 
 test("other warnings, in the command's words", () => {
   const message = 'Give all brokers in "brokers"';
-  expect(told({ type: "warning", code: "AMBIGUOUS_OWNER", message })).toEqual(["Give all brokers by --broker"]);
+  expect(told(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] }))).toEqual([
+    "Give all brokers in --broker",
+  ]);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { checked, duration, oneOf, parse, UsageError, wholeNumber } from "../../../src/cli/usage.ts";
 import { DanubeError } from "../../../src/errors.ts";
+import { optionError } from "../../../src/lib/error-details.ts";
 import { rejection, thrown } from "../support/outcomes.ts";
 
 describe("parse", () => {
@@ -75,9 +76,9 @@ describe("checked", () => {
   test("what the library says about arguments is about the command line", async () => {
     const complaints = [
       () => {
-        throw new TypeError('"topic" must be');
+        throw optionError("topic", "must be");
       },
-      () => Promise.reject(new TypeError('"topic" must be')),
+      () => Promise.reject(optionError("topic", "must be")),
     ];
     for (const work of complaints) {
       const error = await rejection(checked(work));

@@ -1,74 +1,127 @@
-import { expect, test } from "vitest";
-import { inArguments, inFlags } from "../../../src/cli/wording.ts";
-import { connect } from "../../../src/entries/main.ts";
-import { thrown } from "../support/outcomes.ts";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { inFlags } from "../../../src/cli/wording.ts";
+import { checkTopic } from "../../../src/cluster/topic-name.ts";
+import { type ConnectOptions, connect, DanubeError, type WarningEvent } from "../../../src/entries/main.ts";
+import { startBroker } from "../../../src/entries/testing.ts";
+import { optionError, withDetails } from "../../../src/lib/error-details.ts";
+import { rejection, thrown } from "../support/outcomes.ts";
 
-/** What the library says of wrong options, and what is said here. */
-const complaint = (options: Parameters<typeof connect>[0]) =>
-  inArguments((thrown(() => connect(options)) as Error).message);
+const complaint = (options: Parameters<typeof connect>[0]) => inFlags(thrown(() => connect(options)) as Error);
 
-test("arguments of the library are those of the command line", () => {
+test("invalid options are reported as flags", () => {
   const remote = "http://danube.invalid:6650";
   expect(complaint({ brokers: remote, token: "t" })).toBe(
-    `the token would be sent to ${remote} without TLS: write https://, or add --allow-insecure`,
+    `the token would be sent to ${remote} without TLS: write https://, or set --allow-insecure`,
   );
-  expect(complaint({ brokers: remote, apiKey: "t" })).toMatch(/^--api-key would be sent .* add --allow-insecure$/);
+  expect(complaint({ brokers: remote, apiKey: "t" })).toMatch(/^--api-key would be sent .* set --allow-insecure$/);
   expect(complaint({ brokers: remote, tls: {} })).toBe(
-    `TLS files are given, and ${remote} is without TLS: write https://`,
+    `TLS is given, and ${remote} in --broker says that there is none: write https://`,
   );
-  expect(complaint({ brokers: "https://x", tls: { cert: "x" } })).toMatch(/--tls-cert/);
+  expect(complaint({ brokers: "https://x", tls: { cert: "x" } })).toBe("--tls-cert and --tls-key go together");
+  expect(complaint({ brokers: "https://x", tls: { serverName: "" } })).toMatch(/^--tls-server-name must/);
+  expect(complaint({ brokers: "https://x", tls: { passphrase: "x" } })).toMatch(
+    /^\$DANUBE_TLS_PASSPHRASE .* --tls-key/,
+  );
   expect(complaint({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
 });
 
-test("a topic that lacks its namespace, or the slash before it", () => {
-  const wrong = (topic: string) =>
-    `"topic" must be /namespace/topic, of letters, digits, "_", "-" and ".", not "${topic}"`;
-  expect(inArguments(wrong("orders"))).toBe("TOPIC must be /namespace/topic; is /default/orders meant?");
-  expect(inArguments(wrong("/orders"))).toContain("is /default/orders meant?");
-  expect(inArguments(wrong("shop/orders"))).toContain("is /shop/orders meant?");
-  expect(inArguments(wrong("iot/sensors/temp.c"))).toContain("is /iot/sensors/temp.c meant?");
-  for (const topic of ["/a//c", "a/b/", "../a", "a b"]) {
-    expect(inArguments(wrong(topic))).toBe(wrong(topic).replace('"topic"', "TOPIC"));
+test("a value from the environment is reported with its variable", () => {
+  expect(inFlags(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
+    "DANUBE_URL must not be empty",
+  );
+});
+
+test("suggests a topic name with a namespace and a leading slash", () => {
+  const wrong = (topic: string) => inFlags(thrown(() => checkTopic(topic)) as Error);
+  expect(wrong("orders")).toBe("TOPIC must be /namespace/topic; is /default/orders meant?");
+  expect(wrong("/orders")).toContain("is /default/orders meant?");
+  expect(wrong("shop/orders")).toContain("is /shop/orders meant?");
+  expect(wrong("iot/sensors/temp.c")).toContain("is /iot/sensors/temp.c meant?");
+  for (const topic of ["/a//c", "a/b/", "../a", "a b", "/default/a-part-1"]) {
+    expect(wrong(topic)).toMatch(/^TOPIC must be \/namespace\/topic, of letters/);
   }
 });
 
-test("a topic that is not there can be made by another command", () => {
-  expect(inFlags("/default/a does not exist")).toBe("/default/a does not exist; danube topics create makes it");
-  const elsewhere = '/default/a does not exist; subscribe() creates it with "create"';
-  expect(inFlags(elsewhere)).toBe("/default/a does not exist; --create makes it");
+test("follows the details of an error, whatever its message says", () => {
+  const cause = withDetails(new Error('reworded: try "mapBrokerUrl" or call()'), {
+    options: ["mapBrokerUrl"],
+    apiHint: " or call()",
+  });
+  const outer = new DanubeError("UNAVAILABLE", `outer: ${cause.message}`, { cause: new AggregateError([cause]) });
+  expect(inFlags(outer)).toBe("outer: reworded: try --map-broker");
 });
 
-test("warnings and errors name options that there are", () => {
-  expect(inFlags('/default/t does not exist: subscribe() waits for it, 60000 ms at most; "create" makes it')).toBe(
-    "/default/t does not exist: waiting for it, for up to 60 s; --create makes it",
-  );
-  expect(inFlags('/default/t is not reliable, though "create" asks for that')).toMatch(/though --create asks/);
-  expect(inFlags('use type "exclusive" with partitions: { share, of }')).toBe("use --type exclusive with --partition");
-  expect(inFlags("use https:// or set allowInsecure")).toBe("use https:// or add --allow-insecure");
-  expect(inFlags('cannot grow unless "dispatch" is given')).toMatch(/--reliable or --non-reliable/);
-  expect(inFlags('protocol: "0.4", which connect() was told; left out, it is found out')).toBe(
-    "--protocol 0.4; left out, it is found out",
-  );
-  expect(inFlags('TLS with https://x failed: self-signed; is its authority in "tls.ca"?')).toContain("in --tls-ca?");
-});
-
-test("time that is over is told without the library's functions", () => {
-  expect(inFlags("createProducer for /default/t: not done within 5000 ms: nothing has answered yet")).toBe(
-    "no way to send to /default/t within 5000 ms: nothing has answered yet",
-  );
-  expect(inFlags("subscribe to /default/t: not done within 5000 ms: x")).toBe(
-    "not subscribed to /default/t within 5000 ms: x",
-  );
-});
-
-test("a broker that lacks a package has to be started again", () => {
-  const told =
-    "the embedded broker needs the package avsc for this: npm install avsc; brokers before 0.6 have no schema registry";
-  expect(inFlags(told)).toMatch(/: npm install (-g )?avsc, and start the broker again$/);
-});
-
-test("what others have written stays as it is", () => {
-  for (const text of ['"name" must be a string, at /name', 'no field "partitions" in "R"']) {
-    expect(inFlags(text)).toBe(text);
+test("leaves messages without details unchanged", () => {
+  for (const text of ['"name" must be a string, at /name', 'no field "partitions" in "R"', '"from" is missing']) {
+    expect(inFlags(new TypeError(text))).toBe(text);
   }
+});
+
+describe("errors and warnings of a running client", async () => {
+  const broker = await startBroker();
+  afterAll(broker.close);
+
+  function start(options: Partial<ConnectOptions> = {}) {
+    const warnings: string[] = [];
+    const onEvent = (event: { type: string }) =>
+      event.type === "warning" && warnings.push(inFlags(event as WarningEvent));
+    const danube = connect({ brokers: broker.urls, onEvent, ...options });
+    onTestFinished(() => danube.close());
+    return { danube, warnings };
+  }
+
+  const failure = async (call: Promise<unknown>) => inFlags((await rejection(call)) as Error);
+
+  test("a missing topic", async () => {
+    const { danube, warnings } = start({ createTimeoutMs: 2_000 });
+    expect(await failure(danube.createProducer({ topic: "/default/a", create: false }))).toBe(
+      "/default/a does not exist; danube topics create makes it",
+    );
+    expect(await failure(danube.subscribe({ topic: "/default/a", subscription: "s" }))).toBe(
+      "/default/a does not exist; --create makes it",
+    );
+    expect(warnings).toEqual(["/default/a does not exist: waiting for it, for up to 2 s; --create makes it"]);
+  });
+
+  test("a different dispatch", async () => {
+    const { danube, warnings } = start();
+    const topic = "/default/b";
+    await broker.createTopic(topic, { dispatch: "non-reliable" });
+    expect(await failure(danube.createProducer({ topic, dispatch: "reliable" }))).toContain(
+      "leave --reliable or --non-reliable out",
+    );
+    await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
+    await expect.poll(() => warnings).toEqual([expect.stringContaining("though --create asks")]);
+  });
+
+  test("a new topic without subscriptions", async () => {
+    const { danube, warnings } = start();
+    await (await danube.createProducer({ topic: "/default/c", dispatch: "reliable" })).send("x");
+    await expect.poll(() => warnings).toEqual([expect.stringMatching(/create \/default\/c NAME` creates one/)]);
+  });
+
+  test("a feature that the brokers lack", async () => {
+    await broker.createTopic("/default/d", { dispatch: "reliable" });
+    expect(
+      await failure(start().danube.subscribe({ topic: "/default/d", subscription: "s", from: "beginning" })),
+    ).toMatch(/^--from needs Danube 0.17 .*`danube subscriptions create`$/);
+  });
+
+  test("a wrong protocol version", async () => {
+    expect(await failure(start({ protocol: "0.4" }).danube.createProducer({ topic: "/default/e" }))).toContain(
+      "--protocol 0.4; omit it",
+    );
+  });
+
+  test("timeouts", async () => {
+    const stopped = await startBroker();
+    await stopped.close();
+    const { danube } = start({ brokers: stopped.urls, createTimeoutMs: 200 });
+    expect(await failure(danube.createProducer({ topic: "/default/t" }))).toMatch(
+      /^no way to send to \/default\/t within 200 ms: /,
+    );
+    expect(await failure(danube.subscribe({ topic: "/default/t", subscription: "s" }))).toMatch(
+      /^not subscribed to \/default\/t within 200 ms: /,
+    );
+  });
 });

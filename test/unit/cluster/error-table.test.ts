@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { Action, Verdict } from "../../../src/cluster/error-table.ts";
 import { type ConsumerCall, judgeConsumer } from "../../../src/consumer/consumer-errors.ts";
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../../src/errors.ts";
+import { type ErrorDetails, withDetails } from "../../../src/lib/error-details.ts";
 import { judgeRegistry } from "../../../src/registry/errors.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { allRpcs, type Rpc } from "../../errors/row.ts";
@@ -72,22 +73,26 @@ describe("other calls, and words that may stand alone", () => {
 });
 
 describe("no answer: a failure on the way", () => {
-  // The outcome is that of a message.
-  test.each<[FailureKind, string, DanubeErrorCode, Action, SendOutcome]>([
-    ["unreachable", "", "UNAVAILABLE", "locate", "not-sent"],
-    ["silent", "", "UNAVAILABLE", "locate", "unknown"],
-    ["refused", "", "UNAVAILABLE", "repeat", "not-sent"],
-    ["lost", "", "UNAVAILABLE", "locate", "unknown"],
-    ["reset", "", "UNAVAILABLE", "again", "unknown"],
-    ["deadline", "", "TIMEOUT", "locate", "unknown"],
-    ["aborted", "", "CANCELED", "fail", "unknown"],
-    ["untrusted", "", "PROTOCOL", "fail", "not-sent"],
-    ["forbidden", "the proxy answered HTTP 407", "UNAUTHENTICATED", "fail", "not-sent"],
-    ["forbidden", "the proxy answered HTTP 403", "PERMISSION_DENIED", "fail", "not-sent"],
-    ["garbled", "", "PROTOCOL", "fail", "unknown"],
-  ])("%s, %s", (kind, text, code, action, outcome) => {
+  // The outcome is that of a message. The text of the failure has no effect.
+  test.each<[FailureKind, ErrorDetails, DanubeErrorCode, Action, SendOutcome]>([
+    ["unreachable", {}, "UNAVAILABLE", "locate", "not-sent"],
+    ["silent", {}, "UNAVAILABLE", "locate", "unknown"],
+    ["refused", {}, "UNAVAILABLE", "repeat", "not-sent"],
+    ["lost", {}, "UNAVAILABLE", "locate", "unknown"],
+    ["reset", {}, "UNAVAILABLE", "again", "unknown"],
+    ["reset", { resetCode: 12 }, "PERMISSION_DENIED", "fail", "unknown"],
+    ["deadline", {}, "TIMEOUT", "locate", "unknown"],
+    ["aborted", {}, "CANCELED", "fail", "unknown"],
+    ["untrusted", {}, "PROTOCOL", "fail", "not-sent"],
+    ["forbidden", { httpStatus: 407 }, "UNAUTHENTICATED", "fail", "not-sent"],
+    ["forbidden", {}, "PERMISSION_DENIED", "fail", "not-sent"],
+    ["garbled", {}, "PROTOCOL", "fail", "unknown"],
+  ])("%s, %o", (kind, details, code, action, outcome) => {
     for (const call of allCalls) {
-      const { error, ...verdict } = judge(call, new CallFailure(kind, text));
+      const { error, ...verdict } = judge(
+        call,
+        withDetails(new CallFailure(kind, "HTTP 407 INADEQUATE_SECURITY"), details),
+      );
       expect({ call, code: error.code, outcome: error.outcome, ...verdict }).toEqual({
         ...{ call, code, action },
         outcome: call === "SendMessage" ? outcome : undefined,

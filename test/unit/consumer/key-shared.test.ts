@@ -89,7 +89,7 @@ test("a topic that moves is followed, again and again", async () => {
 
 test('"keys" is for key-shared subscriptions, and an array of texts', async () => {
   const { subscribe } = client(await start());
-  await expect(subscribe({ type: "shared", keys: ["a"] })).rejects.toThrow(/"keys" needs type "key-shared"/);
+  await expect(subscribe({ type: "shared", keys: ["a"] })).rejects.toThrow(/"keys" requires "type" to be key-shared/);
   for (const keys of ["a", [], [""], [1]]) {
     await expect(subscribe({ keys: keys as string[] })).rejects.toThrow(TypeError);
   }

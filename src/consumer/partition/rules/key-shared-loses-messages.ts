@@ -33,8 +33,9 @@ export class KeySharedLosesMessages implements Rule {
     if (!this.#hasWarned && offsetOf(message) > 0) {
       this.#hasWarned = true;
       const words = `the subscription ${options.subscription} of the reliable topic ${options.topic} is key-shared: brokers up to 0.18 lose messages of it, or hold them back`;
-      const how = 'type "exclusive" with partitions: { share, of } keeps the order of keys without that';
-      driver.events.warn("KEY_SHARED_UNRELIABLE", `${words}; ${how}`);
+      const how =
+        '"type" exclusive, with a share of the "partitions" for each process, keeps the order of keys without that';
+      driver.events.warn("KEY_SHARED_UNRELIABLE", `${words}; ${how}`, { options: ["type", "partitions"] });
     }
   }
 
