@@ -12,3 +12,7 @@ plugins:
       # The generated files run unbuilt on Node, Deno and Bun: .ts specifiers, no enum syntax.
       - import_extension=ts
       - erasable_syntax=true
+  - local: [node, scripts/protoc-gen-wire.ts]
+    out: gen
+    opt:
+      - target=ts

@@ -1,5 +1,5 @@
 import type { Dispatch, Intent } from "../protocol/dispatch.ts";
-import type { BrokerDiagnosis } from "../wire/topic-admin.ts";
+import type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
 import type { Position } from "./seek.ts";
 
 /**

@@ -1,9 +1,10 @@
 // The calls of Danube 0.17 about the messages that reliable topics keep.
 
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { explainConsumerStall } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { explainConsumerStall, getTimeRange } from "../wire/topic-admin.ts";
+import { timeRangeOf, toDiagnosis } from "../protocol/topic-admin.ts";
 import type { AdminSubscriptions, AdminTopics, PeekedMessage, ReplayResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
@@ -64,7 +65,7 @@ export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | 
     },
     async timeRange(name) {
       const ranges = (await logsOf(calls, name)).map(async ({ topic, ask }) => {
-        const { hasMessages, first, last, firstAt, lastAt } = await ask(getTimeRange, { name: topic });
+        const { hasMessages, first, last, firstAt, lastAt } = await timeRangeOf(ask, topic);
         const end = (offset: number, time: number) =>
           hasMessages ? { offset, publishedAt: publishTimeOf(time) } : undefined;
         return { topic, first: end(first, firstAt), last: end(last, lastAt) };
@@ -79,7 +80,10 @@ export function createSubscriptionMoves(
 ): Pick<AdminSubscriptions, "explain" | "seek" | "replayDeadLetters"> {
   const diagnose = (parts: readonly OwnedPart[], subscription: string) =>
     Promise.all(
-      parts.map(async ({ topic, ask }) => ({ topic, ...(await ask(explainConsumerStall, { topic, subscription })) })),
+      parts.map(async ({ topic, ask }) => ({
+        topic,
+        ...toDiagnosis(await ask(explainConsumerStall, { topic, subscription })),
+      })),
     );
 
   async function deadLettersOf(topic: string, subscription: string): Promise<string> {
@@ -99,7 +103,7 @@ export function createSubscriptionMoves(
     limit: number,
   ): Promise<ReplayResult> {
     // Messages that fail again are added meanwhile.
-    const { hasMessages, first, last } = await ask(getTimeRange, { name: dlqTopic });
+    const { hasMessages, first, last } = await timeRangeOf(ask, dlqTopic);
     const result = { topic, replayed: 0, next: Math.max(from, first) };
     while (hasMessages && result.next <= last && result.replayed < limit) {
       const maxMessages = Math.min(pageSize, limit - result.replayed, last + 1 - result.next);

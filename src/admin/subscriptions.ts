@@ -7,8 +7,8 @@ import {
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
+import { isKept } from "../protocol/topic-admin.ts";
 import type { Plain } from "../wire/message.ts";
-import { isKept } from "../wire/topic-admin.ts";
 import type { AdminSubscriptions, FailurePolicy } from "./admin.ts";
 import { adminAddressOf, registeredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";

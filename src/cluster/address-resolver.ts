@@ -1,9 +1,8 @@
-import type { TopicLookupResponse } from "../../gen/danube/danube_api_pb.ts";
+import type { TopicLookupResponse } from "../../gen/danube/danube_api_wire.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { printable } from "../lib/printable.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
 import { CallFailure } from "../transport/call-failure.ts";
-import type { Plain } from "../wire/message.ts";
 import { isSameHost, normaliseUrl, typedUrl } from "./broker-url.ts";
 import { directTarget, type Target, targetKey } from "./connection-pool.ts";
 
@@ -22,7 +21,7 @@ export interface AddressResolverOptions {
 }
 
 /** What a broker says of where a topic is. */
-export type AdvertisedAddress = Pick<Plain<TopicLookupResponse>, "connectUrl" | "brokerUrl" | "proxy">;
+export type AdvertisedAddress = Pick<TopicLookupResponse, "connectUrl" | "brokerUrl" | "proxy">;
 
 /** Makes addresses to dial of what brokers say. */
 export interface AddressResolver {

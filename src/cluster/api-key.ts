@@ -1,5 +1,5 @@
+import { authenticate } from "../../gen/danube_0_4/danube_api_wire.ts";
 import { CallFailure, isAnswer } from "../transport/call-failure.ts";
-import { authenticate } from "../wire/danube.ts";
 import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import type { ExpiringToken } from "./credentials.ts";

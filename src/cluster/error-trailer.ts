@@ -1,17 +1,14 @@
-import type { ErrorMessage } from "../../gen/danube_0_4/danube_api_pb.ts";
+import { ErrorMessage, ErrorType } from "../../gen/danube_0_4/danube_api_wire.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import { errorMessage } from "../wire/danube.ts";
-import { ErrorInvalidTopicName, ErrorServiceNotReady, ErrorTopicNotFound } from "../wire/enums.ts";
-import type { Plain } from "../wire/message.ts";
 
 const trailer = "error-message-bin";
 
 /** What the kinds are to later brokers, where the status alone says something else. */
 const codes: Readonly<Record<number, number>> = {
-  [ErrorInvalidTopicName]: Code.InvalidArgument,
-  [ErrorTopicNotFound]: Code.NotFound,
-  [ErrorServiceNotReady]: Code.Unavailable,
+  [ErrorType.INVALID_TOPIC_NAME]: Code.InvalidArgument,
+  [ErrorType.TOPIC_NOT_FOUND]: Code.NotFound,
+  [ErrorType.SERVICE_NOT_READY]: Code.Unavailable,
 };
 
 /**
@@ -36,10 +33,10 @@ function withoutTrailer({ status, message }: CallFailure): number | undefined {
 }
 
 /** What is no such message says nothing. */
-function decoded(value: string): Plain<ErrorMessage> | undefined {
+function decoded(value: string): ErrorMessage | undefined {
   try {
     const bytes = Uint8Array.from(atob(value), (char) => char.charCodeAt(0));
-    return errorMessage.decode(bytes);
+    return ErrorMessage.decode(bytes);
   } catch {
     return undefined;
   }

@@ -1,8 +1,11 @@
+import {
+  TopicLookupResponse_LookupType as LookupType,
+  topicLookup,
+  topicPartitions,
+} from "../../gen/danube/danube_api_wire.ts";
 import type { EventLog } from "../events.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import { topicLookup, topicPartitions } from "../wire/danube.ts";
-import { LookupConnect } from "../wire/enums.ts";
 import {
   type AddressResolver,
   type AddressResolverOptions,
@@ -33,7 +36,7 @@ export function createLookup(options: LookupOptions): Lookup {
     const call = { timeoutMs: attemptTimeoutMs, signal };
     try {
       const found = await brokers.unary(asked, topicLookup, { topic }, call);
-      const type = found.responseType === LookupConnect ? "connect" : "redirect";
+      const type = found.responseType === LookupType.Connect ? "connect" : "redirect";
       // On Connect, which broker it is that answered is told only behind a proxy.
       const target = shared(targetOf(found, type, asked));
       return { asked, type, target, brokerUrl: nameIn(found, asked.url) };

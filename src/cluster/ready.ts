@@ -1,8 +1,7 @@
+import { HealthCheckRequest_ClientType as ClientType, healthCheck } from "../../gen/danube/danube_api_wire.ts";
 import { DanubeError } from "../errors.ts";
 import { inTurn } from "../lib/in-turn.ts";
 import { timeLimit } from "../lib/time-limit.ts";
-import { healthCheck } from "../wire/danube.ts";
-import { ClientProducer } from "../wire/enums.ts";
 import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import { judge } from "./error-table.ts";
@@ -18,7 +17,7 @@ export async function firstAnswer(
   timeoutMs: number,
   closing: AbortSignal,
 ): Promise<void> {
-  const request = { client: ClientProducer, id: 0n };
+  const request = { client: ClientType.Producer, id: 0n };
   // The last one is asked when the others were waited for, and a token may be waited for before. A little more, so that each tells
   // by itself that it is late.
   const limit = timeLimit(2 * timeoutMs + seeds.length * patienceMs, closing);

@@ -1,5 +1,5 @@
+import { topicPartitions } from "../../gen/danube/danube_api_wire.ts";
 import { CallFailure } from "../transport/call-failure.ts";
-import { topicPartitions } from "../wire/danube.ts";
 import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import type { Seeds } from "./seeds.ts";

@@ -1,5 +1,5 @@
 import { errorText } from "../lib/user-callbacks.ts";
-import { attribute } from "../wire/tasks.ts";
+import { attribute } from "../wire/attributes.ts";
 import { type Delivery, offsetOf } from "./delivery.ts";
 
 /** Where a dead letter comes from, and why. */

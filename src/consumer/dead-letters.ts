@@ -5,7 +5,7 @@ import { errorText } from "../lib/user-callbacks.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";
 import type { Codec } from "../schema/encode.ts";
-import type { DeliveredMessage } from "../wire/consumer.ts";
+import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { deadLetterAttributes } from "./dead-letter.ts";
 import { type Delivery, publicId } from "./delivery.ts";
 import type { Message } from "./message.ts";

@@ -1,10 +1,10 @@
+import { unsubscribe } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../admin/admin.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
 import { sleep } from "../lib/sleep.ts";
 import { timeLimit } from "../lib/time-limit.ts";
-import { unsubscribe } from "../wire/topic-admin.ts";
 
 const feature: NewFeature = { name: "deleting it", instead: 'subscribe() also takes "admin" for that' };
 /** Brokers delete none before they have seen its consumer go. */

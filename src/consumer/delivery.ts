@@ -1,5 +1,5 @@
 import type { LinkedItem } from "../lib/linked-list.ts";
-import type { DeliveredMessage } from "../wire/consumer.ts";
+import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
 /** A message from its arrival to its acknowledgement. Only its ledger changes the fields that are read-only here. */
 export interface Delivery extends LinkedItem<Delivery> {

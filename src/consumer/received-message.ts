@@ -1,6 +1,6 @@
 import { toBase64 } from "../lib/base64.ts";
 import { checkInteger, checkOptions, checkString } from "../lib/check.ts";
-import { attribute } from "../wire/tasks.ts";
+import { attribute } from "../wire/attributes.ts";
 import { type DeadLetter, readDeadLetter } from "./dead-letter.ts";
 import type { DecodePayload } from "./decoding/payload-decoder.ts";
 import { type Delivery, offsetOf, publicId } from "./delivery.ts";

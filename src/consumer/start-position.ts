@@ -1,3 +1,4 @@
+import { getSubscriptionFailurePolicy, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { offsetOfPartitions, type Position, seek } from "../admin/seek.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -5,7 +6,7 @@ import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { isNonReliable } from "../protocol/is-non-reliable.ts";
 import { hasSubscription } from "../protocol/known-subscription.ts";
-import { getFailurePolicy, isKept, listSubscriptions } from "../wire/topic-admin.ts";
+import { isKept } from "../protocol/topic-admin.ts";
 
 const apiHint = " or createProducer({ subscriptions })";
 const details = { options: ["from"], apiHint };
@@ -41,7 +42,8 @@ export async function setStartPosition(
       );
     }
     // Each subscription that has had a consumer has a policy, but an administrator may set one before that.
-    const hasPolicy = (await ask(getFailurePolicy, { topic: name, subscription })).policy.length > 0;
+    const hasPolicy =
+      (await ask(getSubscriptionFailurePolicy, { topic: name, subscription })).failurePolicy !== undefined;
     const isServed = () => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal });
     if (hasPolicy && (isKept(subscriptions, subscription) !== false || (await isServed()))) {
       const words = `the subscription ${subscription} of ${topic} exists, and keeps its place: "from" is for new ones`;

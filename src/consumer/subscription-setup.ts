@@ -13,7 +13,7 @@ import type { ProducedTopic } from "../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../producer/options.ts";
 import { hasSubscription, subscriptionsOf } from "../protocol/known-subscription.ts";
 import { getsAll, type SubscriptionType } from "../protocol/subscription-type.ts";
-import { isKept } from "../wire/topic-admin.ts";
+import { isKept } from "../protocol/topic-admin.ts";
 import { beginSubscription } from "./begin-subscription.ts";
 import { judgeConsumer } from "./consumer-errors.ts";
 import type { Subscribe } from "./subscription.ts";

@@ -89,7 +89,7 @@ export type { Contents } from "../consumer/tasks/contents.ts";
 export type { Reply, Requester, RequesterOptions, RequestOptions } from "../tasks/requester.ts";
 export type { ReplyOptions } from "../consumer/message.ts";
 export type { Position } from "../admin/seek.ts";
-export type { BrokerDiagnosis } from "../wire/topic-admin.ts";
+export type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
 export type { Generation } from "../wire/generation.ts";
 export type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "../registry/schemas.ts";
 

@@ -1,3 +1,4 @@
+import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import type { CreatedProducer, Limits, WantedProducer } from "../protocol/dialect.ts";
 import type { Protocol } from "../protocol/protocol.ts";
@@ -6,7 +7,6 @@ import type { ResolvedSchema } from "../registry/resolve.ts";
 import type { Schema } from "../schema/schema.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import type { SchemaReference } from "../wire/danube.ts";
 import { newest } from "../wire/generation.ts";
 
 /** CreateProducer for one producer (of each of its partitions), in whatever dialect the broker understands. */

@@ -1,3 +1,4 @@
+import { createTopic } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { judgeFor } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { directTarget } from "../cluster/connection-pool.ts";
@@ -6,7 +7,6 @@ import { recover } from "../cluster/recovery.ts";
 import { namesAtBrokers } from "../cluster/topic-shape.ts";
 import { dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { isAnswer } from "../transport/call-failure.ts";
-import { createTopic } from "../wire/topic-admin.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 
 /** Creates a topic, or a partition, that is missing. Only the administration takes an intent, and a client needs no right to that where all is there. */

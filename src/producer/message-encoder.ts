@@ -1,18 +1,7 @@
-import type { StreamMessage } from "../../gen/danube/danube_api_pb.ts";
+import { StreamMessage } from "../../gen/danube/danube_api_wire.ts";
 import { writeUint32 } from "../lib/uint32.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
-import { messageId } from "../wire/danube.ts";
-import {
-  type MessageType,
-  message,
-  messageType,
-  optional,
-  type Plain,
-  string,
-  uint32,
-  uint64,
-} from "../wire/message.ts";
 
 // SendMessage is the one call that is made for every message, and a general encoder would take most of what it costs. This one
 // knows the message; test/unit/producer holds it against protobuf-es.
@@ -149,16 +138,6 @@ export function releaseAddress(address: MessageAddress): void {
   address.encoded = undefined;
 }
 
-const addressed: MessageType<Partial<Plain<StreamMessage>>> = messageType<
-  Pick<Plain<StreamMessage>, "msgId" | "producerName" | "schemaId" | "schemaVersion">
->({
-  // Brokers crash the call without it.
-  msgId: message(2, messageId),
-  producerName: string(5),
-  schemaId: optional(uint64(8)),
-  schemaVersion: optional(uint32(9)),
-});
-
 function encodedAddress(address: MessageAddress): EncodedAddress {
   address.encoded ??= encodeAddress(address);
   return address.encoded;
@@ -166,9 +145,10 @@ function encodedAddress(address: MessageAddress): EncodedAddress {
 
 function encodeAddress({ topic, producerName, producerId, brokerUrl, schema }: MessageAddress): EncodedAddress {
   return {
-    id: addressed.encode({ msgId: { producerId, topicName: topic, brokerAddr: brokerUrl, topicOffset: 0n } }),
-    name: addressed.encode({ producerName }),
-    schema: addressed.encode({ schemaId: schema?.schemaId, schemaVersion: schema?.version }),
+    // Brokers crash the call without it.
+    id: StreamMessage.encode({ msgId: { producerId, topicName: topic, brokerAddr: brokerUrl, topicOffset: 0n } }),
+    name: StreamMessage.encode({ producerName }),
+    schema: StreamMessage.encode({ schemaId: schema?.schemaId, schemaVersion: schema?.version }),
   };
 }
 

@@ -1,3 +1,4 @@
+import { sendMessage } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerCall, BrokerCallRequest } from "../cluster/broker-call.ts";
 import type { Lease } from "../cluster/connection.ts";
 import type { Target } from "../cluster/connection-pool.ts";
@@ -7,7 +8,6 @@ import type { InFlightItem } from "../lib/in-flight.ts";
 import { onAbort } from "../lib/on-abort.ts";
 import { now } from "../lib/time.ts";
 import type { BrokerTransport, Cancelable } from "../transport/broker-transport.ts";
-import { sendMessage } from "../wire/danube.ts";
 import { type EncodedMessage, sizeOf } from "./message.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 

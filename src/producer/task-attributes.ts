@@ -1,5 +1,5 @@
 import { checkInteger, checkNonEmptyString, describe } from "../lib/check.ts";
-import { attribute } from "../wire/tasks.ts";
+import { attribute } from "../wire/attributes.ts";
 import type { SendOptions } from "./options.ts";
 
 /** A task as brokers know it. They would take a plain number for an offset, and cancel that message. */

@@ -1,3 +1,8 @@
+import {
+  HealthCheckResponse_ClientStatus as ClientStatus,
+  HealthCheckRequest_ClientType as ClientType,
+  healthCheck,
+} from "../../gen/danube/danube_api_wire.ts";
 import { atOwner } from "../cluster/at-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
@@ -9,8 +14,6 @@ import { type SingleFlight, singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import type { Dispatch, ReliableDispatch } from "../protocol/dispatch.ts";
 import type { Codec } from "../schema/encode.ts";
-import { healthCheck } from "../wire/danube.ts";
-import { ClientProducer, StatusOk } from "../wire/enums.ts";
 import type { Access } from "./access.ts";
 import type { CreateProducerCall } from "./create-producer-call.ts";
 import type { MessageAddress } from "./message-encoder.ts";
@@ -199,10 +202,10 @@ export function createTopicProducer(
       }
     },
     async alive({ owner, producerId }, signal) {
-      const request = { client: ClientProducer, id: producerId };
+      const request = { client: ClientType.Producer, id: producerId };
       const limits = { timeoutMs: attemptTimeoutMs, signal };
       const answer = await brokers.unary(owner.target, healthCheck, request, limits);
-      return answer.status === StatusOk;
+      return answer.status === ClientStatus.OK;
     },
     topic,
     latest: () => state.last as BrokerProducer,

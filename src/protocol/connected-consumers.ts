@@ -1,8 +1,8 @@
+import { explainConsumerStall } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import { explainConsumerStall } from "../wire/topic-admin.ts";
 
 /** What a broker answers that has no such question, or not for this client: it wants the right ManageTopic. */
 const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
@@ -19,8 +19,8 @@ export async function hasConnectedConsumer(
   options: CallOptions,
 ): Promise<boolean | undefined> {
   try {
-    const { consumers } = await brokers.unary(target, explainConsumerStall, { topic, subscription }, options);
-    return consumers > 0;
+    const { consumerCount } = await brokers.unary(target, explainConsumerStall, { topic, subscription }, options);
+    return consumerCount > 0n;
   } catch (reason) {
     if (isAnswer(reason) && untold.includes(reason.status)) {
       return undefined;

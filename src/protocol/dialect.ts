@@ -1,8 +1,8 @@
+import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
 import type { CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import type { Codec, SchemaMark } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
-import type { SchemaReference } from "../wire/danube.ts";
 import type { Generation } from "../wire/generation.ts";
 
 /** How long a reliable topic keeps its messages, for brokers that are told so with CreateProducer. */

@@ -1,8 +1,9 @@
+import { extendVisibility } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import { type DeliveredMessage, extendVisibility } from "../wire/consumer.ts";
+import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
 /** What a broker says to an extension: it waits longer; it does not wait for this message any more; or it extends the time of none. */
 export type LeaseAnswer = "extended" | "gone" | "unsupported";

@@ -1,10 +1,10 @@
+import { listVersions } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { BrokerClient } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import type { CallFailure } from "../transport/call-failure.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
-import { listVersions } from "../wire/schema-registry.ts";
 import type { Limits } from "./dialect.ts";
 import { isUnknownCall } from "./other-generation.ts";
 

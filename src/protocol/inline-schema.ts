@@ -1,3 +1,8 @@
+import {
+  getSchema as getInlineSchema,
+  type Schema as InlineSchema,
+  Schema_TypeSchema as InlineType,
+} from "../../gen/danube_0_4/danube_api_wire.ts";
 import type { BrokerClient } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { DanubeError } from "../errors.ts";
@@ -9,7 +14,6 @@ import { sameDefinition } from "../schema/definitions.ts";
 import type { Codec } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import { CallFailure, isAnswer } from "../transport/call-failure.ts";
-import { getInlineSchema, type InlineSchema, InlineType } from "../wire/before-registry.ts";
 import * as Code from "../wire/code.ts";
 import type { Generation } from "../wire/generation.ts";
 import type { Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";

@@ -1,8 +1,7 @@
+import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
-import { createProducer } from "../wire/danube.ts";
-import { AccessShared, DispatchReliable } from "../wire/enums.ts";
 
 /** No subject of a schema registry has this name. */
 const subject = "danube-js: no schema";
@@ -21,8 +20,8 @@ export async function isNonReliable(
   const request = {
     producerName: "danube-js",
     topicName,
-    producerAccessMode: AccessShared,
-    dispatchStrategy: DispatchReliable,
+    producerAccessMode: ProducerAccessMode.Shared,
+    dispatchStrategy: DispatchStrategy.Reliable,
     // The version is for 0.5, which reads the schema's definition in its place, and would take any subject for a schema.
     schemaRef: { subject, pinnedVersion: 1 },
   };

@@ -4,7 +4,7 @@ import { undecodable } from "../cluster/error-table.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
-import { subscribeWithNumber } from "../wire/subscribe-with-number.ts";
+import { subscribeWithNumber } from "../wire/probes.ts";
 
 /**
  * Whether the broker has key-shared subscriptions, which came with 0.12. No call came with them, only a field of Subscribe, the patterns of keys. So it

@@ -1,10 +1,10 @@
+import { nack } from "../../gen/danube/danube_api_wire.ts";
+import { listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
-import { nack } from "../wire/consumer.ts";
-import { listSubscriptions } from "../wire/topic-admin.ts";
 
 /** No message has it. */
 const noOffset = 2n ** 64n - 1n;

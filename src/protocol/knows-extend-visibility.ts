@@ -3,7 +3,7 @@ import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
-import { extendNothing } from "../wire/extend-nothing.ts";
+import { extendNothing } from "../wire/probes.ts";
 
 /**
  * Whether the broker has ExtendVisibility, which came with 0.17 together with much else that clients can't see. It is asked to extend no message, which

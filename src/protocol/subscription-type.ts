@@ -1,5 +1,4 @@
-import type { ConsumerRequest_SubscriptionType } from "../../gen/danube/danube_api_pb.ts";
-import { SubscriptionExclusive, SubscriptionKeyShared, SubscriptionShared } from "../wire/enums.ts";
+import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/danube_api_wire.ts";
 
 /**
  * How the consumers of one subscription share its messages:
@@ -17,11 +16,11 @@ export type SubscriptionType = "shared" | "exclusive" | "failover" | "key-shared
  * failover, brokers up to 0.18 (`standby-never-takes-over`) also let a consumer of another name in, and never give it a message, even after the first one has gone; with
  * exclusive they refuse it, and the program hears of it.
  */
-export const wireTypes: Readonly<Record<SubscriptionType, ConsumerRequest_SubscriptionType>> = {
-  shared: SubscriptionShared,
-  exclusive: SubscriptionExclusive,
-  failover: SubscriptionExclusive,
-  "key-shared": SubscriptionKeyShared,
+export const wireTypes: Readonly<Record<SubscriptionType, WireType>> = {
+  shared: WireType.Shared,
+  exclusive: WireType.Exclusive,
+  failover: WireType.Exclusive,
+  "key-shared": WireType.KeyShared,
 };
 
 /** Whether one consumer gets all messages. */

@@ -1,5 +1,5 @@
-import { createReliableProducer, RetentionPolicy } from "../wire/before-registry.ts";
-import { AccessExclusive, AccessShared, DispatchNonReliable, DispatchReliable } from "../wire/enums.ts";
+import { DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
+import { createProducer as createReliableProducer, RetentionPolicy } from "../../gen/danube_0_4/danube_api_wire.ts";
 import type { Dialect, Retention } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
 import { defaultRetention } from "./retention.ts";
@@ -17,12 +17,12 @@ export function reliableOptionsDialect(options: InlineDialectOptions): Dialect {
         producerName: name,
         topicName: topic,
         schema,
-        producerAccessMode: access === "exclusive" ? AccessExclusive : AccessShared,
+        producerAccessMode: access === "exclusive" ? ProducerAccessMode.Exclusive : ProducerAccessMode.Shared,
         dispatchStrategy:
           dispatch === "reliable"
             ? // Always with its options: a reliable topic without them silently becomes a non-reliable one.
-              { strategy: DispatchReliable, reliableOptions: reliableOptions(retention) }
-            : { strategy: DispatchNonReliable, reliableOptions: undefined },
+              { strategy: DispatchStrategy.Reliable, reliableOptions: reliableOptions(retention) }
+            : { strategy: DispatchStrategy.NonReliable, reliableOptions: undefined },
       };
       const { producerId } = await brokers.unary(target, createReliableProducer, request, limits);
       return producerId;

@@ -1,5 +1,5 @@
-import { createInlineProducer } from "../wire/before-registry.ts";
-import { AccessExclusive, AccessShared, DispatchNonReliable, DispatchReliable } from "../wire/enums.ts";
+import { DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
+import { createProducer as createInlineProducer } from "../../gen/danube_0_5/danube_api_wire.ts";
 import type { Dialect } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
 import { warnOfRetention } from "./retention.ts";
@@ -16,8 +16,8 @@ export function plainDispatchDialect(options: InlineDialectOptions): Dialect {
         producerName: name,
         topicName: topic,
         schema,
-        producerAccessMode: access === "exclusive" ? AccessExclusive : AccessShared,
-        dispatchStrategy: dispatch === "reliable" ? DispatchReliable : DispatchNonReliable,
+        producerAccessMode: access === "exclusive" ? ProducerAccessMode.Exclusive : ProducerAccessMode.Shared,
+        dispatchStrategy: dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable,
       };
       const { producerId } = await brokers.unary(target, createInlineProducer, request, limits);
       warnOfRetention(retention, events);

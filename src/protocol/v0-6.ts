@@ -1,9 +1,8 @@
+import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient } from "../cluster/broker-client.ts";
 import type { EventLog } from "../events.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
-import { createProducer } from "../wire/danube.ts";
-import { AccessExclusive, AccessShared, DispatchNonReliable, DispatchReliable } from "../wire/enums.ts";
 import type { Dialect } from "./dialect.ts";
 import { warnOfRetention } from "./retention.ts";
 import { createStrictness } from "./strict-dispatch.ts";
@@ -24,8 +23,8 @@ export function registryDialect({ brokers, events }: RegistryDialectOptions): Di
         const request = {
           producerName: name,
           topicName: topic,
-          producerAccessMode: access === "exclusive" ? AccessExclusive : AccessShared,
-          dispatchStrategy: isReliable ? DispatchReliable : DispatchNonReliable,
+          producerAccessMode: access === "exclusive" ? ProducerAccessMode.Exclusive : ProducerAccessMode.Shared,
+          dispatchStrategy: isReliable ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable,
           schemaRef,
         };
         return brokers.unary(target, createProducer, request, limits);

@@ -1,3 +1,4 @@
+import * as rpc from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { checkTopic } from "../cluster/topic-name.ts";
 import { withinTime } from "../cluster/within-time.ts";
@@ -6,7 +7,6 @@ import { jsonable } from "../lib/bigint-json.ts";
 import { checkInteger } from "../lib/check.ts";
 import type { Protocol } from "../protocol/protocol.ts";
 import { checkSubject, maxVersion, type SchemaType } from "../schema/schema.ts";
-import * as rpc from "../wire/schema-admin.ts";
 import {
   checkCheckOptions,
   checkCompatibility,

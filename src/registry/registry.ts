@@ -1,4 +1,10 @@
-import type { GetSchemaResponse, RegisterSchemaResponse } from "../../gen/danube_schema/schema_registry_pb.ts";
+import type { GetSchemaResponse, RegisterSchemaResponse } from "../../gen/danube_schema/schema_registry_wire.ts";
+import {
+  getLatestSchema,
+  getSchema,
+  listVersions,
+  registerSchema,
+} from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { directTarget } from "../cluster/connection-pool.ts";
 import { recover } from "../cluster/recovery.ts";
@@ -9,9 +15,7 @@ import { isUnknownCall } from "../protocol/other-generation.ts";
 import { unwrapDefinition } from "../schema/definitions.ts";
 import type { SchemaType } from "../schema/schema.ts";
 import { CallFailure } from "../transport/call-failure.ts";
-import type { Plain } from "../wire/message.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
-import { getLatestSchema, getSchema, listVersions, registerSchema } from "../wire/schema-registry.ts";
 import { judgeRegistry, type RegistryCall } from "./errors.ts";
 import type { Compatibility, RegisteredSchema, Registration, SchemaVersionSummary } from "./schemas.ts";
 
@@ -96,11 +100,11 @@ function isSaid(reason: unknown): boolean {
   return !(reason instanceof CallFailure) || reason.kind === "status" || reason.kind === "aborted";
 }
 
-function toRegistration({ schemaId, version, isNewVersion, fingerprint }: Plain<RegisterSchemaResponse>): Registration {
+function toRegistration({ schemaId, version, isNewVersion, fingerprint }: RegisterSchemaResponse): Registration {
   return jsonable({ schemaId, version, isNewVersion, fingerprint });
 }
 
-function toRegistered(answer: Plain<GetSchemaResponse>): RegisteredSchema {
+function toRegistered(answer: GetSchemaResponse): RegisteredSchema {
   const { subject, schemaId, version, description, createdBy, tags, fingerprint } = answer;
   return jsonable({
     subject,

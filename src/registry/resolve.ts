@@ -1,3 +1,4 @@
+import type { SchemaReference } from "../../gen/danube/danube_api_wire.ts";
 import { DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import { withDetails } from "../lib/error-details.ts";
@@ -8,7 +9,6 @@ import { now } from "../lib/time.ts";
 import { sameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
-import type { SchemaReference } from "../wire/danube.ts";
 import { breakage, difference } from "./evolution-warnings.ts";
 import type { Registry } from "./registry.ts";
 import type { RegisteredSchema, Registration } from "./schemas.ts";

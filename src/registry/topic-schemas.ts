@@ -1,3 +1,8 @@
+import {
+  configureTopicSchema,
+  getTopicSchemaConfig,
+  updateTopicValidationPolicy,
+} from "../../gen/danube_schema/schema_registry_wire.ts";
 import { atOwner } from "../cluster/at-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Target } from "../cluster/connection-pool.ts";
@@ -8,8 +13,6 @@ import { jsonable } from "../lib/bigint-json.ts";
 import type { Limits, TopicSchema } from "../protocol/dialect.ts";
 import type { Protocol } from "../protocol/protocol.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
-import { configureTopicSchema, updateTopicValidationPolicy } from "../wire/schema-admin.ts";
-import { getTopicSchemaConfig } from "../wire/schema-registry.ts";
 import { judgeRegistry, type TopicSchemaCall } from "./errors.ts";
 import type { Registry } from "./registry.ts";
 import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./schemas.ts";

@@ -1,3 +1,4 @@
+import { cancelTaskTree } from "../../gen/danube/danube_api_wire.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { checkTopic } from "../cluster/topic-name.ts";
@@ -7,7 +8,6 @@ import type { ClientContext } from "../context.ts";
 import { DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { taskId } from "../producer/task-attributes.ts";
-import { cancelTaskTree } from "../wire/tasks.ts";
 
 /** Options of `cancel`. */
 export interface CancelOptions {
@@ -42,7 +42,11 @@ export async function cancel(
       }
       const parts = namesAtBrokers(name, shape.kind === "plain" ? 0 : shape.partitions);
       await Promise.all(
-        parts.map((topic) => askOwner(cluster, feature, topic, signal, (ask) => ask(cancelTaskTree, { topic, task }))),
+        parts.map((topic) =>
+          askOwner(cluster, feature, topic, signal, (ask) =>
+            ask(cancelTaskTree, { topicName: topic, rootMsgId: task }),
+          ),
+        ),
       );
     });
     // One topic that fails does not keep the task going in the others.

@@ -2,7 +2,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { deleteSubscription } from "../consumer/delete-subscription.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscribe, Subscription } from "../consumer/subscription.ts";
-import { attribute } from "../wire/tasks.ts";
+import { attribute } from "../wire/attributes.ts";
 
 /** Brokers up to 0.17 lose messages of a subscription that is more than 256 behind. */
 const maxUnderWay = 200;

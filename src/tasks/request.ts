@@ -7,7 +7,7 @@ import { errorText } from "../lib/user-callbacks.ts";
 import { checkSendOptions } from "../producer/options.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { PayloadDecoder } from "../schema/schema.ts";
-import { attribute } from "../wire/tasks.ts";
+import { attribute } from "../wire/attributes.ts";
 import type { ReplyInbox } from "./reply-inbox.ts";
 import type { Reply, RequestOptions } from "./requester.ts";
 

@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
-import { ack, receiveMessages } from "../wire/consumer.ts";
-import { sendMessage } from "../wire/danube.ts";
+import { ack, sendMessage } from "../../gen/danube/danube_api_wire.ts";
+import { receiveMessages } from "../wire/delivered-message.ts";
 import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
 import { messageFinder } from "./consumers/acknowledged-message.ts";

@@ -8,7 +8,7 @@ import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
 import { selectTransport, type TransportTable } from "../transport/select-transport.ts";
-import type { DeliveredMessage } from "../wire/consumer.ts";
+import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { messageInJson } from "./message-in-json.ts";
 
 /** What the acknowledgements, and the end of the stream, may take when a reader is closed. */

@@ -1,57 +1,44 @@
-import type { MsgID, StreamMessage } from "../../gen/danube/danube_api_pb.ts";
-import { messageId } from "./danube.ts";
 import {
-  bytes,
-  type MessageType,
-  map,
-  message,
-  messageType,
-  optional,
-  type Plain,
-  string,
-  uint32,
-  uint64,
-  uint64Number,
-} from "./message.ts";
+  MsgID,
+  type ReceiveRequest,
+  receiveMessages as receiveByTable,
+  StreamMessage,
+} from "../../gen/danube/danube_api_wire.ts";
+import { map, string } from "./message.ts";
+import type { RpcMethod } from "./rpc.ts";
 
 /** What a payload may keep of the bytes that came with it, to save a copy. */
 const maxBeside = 16_384;
 
 /** A message as brokers deliver it. */
-export type DeliveredMessage = Omit<Plain<StreamMessage>, "attributes" | "publishTime"> & {
-  attributes: Record<string, string>;
-  publishTime: number;
+export type DeliveredMessage = Omit<StreamMessage, "publishTime"> & { publishTime: number };
+
+/**
+ * ReceiveMessages with a hand-written decoder, since the generated table would take longer than everything else that a
+ * message costs. The decoder leaves all that it does not expect to the table, including new fields and errors.
+ */
+export const receiveMessages: RpcMethod<ReceiveRequest, DeliveredMessage> = {
+  ...receiveByTable,
+  output: {
+    encode: ({ publishTime = 0, ...message }) => StreamMessage.encode({ ...message, publishTime: BigInt(publishTime) }),
+    decode: (encoded) => read(encoded) ?? readByTable(encoded),
+  },
 };
 
-const msgId = message(2, messageId);
+function readByTable(encoded: Uint8Array): DeliveredMessage {
+  const message = StreamMessage.decode(encoded);
+  return { ...message, publishTime: Number(message.publishTime) };
+}
+
 const text = string(5);
 const attributes = map(7);
-
-const table: MessageType<DeliveredMessage> = messageType<DeliveredMessage>({
-  requestId: uint64(1),
-  msgId,
-  payload: bytes(3),
-  publishTime: uint64Number(4),
-  producerName: text,
-  subscriptionName: string(6),
-  attributes,
-  schemaId: optional(uint64(8)),
-  schemaVersion: optional(uint32(9)),
-  routingKey: optional(string(10)),
-});
-
-// Reading it by the table takes longer than the rest of what a message costs. What is below knows the message, and what the messages of a
-// producer have in common. All that it does not expect it leaves to the table, errors included.
-
-export const deliveredMessage: MessageType<DeliveredMessage> = {
-  encode: table.encode,
-  decode: (encoded) => read(encoded) ?? table.decode(encoded),
-};
 
 /** For a message that is kept for long: its payload no longer keeps much of the bytes that came with it. */
 export function compact(message: DeliveredMessage): void {
   const { payload } = message;
-  message.payload = payload.buffer.byteLength - payload.length > maxBeside ? payload.slice() : payload;
+  if (payload.buffer.byteLength - payload.length > maxBeside) {
+    message.payload = payload.slice();
+  }
 }
 
 /** Of the latest id: messages in a row have the same, and digits of base 36 are slow to make. */
@@ -76,7 +63,7 @@ interface Known<V> {
 }
 
 /** By a byte of theirs: a few producers at a time. */
-const origins: (Known<Omit<Plain<MsgID>, "topicOffset">> | undefined)[] = new Array(256).fill(undefined);
+const origins: (Known<Omit<MsgID, "topicOffset">> | undefined)[] = new Array(256).fill(undefined);
 const names: (Known<string> | undefined)[] = new Array(256).fill(undefined);
 
 /** Where the number ends that `readNumber` has read. */
@@ -108,7 +95,7 @@ function startsWith(encoded: Uint8Array, start: number, end: number, known: Uint
   return true;
 }
 
-function readId(encoded: Uint8Array, start: number, end: number): Plain<MsgID> {
+function readId(encoded: Uint8Array, start: number, end: number): MsgID {
   // The second byte is the first one of the producer's id, which is a random number.
   const slot = encoded[start + 1] ?? 0;
   const origin = origins[slot];
@@ -120,9 +107,9 @@ function readId(encoded: Uint8Array, start: number, end: number): Plain<MsgID> {
       return { producerId, topicName, brokerAddr, topicOffset: BigInt(offset) };
     }
   }
-  const id = messageId.decode(encoded.subarray(start, end));
+  const id = MsgID.decode(encoded.subarray(start, end));
   const { topicOffset, ...value } = id;
-  const common = messageId.encode(value);
+  const common = MsgID.encode(value);
   if (startsWith(encoded, start, end, common)) {
     origins[slot] = { bytes: common, value };
   }
@@ -194,15 +181,4 @@ function read(encoded: Uint8Array): DeliveredMessage | undefined {
   return result;
 }
 
-const empty: DeliveredMessage = {
-  requestId: 0n,
-  msgId: undefined,
-  payload: new Uint8Array(0),
-  publishTime: 0,
-  producerName: "",
-  subscriptionName: "",
-  attributes: {},
-  schemaId: undefined,
-  schemaVersion: undefined,
-  routingKey: undefined,
-};
+const empty: DeliveredMessage = readByTable(new Uint8Array(0));

@@ -2,9 +2,8 @@ import { concat } from "../lib/concat.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
 
-// Protobuf for messages that are few and known, as tables of their fields. Not protobuf-es: for all that it can, it would be
-// three quarters of what a page loads to publish; test/unit/wire holds this against it. SendMessage has an encoder of its own
-// (producer/message-encoder), and Connect's way has protobuf-es (connect-rpc/).
+// Encodes and decodes Protobuf by the field tables that `buf generate` writes to gen/. Loading protobuf-es would take
+// longer than loading the rest of the client. test/unit/wire compares the two.
 
 /** A value as it stands in a message. Integers are no bigints where they are short, which is faster by far. */
 type Raw = number | bigint | Uint8Array;
@@ -161,9 +160,6 @@ export const uint32: (no: number) => Field<number> = number(0, Number, (raw) =>
 );
 export const uint64: (no: number) => Field<bigint> = number(0n, BigInt, (raw) => BigInt.asUintN(64, BigInt(raw)));
 const int32 = number(0, Number, (raw) => Number(BigInt.asIntN(32, BigInt(raw))));
-
-/** A uint64 as a number, exact up to 2^53: a time, a delay. */
-export const uint64Number: (no: number) => Field<number> = /* @__PURE__ */ number(0, Number, Number);
 
 /** The numbers of an enum, also those that are not in it. */
 export function enumeration<E extends number>(no: number): Field<E> {

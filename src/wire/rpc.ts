@@ -1,6 +1,6 @@
 import type { MessageType } from "./message.ts";
 
-/** A unary call, as its service has it. */
+/** A method of a gRPC service. `gen/` has one for each in `proto/`. */
 export interface RpcMethod<I = unknown, O = unknown> {
   /** `SendMessage` */
   readonly name: string;
@@ -20,4 +20,4 @@ export function rpcMethod<I, O>(
 }
 
 /** Makes a call at one broker. */
-export type Ask = <I, O>(rpc: RpcMethod<I, O>, request: I) => Promise<O>;
+export type Ask = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>) => Promise<O>;

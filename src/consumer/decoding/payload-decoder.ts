@@ -2,7 +2,7 @@ import { DanubeError } from "../../errors.ts";
 import { isError } from "../../lib/cross-realm.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { PayloadDecoder, Schema, Warn } from "../../schema/schema.ts";
-import type { DeliveredMessage } from "../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
 
 /** `id` names the message in errors and warnings. */

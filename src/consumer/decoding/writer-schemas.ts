@@ -5,7 +5,7 @@ import { errorText } from "../../lib/user-callbacks.ts";
 import { createRegistry } from "../../registry/registry.ts";
 import { sameDefinition } from "../../schema/definitions.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
-import type { DeliveredMessage } from "../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 type Decode = (bytes: Uint8Array) => unknown;
 

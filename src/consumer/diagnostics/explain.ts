@@ -1,8 +1,9 @@
+import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import { askOwner, type NewFeature } from "../../cluster/ask-owner.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { type BrokerDiagnosis, explainConsumerStall } from "../../wire/topic-admin.ts";
+import { type BrokerDiagnosis, toDiagnosis } from "../../protocol/topic-admin.ts";
 import type { Explanation, SubscriptionStatus } from "../subscription.ts";
 import type { Finding } from "./findings.ts";
 
@@ -26,7 +27,8 @@ export async function explain(
   }
   const limit = timeLimit(askMs);
   const diagnose = (topic: string) =>
-    askOwner(cluster, feature, topic, limit.signal, (ask) => ask(explainConsumerStall, { topic, subscription })).catch(
+    askOwner(cluster, feature, topic, limit.signal, (ask) => ask(explainConsumerStall, { topic, subscription })).then(
+      toDiagnosis,
       (error) => void reasons.add(`the broker does not tell: ${errorText(error)}`),
     );
   const partitions = await Promise.all(

@@ -1,9 +1,9 @@
+import { ack, MsgID } from "../../../gen/danube/danube_api_wire.ts";
 import { writeUint32 } from "../../lib/uint32.ts";
 import { prefixBytes } from "../../transport/broker-transport.ts";
 import { prefixed } from "../../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../../wire/bytes.ts";
-import { ack, type DeliveredMessage } from "../../wire/consumer.ts";
-import { messageId } from "../../wire/danube.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 // There is an acknowledgement for every message, and a general encoder would take most of what it costs. This one knows the request;
 // test/unit/protocol holds it against protobuf-es.
@@ -31,7 +31,7 @@ export function createAckEncoder(subscriptionName: string): (message: DeliveredM
     if (origins.size >= maxOrigins) {
       origins.clear();
     }
-    const encoded = messageId.encode({ producerId, topicName, brokerAddr });
+    const encoded = MsgID.encode({ producerId, topicName, brokerAddr });
     const origin: Origin = { topicName, brokerAddr, encoded };
     origins.set(producerId, origin);
     return origin;

@@ -1,3 +1,4 @@
+import { ack } from "../../../gen/danube/danube_api_wire.ts";
 import type { BrokerCall, BrokerCallRequest } from "../../cluster/broker-call.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Lease } from "../../cluster/connection.ts";
@@ -8,7 +9,7 @@ import { now } from "../../lib/time.ts";
 import { type BrokerTransport, type Cancelable, maxTimeoutMs } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { Unavailable } from "../../wire/code.ts";
-import { ack, type DeliveredMessage } from "../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { OnEnd } from "../hooks.ts";
 import { createAckEncoder } from "./ack-encoder.ts";
 import type { Session } from "./session.ts";

@@ -3,7 +3,7 @@ import { type BrokerStream, type BrokerStreamListener, openBrokerStream } from "
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { type DeliveredMessage, receiveMessages } from "../../wire/consumer.ts";
+import { type DeliveredMessage, receiveMessages } from "../../wire/delivered-message.ts";
 
 /** The time that a broker needs to see that a stream has ended. */
 export const endedMs = 50;

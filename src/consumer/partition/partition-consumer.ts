@@ -1,3 +1,10 @@
+import {
+  HealthCheckResponse_ClientStatus as ClientStatus,
+  HealthCheckRequest_ClientType as ClientType,
+  healthCheck,
+  nack,
+  subscribe,
+} from "../../../gen/danube/danube_api_wire.ts";
 import { atOwner } from "../../cluster/at-owner.ts";
 import type { CallOptions } from "../../cluster/broker-client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
@@ -12,9 +19,7 @@ import { hasSubscription } from "../../protocol/known-subscription.ts";
 import { knowsExtendVisibility } from "../../protocol/knows-extend-visibility.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { type DeliveredMessage, nack, subscribe } from "../../wire/consumer.ts";
-import { healthCheck } from "../../wire/danube.ts";
-import { ClientConsumer, StatusOk } from "../../wire/enums.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type ConsumerCall, judgeConsumer } from "../consumer-errors.ts";
 import { Acknowledger } from "./acknowledger.ts";
 import { type ConsumerRef, type ConsumerStreamListener, openConsumerStream } from "./consumer-stream.ts";
@@ -88,8 +93,10 @@ class BrokerDriver implements Driver {
   }
 
   async isAlive({ owner, consumerId: id, call }: ConsumerRef, signal: AbortSignal) {
-    const [target, request] = [call?.probe ?? owner.target, { client: ClientConsumer, id }];
-    return (await this.#cluster.brokers.unary(target, healthCheck, request, this.#limits(signal))).status === StatusOk;
+    const [target, request] = [call?.probe ?? owner.target, { client: ClientType.Consumer, id }];
+    return (
+      (await this.#cluster.brokers.unary(target, healthCheck, request, this.#limits(signal))).status === ClientStatus.OK
+    );
   }
 
   isConnected({ target }: Owner, signal: AbortSignal) {
@@ -111,7 +118,7 @@ class BrokerDriver implements Driver {
   }
 
   nack({ target }: Owner, { requestId, msgId }: DeliveredMessage, delayMs: number) {
-    const request = { requestId, msgId, subscriptionName: this.session.options.subscription, delayMs };
+    const request = { requestId, msgId, subscriptionName: this.session.options.subscription, delayMs: BigInt(delayMs) };
     return this.#cluster.brokers.unary(target, nack, { ...request, reason: "stop()" }, this.#limits());
   }
 

@@ -8,7 +8,7 @@ import type { EndSignal } from "../../lib/end-signal.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
 import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
-import type { DeliveredMessage } from "../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { AcknowledgeHook } from "../hooks.ts";
 import type { SubscribedPartition } from "../subscription.ts";

@@ -5,7 +5,7 @@ import { untilAborted } from "../../lib/on-abort.ts";
 import { delay, sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/wait-for.ts";
-import type { DeliveredMessage } from "../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type ConsumerRef, type ConsumerStream, type ConsumerStreamListener, endedMs } from "./consumer-stream.ts";
 import type { Driver } from "./ports.ts";
 

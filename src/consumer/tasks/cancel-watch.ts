@@ -1,7 +1,7 @@
 import type { ClientContext } from "../../context.ts";
 import { delay } from "../../lib/sleep.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
-import { attribute } from "../../wire/tasks.ts";
+import { attribute } from "../../wire/attributes.ts";
 import type { Delivery } from "../delivery.ts";
 import { isUnkept } from "./checkpoint.ts";
 

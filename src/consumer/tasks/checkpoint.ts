@@ -1,3 +1,4 @@
+import { reportProgress } from "../../../gen/danube/danube_api_wire.ts";
 import { askOwner, type NewFeature } from "../../cluster/ask-owner.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connection-pool.ts";
@@ -8,7 +9,7 @@ import { fromBase64, toBase64 } from "../../lib/base64.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
-import { attribute, reportProgress } from "../../wire/tasks.ts";
+import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, offsetOf, publicId } from "../delivery.ts";
 import { bytesOf, type Contents, contentsOf } from "./contents.ts";
 
@@ -68,7 +69,7 @@ export function createCheckpoints({
         return false;
       }
       // Brokers take a checkpoint from any consumer, so the client has to know that the message is its own.
-      const request = { msgId, subscription: delivery.source.subscription, checkpoint };
+      const request = { msgId, subscriptionName: delivery.source.subscription, checkpoint };
       if (!((await isOwn(delivery, signal)) && (await ask(reportProgress, request)).accepted)) {
         delivery.source.abandon(delivery);
         const words = `message ${publicId(delivery)} has gone to another consumer, or was cancelled or acknowledged`;

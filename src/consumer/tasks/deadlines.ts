@@ -1,6 +1,6 @@
 import type { EventLog } from "../../events.ts";
 import { now } from "../../lib/time.ts";
-import { attribute } from "../../wire/tasks.ts";
+import { attribute } from "../../wire/attributes.ts";
 import type { Delivery } from "../delivery.ts";
 import { checkpointOf } from "./checkpoint.ts";
 

@@ -6,7 +6,7 @@ import { checkSendOptions } from "../../producer/options.ts";
 import type { CreateProducer, Producer } from "../../producer/producer.ts";
 import { encode, prepare } from "../../schema/encode.ts";
 import { checkSchema } from "../../schema/schema.ts";
-import { attribute } from "../../wire/tasks.ts";
+import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { ReplyOptions } from "../message.ts";
 import { bytesOf } from "./contents.ts";

@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { has, type Version } from "../../protocol/features.ts";
 import { prefixed } from "../../transport/grpc/messages.ts";
-import { receiveMessages } from "../../wire/consumer.ts";
+import { receiveMessages } from "../../wire/delivered-message.ts";
 import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";
 import { grpcHead, grpcOk, refuse } from "../grpc-answer.ts";

@@ -5,12 +5,15 @@ import {
   Discovery as Discovery4,
   ProducerService as ProducerService4,
 } from "../../../gen/danube_0_4/danube_api_pb.ts";
+import {
+  createProducer as createReliableProducer,
+  getSchema as getInlineSchema,
+} from "../../../gen/danube_0_4/danube_api_wire.ts";
 import { ProducerService as ProducerService5 } from "../../../gen/danube_0_5/danube_api_pb.ts";
+import { createProducer as createInlineProducer } from "../../../gen/danube_0_5/danube_api_wire.ts";
 import { ListSubjectsRequestSchema, SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { createInlineProducer, createReliableProducer, getInlineSchema } from "../../wire/before-registry.ts";
-import { extendNothing } from "../../wire/extend-nothing.ts";
+import { extendNothing, subscribeWithNumber } from "../../wire/probes.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
-import { subscribeWithNumber } from "../../wire/subscribe-with-number.ts";
 
 const services = [ProducerService, ConsumerService, Discovery, HealthCheck, AuthService, SchemaRegistry];
 const byPath: ReadonlyMap<string, DescMethod> = new Map(

@@ -1,12 +1,12 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { healthCheck, topicLookup } from "../../../gen/danube/danube_api_wire.ts";
 import { type BrokerClientOptions, createBrokerClient } from "../../../src/cluster/broker-client.ts";
 import type { Target } from "../../../src/cluster/connection-pool.ts";
 import { type Credentials, createCredentials, type TokenSource, tokensOf } from "../../../src/cluster/credentials.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { createSweeper } from "../../../src/lib/sweeper.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
-import { healthCheck, topicLookup } from "../../../src/wire/danube.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 import { type FakeCall, fakeTransports } from "../support/scripted-brokers.ts";
 

@@ -9,7 +9,7 @@ import { createSweeper } from "../../../src/lib/sweeper.ts";
 import type { StreamListener, StreamRequest } from "../../../src/transport/broker-transport.ts";
 import { CallFailure, type FailureKind } from "../../../src/transport/call-failure.ts";
 import { prefixed } from "../../../src/transport/grpc/messages.ts";
-import { receiveMessages } from "../../../src/wire/consumer.ts";
+import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 import { settled } from "../support/outcomes.ts";
 
 beforeEach(() => void vi.useFakeTimers());

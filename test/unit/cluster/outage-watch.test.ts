@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { healthCheck } from "../../../gen/danube/danube_api_wire.ts";
 import { directTarget } from "../../../src/cluster/connection-pool.ts";
 import type { TokenSource } from "../../../src/cluster/credentials.ts";
 import { createOutageWatch } from "../../../src/cluster/outage-watch.ts";
@@ -6,7 +7,6 @@ import { createSeeds } from "../../../src/cluster/seeds.ts";
 import { createEventLog, type WarningEvent } from "../../../src/events.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import * as Code from "../../../src/wire/code.ts";
-import { healthCheck } from "../../../src/wire/danube.ts";
 import { brokerClient } from "../support/scripted-brokers.ts";
 
 beforeEach(() => void vi.useFakeTimers());

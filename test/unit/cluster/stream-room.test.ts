@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { healthCheck } from "../../../gen/danube/danube_api_wire.ts";
 import { createBrokerClient } from "../../../src/cluster/broker-client.ts";
 import { type BrokerStream, openBrokerStream } from "../../../src/cluster/broker-stream.ts";
 import { directTarget } from "../../../src/cluster/connection-pool.ts";
@@ -8,8 +9,7 @@ import { createSweeper } from "../../../src/lib/sweeper.ts";
 import type { StreamListener } from "../../../src/transport/broker-transport.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { prefixed } from "../../../src/transport/grpc/messages.ts";
-import { receiveMessages } from "../../../src/wire/consumer.ts";
-import { healthCheck } from "../../../src/wire/danube.ts";
+import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

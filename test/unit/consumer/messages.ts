@@ -5,7 +5,7 @@ import type { ReceiveQueue } from "../../../src/consumer/receive-queue.ts";
 import { createTasks } from "../../../src/consumer/tasks/tasks.ts";
 import type { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import type { DeliveredMessage } from "../../../src/wire/consumer.ts";
+import type { DeliveredMessage } from "../../../src/wire/delivered-message.ts";
 
 /** A message as a broker delivers it. */
 export function delivered(offset: number, more: Partial<DeliveredMessage> = {}): DeliveredMessage {

@@ -2,6 +2,7 @@ import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufb
 import { Code, type ConnectError } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import { ProducerRequestSchema as Current } from "../../../gen/danube/danube_api_pb.ts";
+import { createProducer } from "../../../gen/danube/danube_api_wire.ts";
 import { ProducerRequestSchema as V04 } from "../../../gen/danube_0_4/danube_api_pb.ts";
 import { ProducerRequestSchema as V05 } from "../../../gen/danube_0_5/danube_api_pb.ts";
 import type { WarningEvent } from "../../../src/events.ts";
@@ -14,7 +15,6 @@ import { anything, bytes, double, int64, text } from "../../../src/schema/plain.
 import type { Schema, SchemaVersion } from "../../../src/schema/schema.ts";
 import { decode } from "../../../src/testing/prost.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
-import { createProducer } from "../../../src/wire/danube.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
 import { rejection } from "../support/outcomes.ts";
 import { type Handler, protocolOf, scriptedCluster } from "../support/scripted-cluster.ts";

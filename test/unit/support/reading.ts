@@ -1,7 +1,7 @@
 import type { MessageStream, StreamingTransport } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
 import { prefixed } from "../../../src/transport/grpc/messages.ts";
-import { receiveMessages } from "../../../src/wire/consumer.ts";
+import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 
 /** A stream, and what its listener was told so far. */
 export interface Reading {

@@ -9,12 +9,12 @@ import {
   ProducerService,
   StreamMessageSchema,
 } from "../../../gen/danube/danube_api_pb.ts";
+import { sendMessage } from "../../../gen/danube/danube_api_wire.ts";
 import type { BrokerTransport } from "../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../src/transport/call-failure.ts";
 import type { ConnectTransport } from "../../../src/transport/connect/over-connect.ts";
 import { fetchConnect } from "../../../src/transport/fetch/intercepted.ts";
 import { fetchTransport } from "../../../src/transport/fetch/transport.ts";
-import { sendMessage } from "../../../src/wire/danube.ts";
 import { unaryBytes } from "../support/unary-bytes.ts";
 
 // What a proxy may answer, to a call of our own and to one by Connect.

@@ -13,7 +13,7 @@ import { streamingFetchTransport } from "../../../src/transport/fetch/stream.ts"
 import { createNodeTransport } from "../../../src/transport/node/transport.ts";
 import { interceptedSocket } from "../../../src/transport/socket/intercepted.ts";
 import { streamingSocketTransport } from "../../../src/transport/socket/stream.ts";
-import { receiveMessages } from "../../../src/wire/consumer.ts";
+import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 import { read } from "../support/reading.ts";
 
 // A stream is the same whatever it goes over.

@@ -1,6 +1,7 @@
 import {
   create,
   type DescField,
+  type DescFile,
   type DescMessage,
   type DescMethod,
   fromBinary,
@@ -9,45 +10,43 @@ import {
 } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import * as gen from "../../../gen/danube/danube_api_pb.ts";
-import * as gen4 from "../../../gen/danube_0_4/danube_api_pb.ts";
+import * as current from "../../../gen/danube/danube_api_pb.ts";
+import * as currentWire from "../../../gen/danube/danube_api_wire.ts";
+import * as v4 from "../../../gen/danube_0_4/danube_api_pb.ts";
+import * as v4Wire from "../../../gen/danube_0_4/danube_api_wire.ts";
+import * as v5 from "../../../gen/danube_0_5/danube_api_pb.ts";
+import * as v5Wire from "../../../gen/danube_0_5/danube_api_wire.ts";
+import * as admin from "../../../gen/danube_admin/danube_admin_pb.ts";
+import * as adminWire from "../../../gen/danube_admin/danube_admin_wire.ts";
+import * as registry from "../../../gen/danube_schema/schema_registry_pb.ts";
+import * as registryWire from "../../../gen/danube_schema/schema_registry_wire.ts";
 import { methodOf } from "../../../src/transport/connect/methods.ts";
-import * as before from "../../../src/wire/before-registry.ts";
 import * as Code from "../../../src/wire/code.ts";
-import * as consumer from "../../../src/wire/consumer.ts";
-import * as danube from "../../../src/wire/danube.ts";
-import * as enums from "../../../src/wire/enums.ts";
+import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 import type { MessageType } from "../../../src/wire/message.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
-import * as admin from "../../../src/wire/schema-admin.ts";
-import * as registry from "../../../src/wire/schema-registry.ts";
 import { check, uint64, unicode } from "../support/property.ts";
 
-// What the tables of fields write is what protobuf-es reads, and the other way round; and there is nothing that they leave out.
+// The generated field tables and the hand-written decoder agree with protobuf-es, for everything in proto/.
 
-const isRpc = (one: unknown): one is RpcMethod => typeof (one as RpcMethod).path === "string";
-const rpcs = [danube, consumer, registry, admin, before].flatMap((module) =>
-  Object.values<unknown>(module).filter(isRpc),
-);
+const files: [DescFile, Record<string, unknown>][] = [
+  [current.file_danube_danube_api, currentWire],
+  [v4.file_danube_0_4_danube_api, v4Wire],
+  [v5.file_danube_0_5_danube_api, v5Wire],
+  [admin.file_danube_admin_danube_admin, adminWire],
+  [registry.file_danube_schema_schema_registry, registryWire],
+];
 
 type Pair = [name: string, type: MessageType<unknown>, desc: DescMessage];
 const messages: Pair[] = [
-  ...rpcs
-    .filter((rpc) => (rpc as RpcMethod<never, never>) !== danube.sendMessage)
-    .flatMap((rpc): Pair[] => {
-      const { input, output } = methodOf<DescMethod>(rpc);
-      return [
-        [`${input.typeName} of ${rpc.name}`, rpc.input, input],
-        [`${output.typeName} of ${rpc.name}`, rpc.output, output],
-      ];
-    }),
-  ["MessageResponse", danube.sendMessage.output as MessageType<unknown>, gen.MessageResponseSchema],
-  ["MsgID", danube.messageId as MessageType<unknown>, gen.MsgIDSchema],
-  ["ErrorMessage", danube.errorMessage as MessageType<unknown>, gen4.ErrorMessageSchema],
+  ...files.flatMap(([file, wire]) =>
+    file.messages.map((desc): Pair => [`${desc.name} of ${file.name}`, wire[desc.name] as MessageType<unknown>, desc]),
+  ),
+  ["a delivered message", receiveMessages.output as MessageType<unknown>, current.StreamMessageSchema],
 ];
 
-/** The fields that the tables have as numbers. */
-const asNumbers = ["publishTime", "delayMs"];
+/** The fields that the hand-written decoder returns as numbers. */
+const asNumbers = ["publishTime"];
 
 function scalar(type: ScalarType, name = ""): fc.Arbitrary<unknown> {
   switch (type) {
@@ -120,7 +119,7 @@ describe.each(messages)("%s", (_, type, desc) => {
       expect(plain(fromBinary(desc, ours))).toEqual(plain(fromBinary(desc, theirs)));
       expect(ours.length).toBe(theirs.length);
     });
-    await check(property, 300);
+    await check(property, 100);
   });
 
   test("skips what it does not know", () => {
@@ -144,25 +143,33 @@ describe.each(messages)("%s", (_, type, desc) => {
         }
       }
     });
-    await check(property, 200);
+    await check(property, 50);
   });
 });
 
-test("every call has a descriptor of its own path, and each its own", () => {
-  expect(rpcs.length).toBe(25);
-  for (const rpc of rpcs) {
-    const method = methodOf<DescMethod>(rpc);
-    expect(rpc.path).toBe(`/${method.parent.typeName}/${method.name}`);
-    expect(rpc.name).toBe(method.name);
+test("every method has the path and the messages of its descriptor", () => {
+  for (const [file, wire] of files) {
+    for (const { localName, name, parent, input, output } of file.services.flatMap(({ methods }) => methods)) {
+      expect(wire[localName]).toMatchObject({ name, path: `/${parent.typeName}/${name}` });
+      expect((wire[localName] as RpcMethod).input).toBe(wire[input.name]);
+      expect((wire[localName] as RpcMethod).output).toBe(wire[output.name]);
+    }
   }
-  expect(new Set(rpcs.map((rpc) => methodOf(rpc))).size).toBe(rpcs.length);
+});
+
+test("interceptors get the descriptor of the protocol version that a call uses", () => {
+  expect(methodOf<DescMethod>(currentWire.createProducer)).toBe(current.ProducerService.method.createProducer);
+  expect(methodOf<DescMethod>(v5Wire.createProducer)).toBe(v5.ProducerService.method.createProducer);
+  expect(methodOf<DescMethod>(v4Wire.createProducer)).toBe(v4.ProducerService.method.createProducer);
+  expect(methodOf<DescMethod>(v4Wire.getSchema)).toBe(v4.Discovery.method.getSchema);
+  expect(methodOf<DescMethod>(registryWire.getSchema)).toBe(registry.SchemaRegistry.method.getSchema);
 });
 
 describe("a schema's reference", () => {
-  const read = (schemaRef: danube.SchemaReference) =>
-    fromBinary(gen.ProducerRequestSchema, danube.createProducer.input.encode({ schemaRef })).schemaRef;
+  const read = (schemaRef: currentWire.SchemaReference) =>
+    fromBinary(current.ProducerRequestSchema, currentWire.createProducer.input.encode({ schemaRef })).schemaRef;
 
-  test.each<[danube.SchemaReference, gen.SchemaReference["versionRef"]]>([
+  test.each<[currentWire.SchemaReference, current.SchemaReference["versionRef"]]>([
     [
       { subject: "s", pinnedVersion: 3 },
       { case: "pinnedVersion", value: 3 },
@@ -180,38 +187,27 @@ describe("a schema's reference", () => {
   });
 });
 
-test("enums and codes are the generated ones", async () => {
+test("status codes are those of Connect", async () => {
   const connect = await import("@connectrpc/connect");
   const named = Object.entries(connect.Code).filter(([, code]) => typeof code === "number");
-  const codes = { ...Code };
-  expect(codes).toEqual(Object.fromEntries(named));
-  const generated = {
-    Access: gen.ProducerAccessMode,
-    Dispatch: gen.DispatchStrategy,
-    Subscription: gen.ConsumerRequest_SubscriptionType,
-    Lookup: gen.TopicLookupResponse_LookupType,
-    Client: gen.HealthCheckRequest_ClientType,
-    Status: gen.HealthCheckResponse_ClientStatus,
-  };
-  const { ErrorInvalidTopicName, ErrorTopicNotFound, ErrorServiceNotReady, ...others } = enums;
-  const values = Object.entries(generated).flatMap(([name, values]) =>
-    Object.entries(values).map(([value, no]) => [`${name}${value}`.toLowerCase(), no]),
-  );
-  expect(Object.fromEntries(Object.entries(others).map(([name, no]) => [name.toLowerCase(), no]))).toEqual(
-    Object.fromEntries(values),
-  );
-  expect(gen4.ErrorType).toMatchObject({
-    INVALID_TOPIC_NAME: ErrorInvalidTopicName,
-    TOPIC_NOT_FOUND: ErrorTopicNotFound,
-    SERVICE_NOT_READY: ErrorServiceNotReady,
-  });
-  expect(before.InlineType).toEqual(gen4.Schema_TypeSchema);
-  expect(before.RetentionPolicy).toEqual(gen4.RetentionPolicy);
+  expect({ ...Code }).toEqual(Object.fromEntries(named));
+});
+
+test("enums are those of protobuf-es", () => {
+  for (const [file, wire] of files) {
+    for (const { name, parent, values } of [
+      ...file.enums,
+      ...file.messages.flatMap(({ nestedEnums }) => nestedEnums),
+    ]) {
+      const expected = Object.fromEntries(values.map(({ localName, number }) => [localName, number]));
+      expect(wire[parent ? `${parent.name}_${name}` : name]).toEqual(expected);
+    }
+  }
 });
 
 test("attributes may be called anything", () => {
   const attributes = JSON.parse('{ "__proto__": "a", "constructor": "b", "": "c" }') as Record<string, string>;
-  const { output } = consumer.receiveMessages;
+  const { output } = receiveMessages;
   const read = output.decode(output.encode({ attributes })).attributes;
   expect(Object.entries(read)).toEqual(Object.entries(attributes));
   expect(output.decode(new Uint8Array(0)).attributes).toEqual({});

@@ -1,6 +1,6 @@
 import { sleep } from "../../../lib/sleep.ts";
 import { now } from "../../../lib/time.ts";
-import type { DeliveredMessage } from "../../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import { endedMs } from "../consumer-stream.ts";
 import type { SessionView } from "../ports.ts";

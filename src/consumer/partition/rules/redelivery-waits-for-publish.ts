@@ -1,4 +1,4 @@
-import type { DeliveredMessage } from "../../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import type { Ledger } from "../ledger.ts";
 import type { Rule } from "./rule.ts";

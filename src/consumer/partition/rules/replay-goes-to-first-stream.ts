@@ -1,4 +1,4 @@
-import type { DeliveredMessage } from "../../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { offsetOf } from "../../delivery.ts";
 import type { SessionView } from "../ports.ts";
 import type { Rule } from "./rule.ts";

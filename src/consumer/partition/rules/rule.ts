@@ -1,5 +1,5 @@
 import type { DanubeError } from "../../../errors.ts";
-import type { DeliveredMessage } from "../../../wire/consumer.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import type { Delivery } from "../../delivery.ts";
 import type { ConsumerStream } from "../consumer-stream.ts";
 import type { Ledger } from "../ledger.ts";

@@ -2,9 +2,10 @@ import { fromBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AckRequestSchema } from "../../../../gen/danube/danube_api_pb.ts";
+import { ack } from "../../../../gen/danube/danube_api_wire.ts";
 import { createAckEncoder } from "../../../../src/consumer/partition/ack-encoder.ts";
 import { prefixed } from "../../../../src/transport/grpc/messages.ts";
-import { ack, type DeliveredMessage } from "../../../../src/wire/consumer.ts";
+import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 import { check, uint64, unicode } from "../../support/property.ts";
 import { delivered } from "../messages.ts";
 

@@ -15,7 +15,7 @@ import { sleep } from "../../../../src/lib/sleep.ts";
 import type { SubscriptionType } from "../../../../src/protocol/subscription-type.ts";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import { NotFound } from "../../../../src/wire/code.ts";
-import type { DeliveredMessage } from "../../../../src/wire/consumer.ts";
+import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 import { delivered } from "../messages.ts";
 
 /** What goes into a session, and what comes out. */

@@ -1,11 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { MessageResponseSchema } from "../../../../gen/danube/danube_api_pb.ts";
+import { sendMessage } from "../../../../gen/danube/danube_api_wire.ts";
 import type { BrokerTransport } from "../../../../src/transport/broker-transport.ts";
 import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import type { ConnectTransport } from "../../../../src/transport/connect/over-connect.ts";
 import { socketConnect } from "../../../../src/transport/socket/intercepted.ts";
 import { socketTransport } from "../../../../src/transport/socket/transport.ts";
-import { sendMessage } from "../../../../src/wire/danube.ts";
 import { unaryBytes } from "../../support/unary-bytes.ts";
 import { join } from "../http2/frames.ts";
 import { type FakePeer, fakePeer } from "./fake-peer.ts";
