@@ -185,7 +185,8 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
     const subscription = await checked(() => danube.subscribe({ ...subscribing, schema, signal: stop.signal }));
     const start = values.from ?? (range.last ? `the last ${range.last}` : "the next message");
     tell(`subscribed to ${topic} ${own ? `from ${start} on` : `as ${given} (${type})`}; Ctrl-C ends it`);
-    const [line, schemaOf] = [jsonLine(isJson), lineSchemas(danube.schemas)];
+    const line = jsonLine(isJson);
+    const schemaOf = lineSchemas(danube.schemas);
     // A payload that was decoded is not what its schema describes.
     const whole = async (message: Message<Payload>) => line(message, schema ? undefined : await schemaOf(message));
     const write = openOutput();

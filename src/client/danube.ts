@@ -57,7 +57,7 @@ export interface Danube {
   ready(): Promise<void>;
   /**
    * Whether a service that uses this client is ready and alive, for the probes of an orchestrator. It answers at once, and asks the brokers in the
-   * background for the next call. In the entry points that have `subscribe`.
+   * background for the next call.
    */
   health(options?: HealthOptions): Health;
   /** A copy of what the client knows at this moment. */

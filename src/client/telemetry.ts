@@ -13,7 +13,7 @@ export interface Telemetry {
   acknowledging?(message: AcknowledgedMessage): OnEnd;
 }
 
-/** An option of `connect`, beside `ConnectOptions`, in the entry points that have `subscribe`. */
+/** An option of `connect`, beside `ConnectOptions`, except in the publish-only entry points. */
 export interface TelemetryOptions {
   /** Watches the client, for traces and metrics: `openTelemetry()` of `@danube-messaging/client/otel`. Default: none. */
   telemetry?: Telemetry | undefined;

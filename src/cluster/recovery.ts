@@ -37,7 +37,11 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
       return await attempt();
     } catch (reason) {
       const { error, action } = await judge(reason);
-      again = action === "again" ? again + 1 : action === "repeat" ? again : 0;
+      if (action === "again") {
+        again++;
+      } else if (action !== "repeat") {
+        again = 0;
+      }
       const final = action === "fail" || action === "ask" || again > maxAgain;
       if (final || signal.aborted) {
         // An attempt that was cut off by the signal says less than the one before it.

@@ -42,7 +42,8 @@ export function createDeadLetters<T>(
   const producers = new Map<string, Promise<Producer<Uint8Array>>>();
   let prepared: Promise<void> | undefined;
   let isClosed = false;
-  let [total, told] = [0, 1];
+  let total = 0;
+  let told = 1;
   let stopCounting: (() => void) | undefined;
 
   async function createProducer(key: string, message: DeliveredMessage): Promise<Producer<Uint8Array>> {

@@ -7,8 +7,9 @@ import { sleep } from "../lib/sleep.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 
 const feature: NewFeature = { name: "deleting it", instead: 'subscribe() also takes "admin" for that' };
-/** Brokers delete none before they have seen its consumer go. */
-const [limitMs, goneMs] = [2_000, 50];
+const limitMs = 2_000;
+/** Brokers delete a subscription only after they have noticed that its consumer is gone. */
+const goneMs = 50;
 
 type Named = { topic: string; subscription: string; admin?: Admin | undefined };
 type Parts = readonly { topic: string }[];

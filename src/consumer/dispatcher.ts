@@ -69,7 +69,9 @@ export class Dispatcher<T> implements InFlightListener<T> {
   /** Drops the lost messages that wait, and aborts the handlers of the others if it is certain. */
   lose(source: DeliverySource, isCertain: boolean): void {
     const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
-    this.queue.remove(isLost).forEach((delivery) => void source.forget(delivery));
+    for (const delivery of this.queue.remove(isLost)) {
+      source.forget(delivery);
+    }
     this.abort((delivery) => isCertain && isLost(delivery));
   }
 
@@ -93,7 +95,8 @@ export class Dispatcher<T> implements InFlightListener<T> {
     if (this.#stop === "pending") {
       this.reader.end();
     } else if (this.#stop === "spent") {
-      [this.#stop, this.#stopping] = [undefined, new EndSignal()];
+      this.#stop = undefined;
+      this.#stopping = new EndSignal();
     }
     return this.reader;
   }
@@ -141,7 +144,9 @@ export class Dispatcher<T> implements InFlightListener<T> {
     delivery.attempts++;
     const one = new InFlightMessage(delivery, this, this.host.context.tasks);
     // As the ledger does with its map.
-    this.inFlight = delivery.place % 1_024 === 0 ? new Set(this.inFlight) : this.inFlight;
+    if (delivery.place % 1_024 === 0) {
+      this.inFlight = new Set(this.inFlight);
+    }
     this.inFlight.add(one);
     return one;
   }
@@ -214,7 +219,9 @@ export class Dispatcher<T> implements InFlightListener<T> {
   drain(last: Promise<unknown>): void {
     this.#stop = "draining";
     void last.then(() => {
-      this.#stop = this.#stop === "draining" ? "drained" : this.#stop;
+      if (this.#stop === "draining") {
+        this.#stop = "drained";
+      }
       this.queue.wake();
     });
   }
@@ -224,7 +231,11 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   abort(which: (delivery: Delivery) => boolean = () => true): void {
-    [...this.inFlight].forEach((one) => void (which(one.delivery) && one.controller.abort()));
+    for (const one of [...this.inFlight]) {
+      if (which(one.delivery)) {
+        one.controller.abort();
+      }
+    }
   }
 
   /** Unless the reader has ended by then. */
@@ -253,7 +264,9 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #look(): void {
     const isDraining = this.reader && !this.isStopped() && this.inFlight.size === 0;
     if (!isDraining && [...this.inFlight].every((one) => this.#exempt?.includes(one))) {
-      this.#whenIdle?.splice(0).forEach((resolve) => void resolve());
+      for (const resolve of this.#whenIdle?.splice(0) ?? []) {
+        resolve();
+      }
     }
   }
 

@@ -67,7 +67,9 @@ export class Duplicates {
     const claim = id && claims.get(id.join());
     if (id && claim?.delivery === delivery) {
       claims.delete(id.join());
-      claim.waiting.forEach((other) => void other.#admitWaiting());
+      for (const other of claim.waiting) {
+        other.#admitWaiting();
+      }
     }
   }
 
@@ -84,7 +86,9 @@ export class Duplicates {
 
   #admitWaiting(): void {
     this.#blocked = [];
-    this.waiting.splice(0).forEach((delivery) => void this.admit(delivery));
+    for (const delivery of this.waiting.splice(0)) {
+      this.admit(delivery);
+    }
   }
 
   #idOf({ sentId }: Delivery): [session: string, sequence: number] | undefined {

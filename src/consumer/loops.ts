@@ -83,7 +83,8 @@ class Loop<T, V> implements AsyncIterableIterator<V> {
   }
 
   async *#read(options: ReadOptions, gather: Gather | undefined): AsyncGenerator<V, void> {
-    const [dispatcher, given] = [this.#dispatcher, this.#given];
+    const dispatcher = this.#dispatcher;
+    const given = this.#given;
     this.#reader = dispatcher.begin(options);
     try {
       for (let count = 0; count !== options.limit; count++) {
@@ -94,15 +95,22 @@ class Loop<T, V> implements AsyncIterableIterator<V> {
         }
         if (!first || dispatcher.isStopped()) {
           // close() does not wait for messages that the program has not got yet.
-          return batch.forEach((delivery) => void dispatcher.queue.putBack(delivery));
+          for (const delivery of batch) {
+            dispatcher.queue.putBack(delivery);
+          }
+          return;
         }
         given.messages = batch.map((delivery) => dispatcher.hand(delivery));
         yield (gather ? given.messages.map(({ message }) => message) : given.messages[0]?.message) as V;
-        given.messages.forEach((one) => void dispatcher.finish(one));
+        for (const one of given.messages) {
+          dispatcher.finish(one);
+        }
         given.messages = [];
       }
     } finally {
-      given.messages.splice(0).forEach((one) => void one.finish("left"));
+      for (const one of given.messages.splice(0)) {
+        one.finish("left");
+      }
       dispatcher.end();
     }
   }

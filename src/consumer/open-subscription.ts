@@ -102,7 +102,9 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     };
     try {
       await withinTime(cluster, limits, async (signal) => {
-        await (schema && prepare(schema));
+        if (schema) {
+          await prepare(schema);
+        }
         if (typeof deadLetter === "string" && !/^\/[\w-]+\/[\w-]+$/.test(deadLetter)) {
           // Brokers before 0.17 refuse such a name, which the program should not learn by its first dead letter.
           await findShape(cluster, deadLetter, signal);
@@ -134,7 +136,8 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   /** What `subscribe` resolves with. Its members do not use `this`, so that callers can destructure it. */
   #publicObject(): Subscription<T> {
     const { topic, subscription, name } = this.options;
-    const [dispatcher, consumers] = [this.#dispatcher, this.#consumers];
+    const dispatcher = this.#dispatcher;
+    const consumers = this.#consumers;
     return {
       messages: (options) => messagesOf(dispatcher, options),
       batches: (options) => batchesOf(dispatcher, () => consumers.all().every((one) => one.isFull()), options),
@@ -211,7 +214,9 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       this.#pause = undefined;
       const duplicates = this.#withDuplicates();
       duplicates.isPaused = false;
-      this.#dispatcher.queue.remove(({ attempts }) => attempts === 0).forEach((one) => void duplicates.admit(one));
+      for (const one of this.#dispatcher.queue.remove(({ attempts }) => attempts === 0)) {
+        duplicates.admit(one);
+      }
     }
   }
 

@@ -187,7 +187,9 @@ function checkKeys(keys: readonly string[], type: SubscriptionType): void {
   if (!Array.isArray(keys) || keys.length === 0) {
     throw optionError("keys", "must be an array of keys or patterns, or be left out");
   }
-  [...keys].forEach((key, i) => void checkNonEmptyString(`keys[${i}]`, key));
+  for (const [i, key] of keys.entries()) {
+    checkNonEmptyString(`keys[${i}]`, key);
+  }
 }
 
 function checkDeadLetter(deadLetter: unknown, topic: string): void {
@@ -205,7 +207,9 @@ function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
     if (partitions.length === 0) {
       throw optionError("partitions", "must name a partition, or be left out");
     }
-    [...partitions].forEach((one, i) => void checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1));
+    for (const [i, one] of partitions.entries()) {
+      checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1);
+    }
   } else if (partitions !== undefined) {
     checkOptions('"partitions"', partitions, ["share", "of"]);
     const { share, of } = partitions as PartitionShare;

@@ -68,7 +68,8 @@ export class ReceivedMessage<T> implements Message<T> {
     if (checkpoint) {
       // A program that sends the attributes on must not give another message this checkpoint.
       const { [attribute.checkpoint]: _, ...others } = this.attributes;
-      [this.checkpoint, this.attributes] = [checkpoint, others];
+      this.checkpoint = checkpoint;
+      this.attributes = others;
     }
     try {
       this.payload = decode ? decode(this.id, message, this.bytes) : (this.bytes as T);

@@ -36,7 +36,10 @@ export async function run<T>(
   const over = new AbortController();
   const waiting = new Set<Task>();
   const setAside: Delivery[] = [];
-  let [taken, running, handled, givenUp] = [0, 0, 0, 0];
+  let taken = 0;
+  let running = 0;
+  let handled = 0;
+  let givenUp = 0;
   let failure: unknown;
   let whenDone: (() => void) | undefined;
   const oneDone = () => new Promise<void>((resolve) => (whenDone = resolve));
@@ -145,7 +148,9 @@ export async function run<T>(
   while (running > 0) {
     await oneDone();
   }
-  setAside.forEach((delivery) => void queue.putBack(delivery));
+  for (const delivery of setAside) {
+    queue.putBack(delivery);
+  }
   dispatcher.end(failure !== undefined);
   if (failure) {
     throw failure;

@@ -6,7 +6,8 @@ export interface SequenceSet {
 
 /** A session's numbers come close together, so that a bit for each in blocks of so many is little. */
 const blockLength = 1_024;
-const [wordBits, wordShift] = [32, 5];
+const wordBits = 32;
+const wordShift = 5;
 
 /** Remembers the numbers of the last `maxBlocks` blocks that were looked at: each holds 1,024 of a session, in 128 bytes. */
 export function createSequenceSet(maxBlocks: number): SequenceSet {

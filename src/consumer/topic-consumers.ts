@@ -14,8 +14,10 @@ import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { PartitionConsumer } from "./partition/ports.ts";
 import { setStartPosition } from "./start-position.ts";
 
-/** How often a subscription looks whether its topic exists, and whether partitions were added. */
-const [missingPollMs, partitionsPollMs] = [500, 60_000];
+/** How often a subscription checks whether its missing topic exists. */
+const missingPollMs = 500;
+/** How often it checks for added partitions. */
+const partitionsPollMs = 60_000;
 /** A broker that has just been started may not know its topics yet. */
 const sureAfterMs = 1_000;
 /** Less than all of the time, so that the caller is told why the topic could not be created. */
@@ -62,7 +64,8 @@ export class TopicConsumers {
     } else if (this.#state === "open" && !this.following.isOver) {
       this.#state = "restoring";
       await this.following.during((signal) => this.#existing(signal)).catch(() => {});
-      [this.#state, this.#isBrokerLost] = ["open", false];
+      this.#state = "open";
+      this.#isBrokerLost = false;
     }
   }
 

@@ -94,7 +94,11 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
   }
 
   function pipe(destination: NodeWritable, { end = true } = {}): NodeWritable {
-    const emit = (event: string, error?: unknown) => listeners.get(event)?.forEach((listener) => void listener(error));
+    const emit = (event: string, error?: unknown) => {
+      for (const listener of listeners.get(event) ?? []) {
+        listener(error);
+      }
+    };
     destination.once("close", () => destroy(destination.errored));
     pipeInto((value) => writeThrough(destination, value, destroyed.signal), {}, { signal: destroyed.signal }).then(
       () => {

@@ -8,14 +8,14 @@ export interface Queue<T> {
   size(): number;
 }
 
-/** An array that is tidied when half of it is gone: each operation costs the same on average, however long it is. */
+/** An array that is compacted when half of it is gone: each operation costs the same on average, however long it is. */
 export function createQueue<T extends object>(): Queue<T> {
   let items: (T | undefined)[] = [];
   let head = 0;
   // Items that were removed and still have their place. Few queues ever have some.
   let removed: Set<T> | undefined;
 
-  function tidy(): void {
+  function compact(): void {
     const gone = head + (removed?.size ?? 0);
     if (gone > 32 && gone * 2 > items.length) {
       items = items.slice(head);
@@ -36,7 +36,7 @@ export function createQueue<T extends object>(): Queue<T> {
         const item = items[head] as T;
         items[head++] = undefined;
         if (!removed?.delete(item)) {
-          tidy();
+          compact();
           return item;
         }
       }
@@ -45,7 +45,7 @@ export function createQueue<T extends object>(): Queue<T> {
     remove(item) {
       removed ??= new Set();
       removed.add(item);
-      tidy();
+      compact();
     },
     size: () => items.length - head - (removed?.size ?? 0),
   };

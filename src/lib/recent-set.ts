@@ -11,7 +11,8 @@ export class RecentSet<T> {
   add(value: T): void {
     this.#newer ??= new Set();
     if (this.#newer.add(value).size >= this.#size) {
-      [this.#older, this.#newer] = [this.#newer, undefined];
+      this.#older = this.#newer;
+      this.#newer = undefined;
     }
   }
 

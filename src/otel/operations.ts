@@ -4,7 +4,8 @@ import { bounds, errorType, errorWords, placeAttributes, scope, serverAttributes
 
 /** OpenTelemetry's numbers for kinds of spans, and for the status of one that has failed. */
 const kinds = { send: 3, process: 4, settle: 2, receive: 2 } as const;
-const [client, failed] = [2, 2];
+const client = 2;
+const failed = 2;
 
 type Attributes = Record<string, string | number>;
 

@@ -1,9 +1,9 @@
+import { canEnterContexts } from "../consumer/caller-context.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Handler, Subscription } from "../consumer/subscription.ts";
 import { lockstepStream } from "../lib/lockstep-stream.ts";
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
-import { enterContext } from "./contexts.ts";
 import type { Running } from "./operations.ts";
 
 /** Begins to tell of messages that the program has: of a batch, or of one. `around`: the context that it reads them in. */
@@ -67,7 +67,8 @@ export function instrumentSubscription<T, Context>(
       next() {
         over();
         around ??= api.context.active();
-        const [outside, askedAt] = [around, now()];
+        const outside = around;
+        const askedAt = now();
         return values.next().then((result) => given(result, outside, askedAt));
       },
       return(value) {
@@ -109,4 +110,23 @@ export function instrumentSubscription<T, Context>(
     [Symbol.asyncIterator]: () => messages(),
     [Symbol.asyncDispose]: () => close(),
   };
+}
+
+/** What the SDK for Node keeps its contexts in. */
+interface ContextManager {
+  _asyncLocalStorage?: { enterWith?(context: unknown): void };
+}
+
+/** Has the function that calls this go on in a context, and whatever it awaits. It needs the SDK's way to keep contexts on Node, Deno and Bun. */
+function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>, context: Context): void {
+  if (!canEnterContexts || contexts.active() === context) {
+    return;
+  }
+  if (contexts.attach) {
+    contexts.attach(context);
+  } else {
+    // What `attach` does, for `@opentelemetry/api` before 1.10, which is the last one for Node 20.
+    const { _getContextManager } = contexts as { _getContextManager?(): ContextManager };
+    _getContextManager?.call(contexts)._asyncLocalStorage?.enterWith?.(context);
+  }
 }

@@ -36,7 +36,9 @@ export function createProducerCall(
           return { ...(await registry.createProducer(mark.reference, wanted.topic, wanted.isNew, create)), mark };
         } catch (reason) {
           // The schema may be what it fails for: a registry that was emptied has to be told again.
-          known = isAnswer(reason) && reason.status === Code.FailedPrecondition ? undefined : known;
+          if (isAnswer(reason) && reason.status === Code.FailedPrecondition) {
+            known = undefined;
+          }
           throw reason;
         }
       },

@@ -132,7 +132,8 @@ export function isWithin(version: Version, { from, to }: Range): boolean {
 
 /** `"0.4"` as a bound means all of 0.4: only as many parts are compared as both have. */
 function compare(a: Version, b: Version): number {
-  const [left, right] = [a.split(".").map(Number), b.split(".").map(Number)];
+  const left = a.split(".").map(Number);
+  const right = b.split(".").map(Number);
   for (let i = 0; i < Math.min(left.length, right.length); i++) {
     const difference = (left[i] as number) - (right[i] as number);
     if (difference !== 0) {

@@ -29,11 +29,14 @@ export async function cancel(
   options: CancelOptions,
 ): Promise<void> {
   checkOptions("the options of cancel()", options, ["topics", "task"]);
-  const [topics, task] = [options.topics, taskId(options.task)];
+  const topics = options.topics;
+  const task = taskId(options.task);
   if (!Array.isArray(topics) || topics.length === 0) {
     throw new TypeError('"topics" must be an array of the topics that the task has messages in');
   }
-  topics.forEach((topic) => void checkTopic(topic));
+  for (const topic of topics) {
+    checkTopic(topic);
+  }
   await withinTime(cluster, { name: feature.name, timeoutMs: defaults.sendTimeoutMs, closing }, async (signal) => {
     const all = topics.map(async (name) => {
       const shape = await findShape(cluster, name, signal);

@@ -34,7 +34,9 @@ export class ReplyInbox {
       .then(({ run }) => run(take))
       .catch((error) => {
         this.#failure = error;
-        [...this.#waiting.values(), ...this.#underWay.values()].forEach((one) => void one.fail(error));
+        for (const one of [...this.#waiting.values(), ...this.#underWay.values()]) {
+          one.fail(error);
+        }
       });
   }
 

@@ -31,7 +31,8 @@ export async function request<T, R>(
   checkSendOptions({ timeoutMs, signal, attributes: given });
   const { producer, inbox, replyTopic, closed } = route;
   const { topic } = producer;
-  const [id, deadline] = [crypto.randomUUID(), Date.now() + timeoutMs];
+  const id = crypto.randomUUID();
+  const deadline = Date.now() + timeoutMs;
   const attributes = {
     ...given,
     [attribute.correlation]: id,
@@ -64,7 +65,9 @@ export async function request<T, R>(
     });
     return replyOf(route, reply);
   } finally {
-    stops.forEach((stop) => void stop?.());
+    for (const stop of stops) {
+      stop?.();
+    }
     inbox.delete(id);
   }
 }

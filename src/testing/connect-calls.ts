@@ -1,6 +1,6 @@
 import { Code, ConnectError, type ConnectRouter, createConnectRouter, createContextValues } from "@connectrpc/connect";
 import type { UniversalServerResponse } from "@connectrpc/connect/protocol";
-import { toFields, toHeaders } from "../transport/socket/header-fields.ts";
+import { toFields, toHeaders } from "../transport/grpc/header-fields.ts";
 import { exchangeKey } from "./around.ts";
 import { type Exchange, headerOf, mostBodyBytes, type RequestHandler } from "./http2/exchange.ts";
 

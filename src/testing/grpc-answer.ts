@@ -30,6 +30,8 @@ export function answer(exchange: Exchange, message: Uint8Array): void {
 export function refuse(exchange: Exchange, reason: unknown): void {
   const { code, rawMessage, metadata } = ConnectError.from(reason);
   const fields = [...grpcHead, "grpc-status", String(code), "grpc-message", encodeURIComponent(rawMessage)];
-  metadata.forEach((value, name) => void fields.push(name, value));
+  for (const [name, value] of metadata) {
+    fields.push(name, value);
+  }
   exchange.respond(fields, true);
 }

@@ -1,6 +1,8 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import type { StreamMessage } from "../../gen/danube/danube_api_pb.ts";
 import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import { ack, sendMessage } from "../../gen/danube/danube_api_wire.ts";
+import { has, type Version } from "../protocol/features.ts";
 import { receiveMessages } from "../wire/delivered-message.ts";
 import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
@@ -9,7 +11,6 @@ import { deliveries } from "./consumers/deliveries.ts";
 import { answer, ofGrpc, refuse } from "./grpc-answer.ts";
 import { messageOf } from "./grpc-request.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
-import { messageReader } from "./message-fields.ts";
 import type { Shared } from "./shared.ts";
 import type { Rpc } from "./types.ts";
 
@@ -60,4 +61,20 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
     ],
     [receiveMessages.path, ofGrpc(deliveries(broker, shared.version, around))],
   ]);
+}
+
+/** What brokers of a version know of a message: fields that came later do not get through. */
+function messageReader(version: Version): (message: StreamMessage) => StreamMessage {
+  const registry = has(version, "registry");
+  const routingKey = has(version, "routingKey");
+  return (message) => {
+    if (!routingKey) {
+      delete message.routingKey;
+    }
+    if (!registry) {
+      delete message.schemaId;
+      delete message.schemaVersion;
+    }
+    return message;
+  };
 }

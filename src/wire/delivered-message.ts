@@ -48,10 +48,12 @@ const last = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
 export function idOf({ msgId, publishTime, requestId }: DeliveredMessage): string {
   const { topicOffset = 0n, producerId = 0n, topicName = "" } = msgId ?? {};
   if (producerId !== last.producerId) {
-    [last.producerId, last.producer] = [producerId, producerId.toString(36)];
+    last.producerId = producerId;
+    last.producer = producerId.toString(36);
   }
   if (publishTime !== last.publishTime) {
-    [last.publishTime, last.time] = [publishTime, publishTime.toString(36)];
+    last.publishTime = publishTime;
+    last.time = publishTime.toString(36);
   }
   return `${topicName}:${topicOffset}:${last.producer}:${last.time}:${requestId.toString(36)}`;
 }

@@ -17,9 +17,9 @@ import { type Cancelable, maxReceiveBytes, maxTimeoutMs, prefixBytes } from "../
 import { CallFailure } from "../../src/transport/call-failure.ts";
 import { toConnectError } from "../../src/transport/connect/connect-errors.ts";
 import { dialNode } from "../../src/transport/dial/node.ts";
+import { toHeaders } from "../../src/transport/grpc/header-fields.ts";
 import { prefixed } from "../../src/transport/grpc/messages.ts";
 import { prepareFields } from "../../src/transport/http2/hpack/encoder.ts";
-import { toHeaders } from "../../src/transport/socket/header-fields.ts";
 import type { SocketSession } from "../../src/transport/socket/session.ts";
 import { createSocketStreams } from "../../src/transport/socket/stream.ts";
 import { socketSessions } from "../../src/transport/socket/transport.ts";

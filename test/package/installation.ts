@@ -129,3 +129,19 @@ export async function besides(which: "lowest" | "newest", folder: string, tarbal
     cwd,
   });
 }
+
+/** The package pins Connect, so an application with another version ends up with two. */
+export async function besideOwnConnect(version: string, folder: string, tarball: string): Promise<void> {
+  const cwd = join(folder, "own-connect");
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, "package.json"), JSON.stringify({ private: true, type: "module" }));
+  cpSync(join(programs, "own-connect.mts"), join(cwd, "own-connect.mts"));
+  const connect = [`@connectrpc/connect@${version}`, `@connectrpc/connect-node@${version}`];
+  await must("npm", ["install", "--prefer-offline", tarball, ...connect], { cwd });
+  await printing(`connect@${manifest().dependencies["@connectrpc/connect"]}`, "npm", ["ls", "@connectrpc/connect"], {
+    cwd,
+  });
+  const nodeTypes = ["--types", "node", "--typeRoots", resolve("node_modules/@types"), "--skipLibCheck"];
+  await must("tsc", ["--noEmit", "--strict", "--module", "nodenext", ...nodeTypes, "own-connect.mts"], { cwd });
+  await printing("works beside another Connect", "node", ["own-connect.mts"], { cwd });
+}

@@ -9,7 +9,7 @@ import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { pack } from "../../scripts/pack.ts";
 import { must, printing, run } from "../../scripts/run.ts";
 import { installRuntime } from "../versions/install.ts";
-import { besides, byEachManager, node20, programs, tools } from "./installation.ts";
+import { besideOwnConnect, besides, byEachManager, node20, programs, tools } from "./installation.ts";
 
 const toolbox = dirname(tools);
 const command = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
@@ -52,6 +52,8 @@ test("has types for TypeScript 5.9 and 7 under every module resolution", () => t
 test.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (which) =>
   besides(which, folder, tarball),
 );
+
+test("works beside an application's own Connect 2.3.2", () => besideOwnConnect("2.3.2", folder, tarball));
 
 test("reports to the OpenTelemetry SDK", () => observed(plain));
 

@@ -1,10 +1,41 @@
-import { expect, test } from "vitest";
-import { bundle } from "./workerd.ts";
+import { startBroker } from "@danube-messaging/client/testing";
+import { build } from "esbuild";
+import { expect, onTestFinished, test } from "vitest";
+import { optionsFor } from "../bundle.ts";
+import { blocksOf, docsBroker } from "../docs/blocks.ts";
+import { bundle, serveWorker } from "./workerd.ts";
 
-test("for Workers, the package's name leads to the entry for them, and to nothing of Node's", async () => {
+test("in a Worker, the package's name resolves to the full client, without Node's modules", async () => {
   const { files, imports } = await bundle("publisher.ts");
-  const entries = files.filter((file) => /(^|\/)dist\/src\/(index|workers)\.js$/.test(file));
-  expect(entries.map((file) => file.split("/").at(-1))).toEqual(["workers.js"]);
+  const entries = files.filter((file) => file.includes("dist/src/entries/"));
+  expect(entries.map((file) => file.split("/").at(-1))).toEqual(["edge-full.js"]);
   expect(files.filter((file) => /connect-node|node\.js$/.test(file))).toEqual([]);
   expect(imports).toEqual(["cloudflare:sockets"]);
+});
+
+/** Starts a Worker whose handler is a program of the README. */
+async function readmeWorker(program: string, brokers: string) {
+  const [importLine, ...body] = program.replace(docsBroker, brokers).trim().split("\n");
+  const contents = `${importLine}
+    export default {
+      async fetch() {
+        const logged = [];
+        const console = { log: (...values) => logged.push(...values) };
+        ${body.join("\n")}
+        return Response.json(logged);
+      },
+    };`;
+  const { outputFiles } = await build({ ...optionsFor("workerd"), stdin: { contents, resolveDir: "." } });
+  const worker = await serveWorker(outputFiles[0]?.text ?? "");
+  onTestFinished(worker.close);
+  return worker;
+}
+
+test.each(["0.15", "0.19"] as const)("the README's publisher and consumer run in Workers (%s)", async (generation) => {
+  await using broker = await startBroker({ generation });
+  const [consumer = "", publisher = ""] = blocksOf("README.md").map(({ code }) => code);
+  const publishing = await readmeWorker(publisher, broker.urls.join());
+  expect(await publishing.ask({})).toEqual(["message 1 of first_producer is in /default/first_topic"]);
+  const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& messages.stop();"), broker.urls.join());
+  expect(await consuming.ask({})).toEqual(["Hello Danube", { source: "readme" }]);
 });

@@ -85,7 +85,9 @@ export class DanubeClient extends ClientProxy {
       .then(({ request }) => request(payload, { ...options, attributes, signal: over.signal }))
       .then(({ attributes, json }) => {
         const { values, err } = outcomeAttribute in attributes ? json<Outcome>() : { values: [json()] };
-        values.forEach((response) => void callback({ response }));
+        for (const response of values) {
+          callback({ response });
+        }
         callback({ err, isDisposed: true });
       })
       .catch((err) => callback({ err }));

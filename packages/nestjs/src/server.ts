@@ -114,7 +114,9 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     run(handle, { concurrency, order, retries }).catch((error) => {
       this.#failures.push(`${topic} is not read any more: ${error.message}`);
       this.logger.error(this.#failures.at(-1));
-      this.#listeners.forEach((listener) => void listener(error));
+      for (const listener of this.#listeners) {
+        listener(error);
+      }
     });
   }
 
@@ -124,7 +126,9 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     const outcome: Outcome = { values: [] };
     await new Promise((resolve, reject) => {
       const call = async () =>
-        this.transformToObservable(await handler(payload, context)).forEach((value) => void outcome.values.push(value));
+        this.transformToObservable(await handler(payload, context)).forEach((value) => {
+          outcome.values.push(value);
+        });
       this.onProcessingStartHook(this.transportId, context, () => call().then(resolve, reject));
     }).catch((error) => {
       outcome.err = error instanceof Error || !error ? { status: "error", message: String(error) } : error;

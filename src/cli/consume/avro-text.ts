@@ -16,7 +16,9 @@ type Decode = (data: Uint8Array) => unknown;
  */
 export function avroText(subject: string, definition: string): PayloadDecoder<string> {
   const as = (encoding: "datum" | "container" | "json") => avro(subject, { schema: definition, encoding });
-  const [datum, container, json] = [as("datum"), as("container"), as("json")];
+  const datum = as("datum");
+  const container = as("container");
+  const json = as("json");
   const { type } = writerOf(parseExact(definition));
   const writtenWith = (written: string) => datum.decodeWith?.(written) as Decode;
   const reader = (ofDatum: Decode) => (data: Uint8Array) => {

@@ -33,7 +33,9 @@ export function outputPipe(): Pipe | undefined {
   const isWatched = readers.length > 0;
   const watch = setInterval(() => {
     readers = readers.filter((end) => isReader(end, pipe) ?? isRunning(end));
-    readers = readers.length > 0 ? readers : readersOf(pipe);
+    if (readers.length === 0) {
+      readers = readersOf(pipe);
+    }
     if (readers.length === 0) {
       clearInterval(watch);
       gone.abort();

@@ -63,7 +63,8 @@ export async function writeAll(
   return written;
 }
 
-const [lookMs, askMs] = [50, 1_000];
+const lookMs = 50;
+const askMs = 1_000;
 
 /** The messages, up to the end or a pause. The time that a slow reader takes is no pause, and neither is that without a broker. */
 async function* until(
@@ -75,7 +76,9 @@ async function* until(
 
   async function watch(): Promise<void> {
     for (let [askedAt, awayAt] = [now(), 0]; !over.signal.aborted; await sleep(lookMs, over.signal)) {
-      awayAt = status().ready ? awayAt : now();
+      if (!status().ready) {
+        awayAt = now();
+      }
       const quietMs = now() - Math.max(waitingSince, awayAt);
       if (idleMs !== undefined && quietMs >= idleMs) {
         return stop();

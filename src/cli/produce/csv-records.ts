@@ -112,7 +112,8 @@ export function latin1(data: Uint8Array): string {
 /** Whether a line is only right if a backslash in it makes a quotation mark one of the text. `columns`: of the first record. */
 function escapes(text: string, dialect: Dialect, columns: number): boolean {
   const escaped = { ...dialect, hasEscapes: true };
-  const [plainly, otherwise] = [shapeOf(text, dialect, false), shapeOf(text, escaped, false)];
+  const plainly = shapeOf(text, dialect, false);
+  const otherwise = shapeOf(text, escaped, false);
   return plainly === "whole"
     ? otherwise === "whole" && columnsIn(text, dialect) !== columns && columnsIn(text, escaped) === columns
     : otherwise === "whole" || (plainly === "broken" && otherwise === "open");
@@ -136,7 +137,9 @@ function separatorOf(lines: readonly Line[], { name, table, say }: Omit<CsvOptio
   const most = Math.max(...all.map(({ alike }) => alike));
   let best = all.filter(({ alike }) => alike === most);
   const named = best.filter(({ separator }) => wanted !== undefined && hasColumn(lines, separator, wanted));
-  best = named.length > 0 ? named : best;
+  if (named.length > 0) {
+    best = named;
+  }
   // Commas may be those of numbers, and are then in cells of the other separator.
   const others = best.filter(
     ({ separator }) => separator !== "," && sample.some((text) => hasDecimals(text, separator)),

@@ -23,7 +23,8 @@ export function withoutMember(text: string, path: readonly string[]): string {
     at = (members[index] as Member).value;
   }
   const { from, to } = members[index] as Member;
-  const [before, next] = [members[index - 1], members[index + 1]];
+  const before = members[index - 1];
+  const next = members[index + 1];
   return next ? text.slice(0, from) + text.slice(next.from) : text.slice(0, before?.to ?? from) + text.slice(to);
 }
 
@@ -49,7 +50,9 @@ function membersAt(text: string, begin: number): Member[] {
     const to = endOf(text, at);
     members.push({ name, from, value: at, to });
     at = skip(text, to, blanks);
-    at = text[at] === "," ? skip(text, at + 1, blanks) : at;
+    if (text[at] === ",") {
+      at = skip(text, at + 1, blanks);
+    }
   }
   return members;
 }

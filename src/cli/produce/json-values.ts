@@ -2,8 +2,13 @@ import { Buffer } from "node:buffer";
 import { tooLong } from "../input.ts";
 import type { Line } from "./lines.ts";
 
-const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
-const [openArray, closeArray, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
+const quote = 0x22;
+const backslash = 0x5c;
+const comma = 0x2c;
+const openArray = 0x5b;
+const closeArray = 0x5d;
+const openObject = 0x7b;
+const closeObject = 0x7d;
 const isBlank = (byte: number) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 
 const strict = new TextDecoder("utf-8", { fatal: true });
@@ -59,7 +64,8 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
     }
     finish();
     if (outside === 1 && byte === closeArray) {
-      [depth, outside] = [0, 0];
+      depth = 0;
+      outside = 0;
     } else {
       fail(new Error("it is no JSON: a bracket closes that was not open"));
     }
@@ -77,7 +83,8 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
         finish();
       }
     } else if (byte === openArray && depth === 0 && size === 0) {
-      [depth, outside] = [1, 1];
+      depth = 1;
+      outside = 1;
     } else if (byte === closeArray || byte === closeObject) {
       close(byte);
     } else {

@@ -122,7 +122,8 @@ async function subjectsOf(schemas: Pick<Schemas, "subjects">): Promise<string[]>
 
 function kindOf(spec: string): { kind: string; subject: string } {
   const at = spec.indexOf(":");
-  const [kind, subject] = [lineKindNamed(spec.slice(0, Math.max(0, at))), spec.slice(at + 1)];
+  const kind = lineKindNamed(spec.slice(0, Math.max(0, at)));
+  const subject = spec.slice(at + 1);
   if (!Object.hasOwn(lineKinds, kind)) {
     const known = Object.keys(lineKinds).map((name) => `${name}:SUBJECT`);
     throw new UsageError(`--schema must be one of ${known.join(", ")}, not ${JSON.stringify(spec)}`);

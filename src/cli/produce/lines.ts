@@ -29,7 +29,8 @@ export interface LineOptions {
 
 /** After so many bytes without an LF, a text with a CR in it is one of an old Mac. */
 const oldMacBytes = 65_536;
-const [lf, cr] = [Uint8Array.of(0x0a), Uint8Array.of(0x0d)];
+const lf = Uint8Array.of(0x0a);
+const cr = Uint8Array.of(0x0d);
 
 /**
  * The lines of a stream of bytes, without their ends, as bytes: what is no UTF-8 stays as it is. An empty line is a
@@ -103,7 +104,8 @@ export async function* lines(
     held.add(chunk);
     let from = isKnown ? searched : 0;
     if (isOldMac(chunk, false)) {
-      [end, from] = [cr, 0];
+      end = cr;
+      from = 0;
     }
     // An LF in quotes may yet turn out to be none that ends a line.
     const group = isKnown || !hasQuotes ? cut(from) : [];
@@ -131,7 +133,8 @@ export async function* lines(
 /** Bytes that are added behind, and dropped in front. Views of them hold until more are added. */
 function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
   let room = Buffer.alloc(131_072);
-  let [from, to] = [0, 0];
+  let from = 0;
+  let to = 0;
   return {
     bytes: () => room.subarray(from, to),
     add(chunk) {
@@ -143,7 +146,8 @@ function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(len
       } else {
         room.copyWithin(0, from, to);
       }
-      [from, to] = [0, size];
+      from = 0;
+      to = size;
       room.set(chunk, size - chunk.length);
     },
     drop(length) {

@@ -40,7 +40,8 @@ export async function withOtherFiles(
   const beside = () => folders.flatMap((folder) => readdirSync(folder).map((name) => resolve(folder, name)));
   const others = (ending: string) => beside().filter((path) => path.endsWith(ending) && path !== resolve(file));
   function referred(url: string, root: string): unknown {
-    const [to, from] = [new URL(url), new URL(root)];
+    const to = new URL(url);
+    const from = new URL(root);
     const path =
       to.origin === from.origin && find(decodeURIComponent(posix.relative(posix.dirname(from.pathname), to.pathname)));
     const mentioning = () => others(".json").filter((one) => textOf(one).includes(url));

@@ -13,7 +13,8 @@ import type { RunOptions } from "../subscription.ts";
 const fewWaiting = 4;
 /** Work in the background may take its time. */
 const leftOpenMs = 20_000;
-const [lookEveryMs, askMs] = [2_000, 5_000];
+const lookEveryMs = 2_000;
+const askMs = 5_000;
 
 /** Another program may have created the topic, as non-reliable, which is the default of `createProducer`. */
 export async function checkDispatch(cluster: Cluster, topic: string, topicName: string): Promise<void> {

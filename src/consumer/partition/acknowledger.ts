@@ -16,7 +16,8 @@ import type { Session } from "./session.ts";
 
 /** By then the broker sends the message again. */
 const giveUpMs = 30_000;
-const [firstRetryMs, lastRetryMs] = [100, 2_000];
+const firstRetryMs = 100;
+const lastRetryMs = 2_000;
 
 /** Sends the acknowledgements of a session, and repeats those that get no answer. */
 export class Acknowledger {
@@ -42,7 +43,11 @@ export class Acknowledger {
     this.#underWay++;
     // Not at once: a loop takes some steps from one message to the next, and each would have a write of its own.
     if (this.#unsent.push(call) === 1) {
-      endOfTurn(() => this.#unsent.splice(0).forEach((one) => void brokers.call(one).begin()));
+      endOfTurn(() => {
+        for (const ack of this.#unsent.splice(0)) {
+          brokers.call(ack).begin();
+        }
+      });
     }
   }
 

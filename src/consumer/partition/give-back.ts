@@ -28,7 +28,9 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
     const { stream } = session;
     if (stream && !stream.result) {
       session.lose(false, deliveries);
-      deliveries.forEach(({ id }) => void nacks.set(id, (nacks.get(id) ?? 0) + 1));
+      for (const { id } of deliveries) {
+        nacks.set(id, (nacks.get(id) ?? 0) + 1);
+      }
       dueAt = now() + delayMs + endedMs;
       const delayOf = (one: Delivery) => Math.ceil(delayMs) + (one === deliveries.at(-1) ? endedMs : 0);
       await Promise.allSettled(deliveries.map((one) => driver.nack(stream.owner, one.message, delayOf(one))));
@@ -41,7 +43,8 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
    */
   async function refuseInRounds(rest: Delivery[]): Promise<void> {
     const { stream } = session;
-    let [round, isLastBack] = [rest.splice(0, Math.max(1, rest.length - 2)), false];
+    let round = rest.splice(0, Math.max(1, rest.length - 2));
+    let isLastBack = false;
     while (round.length > 0 && session.stream === stream && isBusy() && !resumed.aborted) {
       const delayMs = delaysMs[Math.max(...round.map(({ id }) => nacks.get(id) ?? 0))];
       if (delayMs === undefined) {

@@ -31,10 +31,14 @@ export interface LeasesOptions {
  * In parts of the time that a broker waits after a delivery. With 30 s: it is asked when a message has been open for 20 s, and then after 40 s, 80 s and
  * every 120 s. An extension lasts 10 s longer than until the next question, which leaves time for repetitions. Nothing was achieved when 5 s are left.
  */
-const [firstAfter, longestInterval, spare, atLast] = [2 / 3, 4, 1 / 3, 1 / 6];
+const firstAfter = 2 / 3;
+const longestInterval = 4;
+const spare = 1 / 3;
+const atLast = 1 / 6;
 /** So many questions are under way at once: a subscription may have 10,000 messages open, which came together. */
 const maxCalls = 64;
-const [firstRetryMs, lastRetryMs] = [250, 2_000];
+const firstRetryMs = 250;
+const lastRetryMs = 2_000;
 
 /** The time for which the broker waits for one delivery. */
 interface Lease {
@@ -56,7 +60,8 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
   function leaseOf(delivery: Delivery): Lease {
     const { sentAt } = delivery;
     const known = leases.get(delivery);
-    const [endsAt, askAt] = [sentAt + ackTimeoutMs, sentAt + firstAfter * ackTimeoutMs];
+    const endsAt = sentAt + ackTimeoutMs;
+    const askAt = sentAt + firstAfter * ackTimeoutMs;
     return known?.sentAt === sentAt ? known : { sentAt, endsAt, askAt, extensions: 0, retries: 0, isGone: false };
   }
 
@@ -72,7 +77,9 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
   }
 
   async function ask(delivery: Delivery): Promise<void> {
-    const [at, lease, askedOn] = [now(), leaseOf(delivery), stream];
+    const at = now();
+    const lease = leaseOf(delivery);
+    const askedOn = stream;
     const intervalMs = Math.min(2 * firstAfter * 2 ** lease.extensions, longestInterval) * ackTimeoutMs;
     const extensionMs = Math.ceil(intervalMs + spare * ackTimeoutMs);
     leases.set(delivery, lease);
@@ -83,7 +90,9 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
     calls--;
     if (answer === "extended") {
       // Brokers of 0.17 add it to what was left. If later ones count from now on, it ends here. A lease that was over stays so.
-      lease.endsAt = at < lease.endsAt ? Math.max(lease.endsAt, at + extensionMs) : lease.endsAt;
+      if (at < lease.endsAt) {
+        lease.endsAt = Math.max(lease.endsAt, at + extensionMs);
+      }
       lease.askAt = at + intervalMs;
       lease.extensions++;
       lease.retries = 0;

@@ -84,7 +84,9 @@ export class Ledger implements DeliverySource {
   #owedBytes = 0;
 
   constructor(names: Pick<DeliverySource, "topic" | "partition" | "subscription">, listener: LedgerListener) {
-    [this.topic, this.partition, this.subscription] = [names.topic, names.partition, names.subscription];
+    this.topic = names.topic;
+    this.partition = names.partition;
+    this.subscription = names.subscription;
     this.#listener = listener;
   }
 
@@ -214,7 +216,9 @@ export class Ledger implements DeliverySource {
     const entry = new Entry(id, message, this);
     entry.isHandled = mayBeCopy && (this.#acknowledged.has(id) || this.#uncertain.has(id));
     // V8 keeps all that a long-lived map has held until its next full collection.
-    this.#open = ++this.#added % (4 * this.#window) === 0 ? new Map(this.#open) : this.#open;
+    if (++this.#added % (4 * this.#window) === 0) {
+      this.#open = new Map(this.#open);
+    }
     this.#window = Math.max(this.#window, this.#open.set(id, entry).size);
     if (entry.isHandled) {
       this.#held.unshift(entry);

@@ -93,7 +93,8 @@ class BrokerDriver implements Driver {
   }
 
   async isAlive({ owner, consumerId: id, call }: ConsumerRef, signal: AbortSignal) {
-    const [target, request] = [call?.probe ?? owner.target, { client: ClientType.Consumer, id }];
+    const target = call?.probe ?? owner.target;
+    const request = { client: ClientType.Consumer, id };
     return (
       (await this.#cluster.brokers.unary(target, healthCheck, request, this.#limits(signal))).status === ClientStatus.OK
     );

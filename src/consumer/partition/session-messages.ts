@@ -17,7 +17,8 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
 
   function onMissed(count: number, from: number, to: number): void {
     const words = `${topicName}: the broker did not deliver ${count} messages (offsets ${from} to ${to})`;
-    const [older, newer] = ["a consumer that is away or behind", "what has expired or was cancelled"];
+    const older = "a consumer that is away or behind";
+    const newer = "what has expired or was cancelled";
     const why = `brokers up to 0.15.1 keep the newest 256 for ${older}, and those from 0.17 on leave out ${newer}`;
     driver.events.warn("MESSAGES_MISSED", `${words}; ${why}`);
     listener.onEvent?.({ type: "missed", count });

@@ -100,7 +100,9 @@ export class Session implements PartitionConsumer, SessionView {
     const isSame = this.stream?.consumerId === opened.consumerId;
     this.stream = opened;
     this.#openedAt = now();
-    this.#rules.forEach((rule) => void rule.onOpen?.(this));
+    for (const rule of this.#rules) {
+      rule.onOpen?.(this);
+    }
     // A key-shared subscription leaves its messages with their consumer, whatever becomes of the stream.
     this.messages?.ledger.nextStream(isSame && this.options.type === "key-shared");
     this.messages?.leases.nextStream();
@@ -134,9 +136,13 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   tick(): void {
-    this.messages?.ledger.open.forEach(({ message }) => void compact(message));
+    for (const { message } of this.messages?.ledger.open.values() ?? []) {
+      compact(message);
+    }
     const isExpiring = this.messages?.ledger.isReliable() && this.messages.leases.tick(this.messages.ledger.current());
-    this.#rules.forEach((rule) => void rule.onTick?.(this, isExpiring === true));
+    for (const rule of this.#rules) {
+      rule.onTick?.(this, isExpiring === true);
+    }
   }
 
   /** A stream may stay open when its topic moves (`moved-stream-stays-open`), or when its connection dies. */
@@ -154,7 +160,9 @@ export class Session implements PartitionConsumer, SessionView {
     const askedAt = now();
     const isAlive = await this.closing.during((signal) => this.driver.isAlive(consumer, signal)).catch(() => undefined);
     if (isAlive) {
-      this.#rules.forEach((rule) => void rule.onAlive?.(askedAt));
+      for (const rule of this.#rules) {
+        rule.onAlive?.(askedAt);
+      }
     }
     return isAlive;
   }
@@ -167,7 +175,9 @@ export class Session implements PartitionConsumer, SessionView {
     }
     // Its open messages do not come again. So the stream stays open, and the broker ends it when it has sent what it had for it.
     this.#overlapping ??= this.closing.during(async (signal) => {
-      this.#rules.forEach((rule) => void rule.onAlive?.(now()));
+      for (const rule of this.#rules) {
+        rule.onAlive?.(now());
+      }
       const opened = await this.#attach(signal).catch(() => undefined);
       await sleep(endedMs, signal);
       kept?.end({ why: "ended" });
@@ -208,7 +218,9 @@ export class Session implements PartitionConsumer, SessionView {
   onRetry(error: DanubeError): void {
     this.#trouble = { error, since: this.#trouble?.since ?? now() };
     this.#state = this.#state === "standby" ? "standby" : "recovering";
-    this.#rules.forEach((rule) => void rule.onRetry?.(this, error));
+    for (const rule of this.#rules) {
+      rule.onRetry?.(this, error);
+    }
     this.options.listener.onEvent?.({ type: "retry", error });
   }
 

@@ -32,8 +32,10 @@ const pollMs = 500;
 const returnMs = 2_000;
 /** How long the stream may be away when another consumer only looks whether it is read. */
 export const borrowedMs = 1_000;
-/** After so long without a stream, a standby takes over: not all at the same time, and later than a consumer that has only looked. */
-const [goneMs, spreadMs] = [3_000, 2_000];
+/** A standby takes over after this long without a stream: later than a consumer that has only checked. */
+const goneMs = 3_000;
+/** Random jitter, so that standbys do not all take over together. */
+const spreadMs = 2_000;
 const about = (ms: number) => ms * (0.5 + Math.random());
 
 /** Resolves when the session is to open a stream again, with whether the broker has known its consumer. */
@@ -62,7 +64,9 @@ export async function watch(
 ): Promise<void> {
   const since = now();
   const goneAfterMs = goneMs + spreadMs * Math.random();
-  let [isDoubted, isCertain, closedMs] = [isStandby, isStandby, 0];
+  let isDoubted = isStandby;
+  let isCertain = isStandby;
+  let closedMs = 0;
   while (!signal.aborted) {
     if (!(await isOpen())) {
       closedMs += pollMs;
@@ -94,9 +98,15 @@ export async function watch(
  * So often a consumer takes its stream back before it concedes, and one that is younger than `newMs`: so the one that came last wins. Standbys that
  * ask at the same moment do not, since the last time is a little later.
  */
-const [claims, claimsOfNew, newMs, laterMs] = [2, 4, 10_000, 1_000];
-/** When a standby takes the stream to see whether the other consumer is there, at first and then, and how long it waits for that. */
-const [askFirstMs, askEveryMs, answerMs] = [5_000, 60_000, 4_000];
+const claims = 2;
+const claimsOfNew = 4;
+const newMs = 10_000;
+const laterMs = 1_000;
+/** When a standby first takes the stream to check whether the other consumer is still there. */
+const askFirstMs = 5_000;
+const askEveryMs = 60_000;
+/** How long it waits for the other consumer to react. */
+const answerMs = 4_000;
 /** Each time counts as two deliveries of the open messages. So one message that takes long is a reason to ask less often. */
 const askPatientlyMs = 300_000;
 
@@ -112,7 +122,8 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
     }
     concede(true);
   }
-  let [askedAt, askAt] = [now(), now() + about(askFirstMs)];
+  let askedAt = now();
+  let askAt = now() + about(askFirstMs);
   let seen: DeliveredMessage | undefined;
   const goneAfterMs = goneMs + spreadMs * Math.random();
   // Unknown for long: the topic has moved, and the consumer that has the messages has followed it.
@@ -136,7 +147,8 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
         return taken.end({ why: "ended" });
       }
     }
-    [askedAt, seen] = [now(), came[0]];
+    askedAt = now();
+    seen = came[0];
   }
 }
 

@@ -9,7 +9,9 @@ interface Monitored {
   check(): Promise<void>;
 }
 
-const [tickMs, checkEveryMs, maxChecksPerSecond] = [250, 1_000, 50];
+const tickMs = 250;
+const checkEveryMs = 1_000;
+const maxChecksPerSecond = 50;
 const monitors = new WeakMap<object, StreamMonitor>();
 
 export function monitorOf(client: object): StreamMonitor {

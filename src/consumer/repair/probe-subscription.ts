@@ -18,15 +18,18 @@ export interface Probed {
 }
 
 /** How long the messages of one subscription may come later than those of another one. */
-const [lateMs, lookMs] = [2_000, 250];
+const lateMs = 2_000;
+const lookMs = 250;
 /** After so many messages that came on both, the subscription works. */
 const enough = 50;
 /** A consumer that is slow gets its messages long after the probe. */
-const [maxKept, maxKeptBytes] = [10_000, 16 * 1024 * 1024];
+const maxKept = 10_000;
+const maxKeptBytes = 16 * 1024 * 1024;
 /** In a shared subscription one or two messages may have gone to other consumers. */
 const fewestOfShared = 3;
 /** Brokers take a moment to see that a consumer has gone. */
-const [deleteTries, deleteWaitMs] = [20, 100];
+const deleteTries = 20;
+const deleteWaitMs = 100;
 
 /** Reads the topic by a second subscription, until that has shown whether the first one works. */
 export async function probe(context: RepairContext, probed: Probed, signal: AbortSignal): Promise<void> {

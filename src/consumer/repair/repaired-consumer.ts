@@ -41,12 +41,14 @@ export function createRepairedConsumer(
   const context: RepairContext = { cluster, options, admin, failed };
   const closing = new AbortController();
   const move = topicMover(context, closing.signal);
-  const [come, backfilled] = [new RecentSet<string>(remembered), new RecentSet<string>(remembered)];
+  const come = new RecentSet<string>(remembered);
+  const backfilled = new RecentSet<string>(remembered);
   /** Messages that the program gets from the probe. No broker waits for their acknowledgement. */
   const backfill = new Ledger(options, listener);
   /** Messages of the new subscription, which wait for the backfill. */
   let early: Delivery[] | undefined;
-  let [lastAt, refusedAt] = [now(), Number.NEGATIVE_INFINITY];
+  let lastAt = now();
+  let refusedAt = Number.NEGATIVE_INFINITY;
   /** A consumer that has given its messages back gets none, which is no reason for a repair. */
   let pause: AbortSignal | undefined;
   let watching = new AbortController();
@@ -75,7 +77,8 @@ export function createRepairedConsumer(
     }
     // A key-shared consumer gets nothing for as long as no message has its keys.
     if (event.type === "attached" && own.ackTimeoutMs && !closing.signal.aborted && options.type !== "key-shared") {
-      [watching, lastAt] = [new AbortController(), now()];
+      watching = new AbortController();
+      lastAt = now();
       const { signal } = watching;
       const probed = { hasCome: (id: string) => come.has(id), quietMs, onStalled: renew };
       watched = watched
@@ -87,25 +90,32 @@ export function createRepairedConsumer(
 
   function quietMs(): number {
     const { state, unacknowledged } = consumer.status();
-    lastAt = pause?.aborted === false ? now() : lastAt;
+    if (pause?.aborted === false) {
+      lastAt = now();
+    }
     return state === "attached" && unacknowledged === 0 && now() - refusedAt >= tryAgainMs ? now() - lastAt : 0;
   }
 
   async function renew(missing: () => Delivery[]): Promise<void> {
     await consumer.close();
-    let [isGone, isRenewed] = [false, false];
+    let isGone = false;
+    let isRenewed = false;
     try {
       // The policy goes with the subscription.
       const policy = await admin.subscriptions.failurePolicy(topic, subscription);
       // If the broker does not answer, it may be gone.
       isGone = true;
       isGone = await unsubscribe(context, subscription, closing.signal);
-      own.ackTimeoutMs = isGone ? await setPolicy(context, policy) : own.ackTimeoutMs;
+      if (isGone) {
+        own.ackTimeoutMs = await setPolicy(context, policy);
+      }
       isRenewed = isGone;
     } catch (error) {
       failed(`make the subscription ${subscription} anew`, error);
     }
-    refusedAt = isRenewed ? refusedAt : now();
+    if (!isRenewed) {
+      refusedAt = now();
+    }
     early = [];
     if ((await reopen(isGone)) && isGone) {
       await sleep(settleMs, closing.signal);
@@ -118,7 +128,9 @@ export function createRepairedConsumer(
         events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late: late.length });
       }
     }
-    early.forEach((delivery) => void listener.onDelivery(delivery));
+    for (const delivery of early) {
+      listener.onDelivery(delivery);
+    }
     early = undefined;
   }
 

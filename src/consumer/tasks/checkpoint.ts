@@ -15,8 +15,9 @@ import { bytesOf, type Contents, contentsOf } from "./contents.ts";
 
 const maxBytes = 65_536;
 const feature: NewFeature = { name: "checkpoint()", permission: "Consume", instead: "the work would begin anew" };
-/** So long after a new stream has begun, the broker has sent the messages that are still this consumer's. */
-const [copiesMs, lookMs] = [3_000, 50];
+/** This long after a new stream has opened, the broker has redelivered the messages that are still this consumer's. */
+const copiesMs = 3_000;
+const lookMs = 50;
 
 /** The checkpoints that no broker keeps, the oldest first, for subscriptions that this process opens later. */
 const inProcess = new Map<string, string>();
@@ -85,7 +86,8 @@ export function createCheckpoints({
       const words = `the checkpoint has ${bytes.length} bytes, and brokers keep ${maxBytes}`;
       throw new DanubeError("MESSAGE_TOO_LARGE", `${words}: store it elsewhere, and keep its key`);
     }
-    const [key, text] = [keyOf(delivery), toBase64(bytes)];
+    const key = keyOf(delivery);
+    const text = toBase64(bytes);
     const limits = { name: feature.name, timeoutMs: options.sendTimeoutMs, closing };
     const isKept = await withinTime(cluster, limits, (signal) =>
       inOrder(key, signal, () => report(delivery, bytes, signal)),

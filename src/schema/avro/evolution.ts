@@ -14,7 +14,8 @@ export function avroFaults(reader: string, writer: string): string[] {
   const compared = new Set<string>();
 
   function compare(path: string, r: avsc.Type, w: avsc.Type): string[] {
-    const [reads, writes] = [branchesOf(r), branchesOf(w)];
+    const reads = branchesOf(r);
+    const writes = branchesOf(w);
     if (reads.length === 1 && writes.length === 1) {
       return compareOne(path, r, w);
     }
@@ -29,7 +30,8 @@ export function avroFaults(reader: string, writer: string): string[] {
     if (isLogical(r) && isLogical(w) && named(r) !== named(w)) {
       return [different(path, r, w)];
     }
-    const [reads, writes] = [plain(r), plain(w)];
+    const reads = plain(r);
+    const writes = plain(w);
     if (isRecord(reads) && isRecord(writes)) {
       return isNamedAlike(reads, writes) ? compareRecords(path, reads, writes) : [different(path, r, w)];
     }

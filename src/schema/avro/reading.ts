@@ -165,7 +165,9 @@ function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
       if (!(error instanceof Misfit)) {
         throw error;
       }
-      deepest = deepest && deepest.path.length >= error.path.length ? deepest : error;
+      if (!deepest || error.path.length > deepest.path.length) {
+        deepest = error;
+      }
       from.at = start;
     }
   }
@@ -221,7 +223,8 @@ const promotions: Readonly<Record<string, readonly string[]>> = {
 
 /** Whether values of the one type may be ones of the other. */
 function isAlike(type: avsc.Type, writer: avsc.Type): boolean {
-  const [reads, writes] = [type.typeName, writer.typeName];
+  const reads = type.typeName;
+  const writes = writer.typeName;
   const isSized = !(type instanceof FixedType && writer instanceof FixedType) || type.size === writer.size;
   return reads === writes ? isSized && isNamedAlike(type, writer) : promotions[writes]?.includes(reads) === true;
 }

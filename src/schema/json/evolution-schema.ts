@@ -79,14 +79,16 @@ function modern({
 }: Constraints): Form {
   const own: Record<string, unknown> = { ...others };
   if (Array.isArray(own["items"])) {
-    [own["prefixItems"], own["items"]] = [own["items"], own["additionalItems"]];
+    own["prefixItems"] = own["items"];
+    own["items"] = own["additionalItems"];
   }
   for (const [limit, exclusive] of [
     ["minimum", "exclusiveMinimum"],
     ["maximum", "exclusiveMaximum"],
   ] as const) {
     if (own[exclusive] === true) {
-      [own[exclusive], own[limit]] = [own[limit], undefined];
+      own[exclusive] = own[limit];
+      own[limit] = undefined;
     }
   }
   const dependent = [dependencies, dependentRequired].flatMap((all) => Object.entries(all ?? {}));

@@ -38,7 +38,8 @@ export function listOf(form: Form): unknown[] | undefined {
 
 /** One value, in all keywords that can say something of it. */
 export function exactly(value: unknown): Constraints {
-  const [type, parts] = [typeOf(value), Object.entries(typeof value === "object" ? (value ?? {}) : {})];
+  const type = typeOf(value);
+  const parts = Object.entries(typeof value === "object" ? (value ?? {}) : {});
   const size = typeof value === "string" ? [...value].length : typeof value === "number" ? value : parts.length;
   const [least, most] = limitsOf[type] ?? [];
   return {
@@ -76,7 +77,8 @@ function limitFaults(reading: Constraints, writing: Form, type: string): string[
       valuesOf(form, keyword)
         .filter((limit) => typeof limit === "number")
         .map((limit) => {
-          const [sign, isOpen] = [/min/i.test(keyword) ? 1 : -1, keyword.startsWith("exclusive")];
+          const sign = /min/i.test(keyword) ? 1 : -1;
+          const isOpen = keyword.startsWith("exclusive");
           const whole = isOpen ? Math.floor(sign * limit) + 1 : Math.ceil(sign * limit);
           return {
             keyword,

@@ -37,7 +37,8 @@ export function jsonFaults(reader: string, writer: string): string[] {
   const compared = new Map<string, Fault[]>();
 
   const compare: Compare = (given, all, step = "") => {
-    const [reading, writing] = [referred(given ?? true), [...new Set(all.map(referred))]];
+    const reading = referred(given ?? true);
+    const writing = [...new Set(all.map(referred))];
     const key = [reading, ...writing].map(idOf).join();
     if (!compared.has(key) && reading !== true) {
       // Schemas may contain themselves.

@@ -78,7 +78,8 @@ export function bundleJson(
         ? load(target.url, references.bases.get(root) as string)
         : undefined;
     if (target && found !== undefined) {
-      const [other, name] = [copy(found), `file-${loaded.add(target.url).size}`];
+      const other = copy(found);
+      const name = `file-${loaded.add(target.url).size}`;
       if ((draftOf(other) ?? draft) !== draft) {
         throw new TypeError(`${schema["$ref"]} is of another draft than the schema that refers to it`);
       }

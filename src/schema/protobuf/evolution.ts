@@ -114,12 +114,14 @@ export function describedMessages(definition: string): ProtobufMessages {
     const name = outer + message.name;
     const fields = new Map(message.field.map((field) => [field.number, fieldOf(file, message, field)]));
     messages.set(`${file.package && "."}${file.package}.${name}`, { name, fields });
-    message.nestedType
-      .filter(({ options }) => !options?.mapEntry)
-      .forEach((inner) => void add(file, `${name}.`, inner));
+    for (const inner of message.nestedType.filter(({ options }) => !options?.mapEntry)) {
+      add(file, `${name}.`, inner);
+    }
   }
   for (const file of fromBinary(FileDescriptorSetSchema, base64Decode(definition)).file) {
-    file.messageType.forEach((message) => void add(file, "", message));
+    for (const message of file.messageType) {
+      add(file, "", message);
+    }
   }
   return messages;
 }

@@ -22,7 +22,8 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
   );
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
     around("GetTopicTimeRange", context, () => {
-      const [first, last] = [logOf(topic).at(0), logOf(topic).at(-1)];
+      const first = logOf(topic).at(0);
+      const last = logOf(topic).at(-1);
       if (!first || !last) {
         return { topic };
       }

@@ -223,7 +223,13 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       publishing--;
     },
     redeliver,
-    attached: (consumer) => void (faults.has("replay-goes-to-first-stream") ? work.add(dispatch) : redeliver(consumer)),
+    attached: (consumer) => {
+      if (faults.has("replay-goes-to-first-stream")) {
+        void work.add(dispatch);
+      } else {
+        void redeliver(consumer);
+      }
+    },
     ack: (offset) =>
       work.add(() => {
         // After a time-out or a refusal it is too late, until the message is delivered again. The end of the stream means nothing to a KeyShared

@@ -1,12 +1,14 @@
-import { EmptySchema } from "@bufbuild/protobuf/wkt";
+import { fromBinary, toBinary } from "@bufbuild/protobuf";
+import { type Empty, EmptySchema } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import { ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
+import { type ConsumerRequest, ConsumerRequestSchema, ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
+import { has, type Version } from "../../protocol/features.ts";
 import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";
+import { decode } from "../prost.ts";
 import type { Shared } from "../shared.ts";
 import { messageFinder } from "./acknowledged-message.ts";
 import { joinTopic } from "./join.ts";
-import { subscribeReader } from "./subscribe-request.ts";
 
 const maxCheckpointBytes = 65_536;
 
@@ -85,5 +87,21 @@ export function registerConsumerService(
 function failed(doing: string): (reason: Error) => never {
   return ({ message }) => {
     throw new ConnectError(`Error ${doing}: ${message}`, Code.Internal);
+  };
+}
+
+const keyFilters = ConsumerRequestSchema.field.keyFilters.number;
+
+/**
+ * How brokers of a version read a Subscribe, which comes as a message without fields that keeps the bytes as they are. Throws, in their words, for what
+ * they cannot decode. Older ones do not know the patterns of keys, and pass over whatever stands there.
+ */
+function subscribeReader(version: Version): (request: Empty) => ConsumerRequest {
+  if (has(version, "keyShared")) {
+    return (request) => decode(ConsumerRequestSchema, toBinary(EmptySchema, request));
+  }
+  return (request) => {
+    const known = (request.$unknown ?? []).filter(({ no }) => no !== keyFilters);
+    return fromBinary(ConsumerRequestSchema, toBinary(EmptySchema, { ...request, $unknown: known }));
   };
 }

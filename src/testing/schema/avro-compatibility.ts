@@ -13,7 +13,8 @@ const parts: Record<string, string> = { array: "items", map: "values" };
  * of a record's fields look only at those that are new: types of fields are not compared.
  */
 export function reads(reader: Json, writer: Json): boolean {
-  const [kind, written] = [kindOf(reader), kindOf(writer)];
+  const kind = kindOf(reader);
+  const written = kindOf(writer);
   if (kind === "union" || written === "union" || promotions.includes(`${written} ${kind}`)) {
     return true;
   }

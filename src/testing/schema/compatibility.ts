@@ -26,7 +26,8 @@ export function incompatibilities(old: ParsedSchema, next: ParsedSchema, mode: C
   if (old.type !== next.type) {
     return ["Schema types must match (cannot change from Avro to JSON, etc.)"];
   }
-  const [before, after] = [old.json, next.json];
+  const before = old.json;
+  const after = next.json;
   if (before === undefined || after === undefined) {
     return [];
   }
@@ -45,7 +46,8 @@ const json = { backward: jsonBackward, forward: jsonForward };
 // Of JSON schemas, brokers compare what the top level says of its properties.
 
 function jsonBackward(old: Json, next: Json): string[] {
-  const [oldProperties, newProperties] = [properties(old), properties(next)];
+  const oldProperties = properties(old);
+  const newProperties = properties(next);
   const wasRequired = required(old);
   const removed = wasRequired.filter((name) => !has(newProperties, name));
   const tightened = required(next).filter((name) => has(oldProperties, name) && !wasRequired.includes(name));
@@ -65,7 +67,8 @@ function jsonForward(old: Json, next: Json): string[] {
 }
 
 function changedTypes(old: Json, next: Json): string[] {
-  const [before, after] = [properties(old) ?? {}, properties(next) ?? {}];
+  const before = properties(old) ?? {};
+  const after = properties(next) ?? {};
   const shared = Object.keys(before).filter((name) => Object.hasOwn(after, name));
   return shared.sort().filter((name) => {
     const [a, b] = [before[name], after[name]].map((property) => (isObject(property) ? property["type"] : undefined));

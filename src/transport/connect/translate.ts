@@ -9,7 +9,7 @@ import { type CallFacts, httpStatus, toCallFailure } from "./failure.ts";
 import { type ConnectTransport, overConnect } from "./over-connect.ts";
 
 /** The connection below a Connect transport of ours. */
-export interface Connection {
+interface Connection {
   /** See {@link CallFacts}. Absent where that cannot be seen. */
   spokeHttp2?(): boolean;
   connected?(): boolean;
@@ -44,7 +44,7 @@ export function withCallFailures(transport: Transport, url: string, connection: 
 }
 
 /** `transport`, with its failures as `failure` understands them. */
-export function translated(
+function translated(
   transport: Transport,
   failure: (reason: unknown, signal: AbortSignal | undefined) => CallFailure,
 ): Transport {

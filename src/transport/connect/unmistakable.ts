@@ -3,7 +3,7 @@ import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 
 /**
- * CreateProducer names a version in two fields of a oneof, so that brokers of 0.5 cannot mistake it (schema/registry-part). protobuf-es keeps the
+ * CreateProducer names a version in two fields of a oneof, so that brokers of 0.5 cannot mistake it (registry/registry-client.ts). protobuf-es keeps the
  * last one only: the other is put before it again.
  */
 export function unmistakable<M extends Message>(message: M): M {

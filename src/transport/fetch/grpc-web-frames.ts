@@ -25,7 +25,8 @@ export function isTrailer(frame: Uint8Array): boolean {
  * `hasStatus`: the header has a status, which counts unless a body follows.
  */
 export function createWebFrames(url: string, maxBytes: number, hasStatus: boolean): WebFrames {
-  let [trailers, hasBody] = [false, false];
+  let trailers = false;
+  let hasBody = false;
   let frames: Uint8Array[] = [];
 
   const garbled = (what: string) => new CallFailure("garbled", `the answer of ${url} ${what}`);

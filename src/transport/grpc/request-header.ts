@@ -1,4 +1,4 @@
-import { requestFields, toFields } from "../socket/header-fields.ts";
+import { requestFields, toFields } from "./header-fields.ts";
 
 /** The fields of a call, in the order that gRPC asks for. */
 export function callFields(url: string, path: string, metadata: Headers, timeoutMs: number | undefined): string[] {

@@ -24,7 +24,9 @@ export function failureByStatus(url: string, header: Headers, last: Headers, cau
   }
   const metadata = new Headers(last);
   if (last !== header) {
-    header.forEach((value, name) => void metadata.append(name, value));
+    for (const [name, value] of header) {
+      metadata.append(name, value);
+    }
   }
   const code = Number.parseInt(status, 10);
   return code >= Code.Canceled && code <= Code.Unauthenticated

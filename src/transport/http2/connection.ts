@@ -199,7 +199,9 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       draining = true;
       options.onDraining(code, words);
     }
-    leave = code === ErrorCode.noError ? leave : { code, words };
+    if (code !== ErrorCode.noError) {
+      leave = { code, words };
+    }
     const unprocessed = [...outgoing.waiting, ...outgoing.open.all()].filter(({ id }) => id === 0 || id > lastStreamId);
     for (const stream of unprocessed) {
       // Those who are told may cancel others.

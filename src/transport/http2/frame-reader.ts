@@ -68,7 +68,9 @@ export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void
     const done = read(rest, end);
     // A frame may have handed out views of `rest`: what is left is moved to bytes of its own.
     held = end - done;
-    rest = done === 0 ? rest : rest.slice(done, end);
+    if (done > 0) {
+      rest = rest.slice(done, end);
+    }
     if (held === 0) {
       rest = empty;
     }

@@ -4,8 +4,8 @@ import {
   type UniversalClientResponse,
 } from "@connectrpc/connect/protocol";
 import { toConnectError } from "../connect/connect-errors.ts";
+import { copyInto, requestFields, toFields, toHeaders } from "../grpc/header-fields.ts";
 import { prepareFields } from "../http2/hpack/encoder.ts";
-import { copyInto, requestFields, toFields, toHeaders } from "./header-fields.ts";
 import { createIncomingAnswer } from "./incoming-answer.ts";
 import { type SocketRequest, startRequest } from "./request.ts";
 import type { SocketSession } from "./session.ts";

@@ -1,9 +1,9 @@
 import { readUint32 } from "../../lib/uint32.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
+import { toHeaders } from "../grpc/header-fields.ts";
 import { byHttpStatus, failureByStatus, redirectTo, unknownCoding } from "../grpc/status.ts";
 import type { HeaderFields } from "../http2/fields.ts";
-import { toHeaders } from "./header-fields.ts";
 
 /** What an answer to a unary call failed with, if it is none. */
 export function failureOf(

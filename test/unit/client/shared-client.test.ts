@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { fullBuild } from "../../../src/client/builds/full.ts";
 import type { ConnectOptions } from "../../../src/client/options.ts";
 import { connectShared } from "../../../src/client/workers/shared-client.ts";
+import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import type { DanubeEvent } from "../../../src/events.ts";
 import { int64, text } from "../../../src/schema/plain.ts";
@@ -73,6 +74,46 @@ test("each request has connections of its own; the producer is created once", as
     { transports: 3, lookups: 1, messagesAcknowledged: 6n },
   ]);
   expect(danube.status().connections).toHaveLength(1);
+});
+
+test.each([
+  ["subscriptions", { subscriptions: [{ name: "billing" }] }],
+  ["an intent", { create: { intent: "task_queue" } }],
+] as const)("a known producer with %s costs one call per request", async (_, options) => {
+  const calls: string[] = [];
+  const { danube } = keep(await start({ generation: "0.19" }), {
+    interceptors: [(next) => (request) => next(request).finally(() => calls.push(request.method.name))],
+  });
+  await (await danube.createProducer({ topic, ...options })).send("first");
+  calls.length = 0;
+  serving = "b";
+  await (await danube.createProducer({ topic, ...options })).send("second");
+  expect(calls).toEqual(["SendMessage"]);
+});
+
+test("a known producer does not stand in for one with other subscriptions", async () => {
+  const { danube } = keep(await start({ generation: "0.19" }));
+  await danube.createProducer({ topic, dispatch: "reliable" });
+  serving = "b";
+  await (await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).send("kept");
+  const billing = await danube.subscribe({ topic, subscription: "billing" });
+  const received: string[] = [];
+  await billing.run(({ text }) => received.push(text()), { limit: 1, forMs: 5_000 });
+  expect(received).toEqual(["kept"]);
+});
+
+test("subscriptions are created again after the topic was deleted", async () => {
+  const broker = await start({ generation: "0.19" });
+  const { danube } = keep(broker);
+  const options = { topic, subscriptions: [{ name: "billing" }] };
+  await danube.createProducer(options);
+  await using admin = connectAdmin(broker.adminUrl);
+  await admin.topics.delete(topic);
+  serving = "b";
+  await (await danube.createProducer(options)).send("finds out, and recreates the topic");
+  serving = "c";
+  await danube.createProducer(options);
+  expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
 });
 
 test("what makes producers differ makes them differ here, too", async () => {

@@ -90,10 +90,10 @@ test.each([
 
 test("a broker that takes nanoseconds gets them", async () => {
   const times = [1_000, 2_000, 3_000];
-  const ask = async (_: unknown, { time }: { time?: bigint }) =>
-    time === undefined
-      ? { hasMessages: true, first: 0, last: 2, firstAt: 1_000 }
-      : { offset: times.findIndex((ms) => BigInt(ms) * 1_000_000n >= time) };
+  const ask = async (_: unknown, { toTimestampNs }: { toTimestampNs?: bigint }) =>
+    toTimestampNs === undefined
+      ? { hasMessages: true, minOffset: 0n, maxOffset: 2n, earliestPublishTime: 1_000n, latestPublishTime: 3_000n }
+      : { resolvedOffset: BigInt(times.findIndex((ms) => BigInt(ms) * 1_000_000n >= toTimestampNs)) };
   expect(await seek(ask as never, topic, "late", new Date(2_500))).toBe(2);
 });
 

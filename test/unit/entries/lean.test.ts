@@ -11,6 +11,7 @@ import { ownSchema } from "../../../src/schema/own-schema.ts";
 import { bytes, text } from "../../../src/schema/plain.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { startBroker } from "../../../src/testing/start.ts";
+import type { EmbeddedBroker } from "../../../src/testing/types.ts";
 import { dialNode } from "../../../src/transport/dial/node.ts";
 import type { BuiltInTransport, TransportTable } from "../../../src/transport/select-transport.ts";
 import { socketTransport } from "../../../src/transport/socket/transport.ts";
@@ -34,12 +35,12 @@ afterEach(() => Promise.all(closing.splice(0).map((close) => close())));
 
 async function client(
   options: Partial<ConnectOptions> = {},
-  version?: "0.5",
-): Promise<{ danube: Danube; url: string }> {
+  version?: "0.5" | "0.19",
+): Promise<{ danube: Danube; broker: EmbeddedBroker }> {
   const broker = await startBroker(version ? { generation: version, brokers: 3 } : {});
   const danube = connectWith({ brokers: broker.urls, onEvent() {}, ...options }, build);
   closing.push(danube.close, broker.close);
-  return { danube, url: broker.urls[0] as string };
+  return { danube, broker };
 }
 
 const rows: Schema<string[]> = { subject: "rows", encode: (row) => new TextEncoder().encode(row.join(",")) };
@@ -58,6 +59,35 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
   expect((await send(value as never)).sequence).toBe(1n);
 });
 
+test("intents, ttlMs and task need no consumer", async () => {
+  const { danube, broker } = await client({}, "0.19");
+  const { send, dispatch } = await danube.createProducer({ topic: "/default/lean", create: { intent: "task_queue" } });
+  await send("job", { ttlMs: 60_000, task: "report" });
+  expect(dispatch).toBe("reliable");
+  expect(broker.messages("/default/lean")[0]?.attributes).toEqual({
+    "x-danube-deadline-ms": expect.stringMatching(/^\d+$/),
+    "x-danube-root-msg-id": "report",
+  });
+});
+
+test.each<[string, (danube: Danube) => unknown]>([
+  ["subscribe()", ({ subscribe }) => subscribe({ topic: "/default/lean", subscription: "s" })],
+  ["createRequester()", ({ createRequester }) => createRequester({ topic: "/default/lean" })],
+  ["cancel()", ({ cancel }) => cancel({ topics: ["/default/lean"], task: "t" })],
+  ["health()", ({ health }) => health()],
+  [
+    '"subscriptions"',
+    ({ createProducer }) => createProducer({ topic: "/default/lean", subscriptions: [{ name: "s" }] }),
+  ],
+])("%s is UNSUPPORTED, before any call", async (name, use) => {
+  const { danube } = await client();
+  await expect(async () => use(danube)).rejects.toMatchObject({
+    code: "UNSUPPORTED",
+    message: expect.stringContaining(`${name} is in @danube-messaging/client/web/full`),
+  });
+  expect(danube.status().counters.transports).toBe(0);
+});
+
 test("danube.schemas says where it is", async () => {
   const { danube } = await client();
   expect(await rejection(danube.schemas.latest("s"))).toMatchObject({
@@ -74,6 +104,11 @@ describe("what is refused by connect()", () => {
     const interceptor: Interceptor = (next) => next;
     refuses({ interceptors: [interceptor] }).toThrow(/^"interceptors" cannot be had here: Connect is in .*full$/);
     refuses({ transport: () => ({}) as Transport }).toThrow(/^"transport" cannot be a function here: .*full$/);
+  });
+
+  test("telemetry", () => {
+    const options = { brokers: "http://b", telemetry: { instrument: (danube: Danube) => danube } };
+    expect(() => connectWith(options, build)).toThrow(/^"telemetry" is not available .*full$/);
   });
 
   test("brokers before 0.6, where they are named", () => {

@@ -190,7 +190,8 @@ describe("a schema's reference", () => {
 test("status codes are those of Connect", async () => {
   const connect = await import("@connectrpc/connect");
   const named = Object.entries(connect.Code).filter(([, code]) => typeof code === "number");
-  expect({ ...Code }).toEqual(Object.fromEntries(named));
+  const codes = { ...Code };
+  expect(codes).toEqual(Object.fromEntries(named));
 });
 
 test("enums are those of protobuf-es", () => {

@@ -7,7 +7,8 @@ import type { SessionView } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
 /** When a consumer that gets no messages subscribes again: the first time is about when the broker has forgotten some. */
-const [firstMs, longestMs] = [4_000, 60_000];
+const firstMs = 4_000;
+const longestMs = 60_000;
 /** How long a consumer that leaves waits for a message to leave open. */
 const lastMessageMs = 1_000;
 

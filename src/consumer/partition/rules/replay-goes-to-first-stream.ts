@@ -29,7 +29,9 @@ export class ReplayGoesToFirstStream implements Rule {
       stream?.end({ why: "resubscribe" });
       return "skip";
     }
-    this.#givenUpBefore = isLate ? offsetOf(message) : this.#givenUpBefore;
+    if (isLate) {
+      this.#givenUpBefore = offsetOf(message);
+    }
     return undefined;
   }
 }

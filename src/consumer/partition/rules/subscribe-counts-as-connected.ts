@@ -7,10 +7,14 @@ import type { SessionView } from "../ports.ts";
 import { borrowedMs, type Contest, watch } from "../standby.ts";
 import type { Rule } from "./rule.ts";
 
-/** When the session takes the stream after it has lost it; and as a standby, after a time in which no consumer had it. */
-const [takeAfterMs, takeAgainMs] = [3_000, 10_000];
-/** For how long a Subscribe without an answer may still arrive, and how often the session looks whether it has. */
-const [lateMs, lookMs] = [60_000, 1_000];
+/** When the session takes the stream back after losing it. */
+const takeAfterMs = 3_000;
+/** When a standby takes it, after a time in which no consumer had it. */
+const takeAgainMs = 10_000;
+/** How long a Subscribe without a response may still reach the broker. */
+const lateMs = 60_000;
+/** How often the session checks whether it has. */
+const lookMs = 1_000;
 
 /**
  * Danube up to 0.16 tells by HealthCheck whether a stream is open, but also says OK, and for good, of a client that has subscribed and then died. So
@@ -31,7 +35,9 @@ export class SubscribeCountsAsConnected implements Rule {
       let takeAt = isStandby ? undefined : now() + takeAfterMs;
       let times = 0;
       await watch(contest, isOpen, async (closedMs, isCertain) => {
-        takeAt = isCertain && closedMs >= borrowedMs ? now() + takeAgainMs * 2 ** times++ : takeAt;
+        if (isCertain && closedMs >= borrowedMs) {
+          takeAt = now() + takeAgainMs * 2 ** times++;
+        }
         if (takeAt === undefined || now() < takeAt) {
           return takeAt === undefined;
         }

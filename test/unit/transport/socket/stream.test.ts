@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
+import { toHeaders } from "../../../../src/transport/grpc/header-fields.ts";
 import { createDecoder } from "../../../../src/transport/http2/hpack/decoder.ts";
-import { toHeaders } from "../../../../src/transport/socket/header-fields.ts";
 import { streamingSocketTransport } from "../../../../src/transport/socket/stream.ts";
 import { messageOf, type Reading, read } from "../../support/reading.ts";
 import { data, goaway, good, HEADERS, headers, join, ok, PING, ping, rst } from "../http2/frames.ts";
