@@ -1,9 +1,8 @@
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { pathToFileURL } from "node:url";
 import { environment } from "../scripts/run.ts";
 import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/entries/main.ts";
+import { entryOf } from "./checkout.ts";
 import { freshTopic } from "./loads.ts";
 import { build, withBroker } from "./servers.ts";
 import { median } from "./table.ts";
@@ -29,13 +28,6 @@ interface Cold {
 interface ColdRow {
   readonly runtime: Runtime;
   readonly transport: TransportName;
-}
-
-/** The main entry point of a checkout as users get it: compiled from npm for Node and Bun, as sources from JSR for Deno. */
-function entryOf(root: string, runtime: Runtime): string {
-  const { exports } = JSON.parse(readFileSync(`${root}/${runtime === "deno" ? "deno" : "package"}.json`, "utf8"));
-  const main = exports["."];
-  return pathToFileURL(`${root}/${runtime === "deno" ? main : (main[runtime] ?? main.default)}`).href;
 }
 
 /** Prints how long a fresh process of each runtime takes to its first acknowledged message. */

@@ -1,4 +1,5 @@
 import { cargo } from "./cargo.ts";
+import { asOther, type Connect, connectOf } from "./checkout.ts";
 import { consumerRow } from "./consumer-rows.ts";
 import { type Feeder, withFeeder } from "./feed.ts";
 import { latencies, printLatencies } from "./latency.ts";
@@ -15,6 +16,8 @@ export interface ConsumeOptions extends Setting {
   /** Chooses rows by `SERVER: ROW`. */
   rows: RegExp;
   json: boolean;
+  /** Another checkout, whose client runs the same loads. */
+  against: string | undefined;
 }
 
 /** Messages received and acknowledged a second, and how long one takes; see main.ts. */
@@ -22,6 +25,7 @@ export async function consume(options: ConsumeOptions): Promise<void> {
   const rust = options.servers.includes("broker")
     ? await cargo("rust-consumer", ["rust-client"])
     : { missing: "it reads from a broker only" };
+  const other = options.against === undefined ? undefined : await connectOf(options.against);
   await withServers(options.servers, options, async (servers, notRun) => {
     const [broker, plain] = (["broker", "plain"] as const).map((name) => servers.find((one) => one.name === name));
     if ("missing" in rust) {
@@ -29,7 +33,7 @@ export async function consume(options: ConsumeOptions): Promise<void> {
     }
     const path = "path" in rust ? rust.path : undefined;
     const withFed = (work: (fed: Row[]) => Promise<void>) =>
-      broker ? withFeeder(broker.brokers, (feeder) => work(brokerRows(broker, feeder, path))) : work([]);
+      broker ? withFeeder(broker.brokers, (feeder) => work(brokerRows(broker, feeder, path, other))) : work([]);
     await withFed((fed) => {
       if (!plain) {
         return compare(fed, servers, options, notRun, path);
@@ -39,18 +43,23 @@ export async function consume(options: ConsumeOptions): Promise<void> {
           notRun.push("nats.js: not run: nats-server is not installed");
         }
         const ours = { ...consumerRow(plain, "socket", undefined), beside: nats ? [nats.name] : [] };
-        return compare([...fed, ours, ...(nats ? [nats] : [])], servers, options, notRun, path);
+        const others = other ? [asOther(consumerRow(plain, "socket", undefined, 1, other))] : [];
+        return compare([...fed, ours, ...others, ...(nats ? [nats] : [])], servers, options, notRun, path);
       });
     });
   });
 }
 
-function brokerRows(server: Server, feeder: Feeder, path: string | undefined): Row[] {
+function brokerRows(server: Server, feeder: Feeder, path: string | undefined, other: Connect | undefined): Row[] {
   return [1, 8].flatMap((partitions) => {
     const what = partitions === 1 ? "1 partition" : `${partitions} partitions`;
     const theirs = `rust client, ${what}`;
     const ours: Row = { ...consumerRow(server, what, feeder, partitions), beside: [theirs] };
-    return path === undefined ? [ours] : [ours, rustConsumerRow(path, server, theirs, feeder, partitions)];
+    return [
+      ours,
+      ...(other ? [asOther(consumerRow(server, what, feeder, partitions, other))] : []),
+      ...(path ? [rustConsumerRow(path, server, theirs, feeder, partitions)] : []),
+    ];
   });
 }
 

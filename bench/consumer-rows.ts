@@ -1,4 +1,5 @@
-import { connect, type Danube, type Subscription, type Telemetry } from "../src/entries/main.ts";
+import { connect, type Danube, type Subscription } from "../src/entries/main.ts";
+import type { Connect } from "./checkout.ts";
 import type { Feed, Feeder } from "./feed.ts";
 import { freshTopic, type Load, payload } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
@@ -13,7 +14,7 @@ export function consumerRow(
   name: string,
   feeder: Feeder | undefined,
   partitions = 1,
-  telemetry?: Telemetry,
+  connectClient: Connect = connect,
 ): Row {
   // One for all rounds, as programs have it. It holds no process.
   let danube: Danube | undefined;
@@ -22,7 +23,7 @@ export function consumerRow(
     name,
     inFlight: 0,
     async run(seconds) {
-      danube ??= connect({ brokers, telemetry });
+      danube ??= connectClient({ brokers });
       const topic = freshTopic();
       const feed = (await feeder?.feed(topic, partitions)) ?? noFeed;
       const subscription = await danube.subscribe({

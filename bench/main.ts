@@ -21,7 +21,7 @@
 //   --server NAME (rates, consume; both, in turn: plain and broker)  --server-threads N (of the plain one; as many as cores)
 //   --rows REGEX    only such rows: rates look at "SERVER: ROW", as in "plain: socket: each awaited" and
 //                   "broker: h2load, 64 in flight", rust at the names of our rows, cold at "RUNTIME, TRANSPORT"
-//   --against FOLDER (cold)  in turns with the library of another checkout, which is built
+//   --against FOLDER (rates, consume, cold)  in turns with the library of another checkout, which is built
 //   DANUBE_TEST_URL=http://host:6650,…  brokers other than an embedded one, which is no faster than JavaScript is
 //
 // It also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`; cold starts all runtimes anyway.
@@ -89,7 +89,7 @@ const { values, positionals } = parseArgs({
   },
 });
 const [what = "rates", ...more] = positionals;
-const { json } = values;
+const { json, against } = values;
 const [seconds, messages] = [Number(values.seconds), Number(values.messages)];
 const rounds = Number(values.rounds ?? (what === "rates" ? 5 : 10));
 const serverThreads = values["server-threads"] === undefined ? undefined : Number(values["server-threads"]);
@@ -102,15 +102,15 @@ const rows = pattern(values.rows);
 if (more.length > 0 || !positive || !known || !rows) {
   usage();
 } else if (what === "rates") {
-  await rates({ rounds, seconds, json, transports, servers, serverThreads, rows });
+  await rates({ against, rounds, seconds, json, transports, servers, serverThreads, rows });
 } else if (what === "rust") {
   process.exitCode = (await besideRust({ rounds, seconds, json, transports: transports.filter(direct), rows })) ? 0 : 1;
 } else if (what === "consume") {
-  await consume({ rounds, seconds, json, servers, serverThreads, rows });
+  await consume({ against, rounds, seconds, json, servers, serverThreads, rows });
 } else if (what === "request") {
   await requests({ rounds, seconds, json });
 } else if (what === "cold") {
-  await cold({ against: values.against, rounds, json, transports: transports.filter(direct), rows });
+  await cold({ against, rounds, json, transports: transports.filter(direct), rows });
 } else if (what === "memory") {
   process.exitCode = (await memory(messages, json)) ? 0 : 1;
 } else if (what === "idle") {

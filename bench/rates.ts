@@ -1,5 +1,6 @@
 import { pathOf } from "../scripts/programs.ts";
 import { freePort, startGrpcWebEnvoy } from "../test/interop/programs.ts";
+import { asOther, type Connect, connectOf } from "./checkout.ts";
 import { clientRows } from "./client-rows.ts";
 import { h2loadRows } from "./h2load.ts";
 import { inTurn, type Setting, setting, settingLine } from "./rounds.ts";
@@ -19,14 +20,19 @@ export interface RatesOptions extends Setting {
   /** Chooses rows by `SERVER: ROW`. */
   rows: RegExp;
   json: boolean;
+  /** Another checkout, whose client runs the same loads. */
+  against: string | undefined;
 }
 
 /** Messages a second, one 1 KiB message at a time and more; see main.ts. */
 export async function rates(options: RatesOptions): Promise<void> {
   const { servers: wanted, transports, json, rounds, seconds } = options;
+  const other = options.against === undefined ? undefined : await connectOf(options.against);
   await withServers(wanted, options, async (servers, notRun) => {
     await using proxies = await startProxies(transports.includes("fetch") ? servers : [], notRun);
-    const all = (await Promise.all(servers.map((server) => rowsOn(server, transports, proxies.of(server))))).flat();
+    const all = (
+      await Promise.all(servers.map((server) => rowsOn(server, transports, proxies.of(server), other)))
+    ).flat();
     if (!all.some(({ name }) => name.startsWith("h2load"))) {
       notRun.push("h2load: not run: it is not installed");
     }
@@ -57,6 +63,7 @@ async function rowsOn(
   { name, brokers }: Server,
   transports: readonly Transport[],
   proxy: string | undefined,
+  other: Connect | undefined,
 ): Promise<Row[]> {
   const over = async (transport: Transport) => {
     if (transport === "workerd") {
@@ -65,7 +72,8 @@ async function rowsOn(
     if (transport === "fetch") {
       return proxy === undefined ? [] : clientRows(name, { brokers: proxy, transport, gateway: true });
     }
-    return clientRows(name, { brokers, transport });
+    const theirs = other ? clientRows(name, { brokers, transport }, other).map(asOther) : [];
+    return [...clientRows(name, { brokers, transport }), ...theirs];
   };
   const ours = await Promise.all(transports.map(over));
   return [...ours.flat(), ...(await h2loadRows(name, { brokers }))];

@@ -1,3 +1,4 @@
+import { otherName } from "./checkout.ts";
 import type { Figures, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
@@ -27,7 +28,10 @@ export function lines(rows: readonly Row[], rounds: readonly (readonly Figures[]
       name: row.name,
       perSecond: median(mine.map((one) => one.perSecond)),
       cpuMicros: median(mine.map((one) => one.cpuMicros)),
-      beside: yardsticks(row, rows).map((other) => ({ of: other.name, ...ratios(mine, figuresOf(other)) })),
+      beside: [...yardsticks(row, rows), ...counterparts(row, rows)].map((other) => ({
+        of: other.name,
+        ...ratios(mine, figuresOf(other)),
+      })),
       rounds: mine,
     };
   });
@@ -38,6 +42,10 @@ export function ratios(mine: readonly Figures[], theirs: readonly Figures[]): Fi
   const ratio = (of: (figures: Figures) => number) =>
     median(mine.map((one, round) => of(one) / of(theirs[round] as Figures)));
   return { perSecond: ratio((one) => one.perSecond), cpuMicros: ratio((one) => one.cpuMicros) };
+}
+
+function counterparts({ server, name }: Row, rows: readonly Row[]): Row[] {
+  return rows.filter((other) => other.server === server && other.name === otherName(name));
 }
 
 /** h2load with as many in flight; where there is none, sends that are awaited one by one. And the same over `node`, and over `socket` for what goes through a proxy, or from a Worker. */

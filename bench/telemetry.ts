@@ -91,4 +91,4 @@ function publishing({ name: server, brokers }: Server, name: string, watching: T
 }
 
 const consuming = (server: Server, name: string, watching: Telemetry | undefined, feeder: Feeder): Row =>
-  consumerRow(server, `consume, ${name}`, feeder, 1, watching);
+  consumerRow(server, `consume, ${name}`, feeder, 1, () => connect({ brokers: server.brokers, telemetry: watching }));

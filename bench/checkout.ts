@@ -1,0 +1,28 @@
+import { readFileSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import type { Runtime } from "../scripts/runtimes.ts";
+import type { connect } from "../src/entries/main.ts";
+import type { Row } from "./row.ts";
+
+export type Connect = typeof connect;
+
+/** The main entry point of a checkout as users get it: compiled from npm for Node and Bun, as sources from JSR for Deno. */
+export function entryOf(root: string, runtime: Runtime): string {
+  const { exports } = JSON.parse(readFileSync(`${root}/${runtime === "deno" ? "deno" : "package"}.json`, "utf8"));
+  const main = exports["."];
+  return pathToFileURL(`${root}/${runtime === "deno" ? main : (main[runtime] ?? main.default)}`).href;
+}
+
+/** Loads another checkout from its sources, as the benchmark loads this one. */
+export async function connectOf(root: string): Promise<Connect> {
+  return (await import(entryOf(root, "deno"))).connect;
+}
+
+/** The name of the row that runs the same load with the other checkout. */
+export function otherName(name: string): string {
+  return `other ${name}`;
+}
+
+export function asOther(row: Row): Row {
+  return { ...row, name: otherName(row.name), beside: [] };
+}
