@@ -1,5 +1,5 @@
 import { connect as connectTcp, isIP, type OnReadOpts, type Socket } from "node:net";
-import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import type { ConnectionOptions } from "node:tls";
 import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions } from "../transport-options.ts";
 import { checkTls } from "./check-tls.ts";
@@ -51,6 +51,8 @@ export async function openSocket(url: string, options: DialOptions, opening: Ope
   const { onread, signal, take, onSocket = () => {} } = opening;
   const { proxy, patienceMs = defaultPatienceMs } = options;
   const tls = secure ? tlsOptions(url, host, await currentTls(url, options, signal)) : undefined;
+  // Loading it is a noticeable part of the start of a script that does not need it.
+  const nodeTls = tls && (await import("node:tls"));
   const tunnel =
     proxy === undefined ? undefined : await openTunnel(readProxy(proxy), authority, { patienceMs, signal, onSocket });
   if (signal.aborted) {
@@ -60,7 +62,7 @@ export async function openSocket(url: string, options: DialOptions, opening: Ope
   let socket: Socket | undefined;
   try {
     const target = { host, port, ...(tunnel ? { socket: tunnel } : onread && { onread }) };
-    socket = tls ? connectTls({ ...target, ...tls }) : (tunnel ?? connectTcp(target));
+    socket = nodeTls ? nodeTls.connect({ ...target, ...tls }) : (tunnel ?? connectTcp(target));
     if (!tunnel) {
       refuseItself(socket);
     } else if (tls) {
