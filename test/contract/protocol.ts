@@ -41,8 +41,8 @@ async function toldWrong({ connect, topic, subject }: CaseContext, ...wrong: Gen
     const { createProducer } = connect({ protocol });
     const error = await rejection(createProducer({ topic: topic(), schema: text(subject()), dispatch: "reliable" }));
     equal((error as { code?: string }).code, "PROTOCOL", protocol);
-    ok(error.message.includes(`protocol: "${protocol}"`), `what was told, in: ${error.message}`);
-    ok(error.message.includes("left out"), `the remedy in: ${error.message}`);
+    ok(error.message.includes(`"protocol" ${protocol}`), `what was told, in: ${error.message}`);
+    ok(error.message.includes("omit it"), `the remedy in: ${error.message}`);
   }
 }
 

@@ -47,7 +47,7 @@ export interface Suite {
 const cores = Math.min(availableParallelism(), 6);
 
 /** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores, 3 * cores, cores + 1, 1, 4 * cores, 2];
+export const workersByStage: readonly number[] = [3 * cores, cores + 1, 3 * cores, cores + 1, 1, 4 * cores, 4];
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
