@@ -150,7 +150,7 @@ describe("the generation", () => {
       await using wrong = connect({ brokers: broker.urls, protocol, ...soon });
       const error = await wrong.createProducer({ topic, schema: text("s"), dispatch: "reliable" }).catch((e) => e);
       expect(error).toMatchObject({ code: "PROTOCOL" });
-      expect(error.message).toContain(`protocol: "${protocol}"`);
+      expect(error.message).toContain(`"protocol" ${protocol}`);
     }
     expect(broker.calls("ListVersions")).toBe(0);
   });

@@ -1,4 +1,5 @@
 // Programs that a runtime executes directly, without vitest. Each must exit by itself, with code 0 and in time.
+import { pathToFileURL } from "node:url";
 import { expect, inject, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { runOn } from "../../scripts/runtimes.ts";
@@ -13,9 +14,9 @@ async function outputOf(args: string[], timeoutMs: number): Promise<string> {
 
 test("resolves the package name to this runtime's entry point, and survives a killed broker", async () => {
   const output = await outputOf(["test/runtimes/smoke.ts"], 30_000);
-  const entry = { node: /\/dist\/src\/index\.js$/, deno: /\/src\/index\.ts$/, bun: /\/src\/index\.js$/ }[runtime];
+  const entry = { node: "dist/src/entries/main.js", deno: "src/entries/main.ts", bun: "src/entries/main.js" }[runtime];
   expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
-    resolved: expect.stringMatching(entry),
+    resolved: pathToFileURL(entry).href,
     texts: ["one", "two"],
   });
 });
