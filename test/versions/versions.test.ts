@@ -128,7 +128,8 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls }))).toMatch(/^PROTOCOL: .*TLS/m);
   });
 
-  const lacksHttp2 = runtime === "deno" && isBefore(version, "2.7.14");
+  const firstWithHttp2 = { deno: "2.7.14", bun: "1.2.6", node: "20.0.0" }[runtime];
+  const lacksHttp2 = isBefore(version, firstWithHttp2);
 
   test.concurrent.each(lacksHttp2 ? ["socket"] : ["socket", "node"])(
     "exits after a stalled TLS handshake with the %s transport",
@@ -144,7 +145,9 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   test.concurrent(`${lacksHttp2 ? "rejects" : "publishes with"} the node transport`, async () => {
     await using broker = await startBroker();
     const output = await succeeds(start("never-closes.mjs", { brokers: broker.urls, transport: "node" }));
-    expect(output).toMatch(lacksHttp2 ? /^TypeError: .*requires Deno 2\.7\.14/m : /^sent/m);
+    expect(output).toMatch(
+      lacksHttp2 ? new RegExp(`^TypeError: .*requires ${runtime} ${firstWithHttp2}`, "im") : /^sent/m,
+    );
   });
 
   test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))("runs the released program %s", async (file) => {

@@ -9,13 +9,22 @@ import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect
 const node = lazily(async () => (await import("../node/transport.ts")).createNodeTransport);
 const socket: BuiltInTransport = socketWithConnect({ dials }, isOldDeno ? dialOldDeno : dialNode);
 
+function whyNodeIsUnavailable(): string | undefined {
+  // Older versions of Deno throw uncaught exceptions from node:http2, or never connect.
+  if (isRuntimeBefore("Deno", "2.7.14")) {
+    return `it requires Deno 2.7.14 or later, and this is Deno ${runtimeVersion.Deno}; use the default transport`;
+  }
+  // Older versions of Bun never end a request stream that has been written to.
+  if (isRuntimeBefore("Bun", "1.2.6")) {
+    return `it requires Bun 1.2.6 or later, and this is Bun ${runtimeVersion.Bun}; use the default transport`;
+  }
+  return undefined;
+}
+
 /** What Node, Deno and Bun have. */
 export const nodeTransports: TransportTable = {
   auto: socket,
-  // Older versions of Deno throw uncaught exceptions from node:http2, or never connect.
-  node: isRuntimeBefore("Deno", "2.7.14")
-    ? `it requires Deno 2.7.14 or later, and this is Deno ${runtimeVersion.Deno}; use the default transport`
-    : { create: node, intercepted: node, dials },
+  node: whyNodeIsUnavailable() ?? { create: node, intercepted: node, dials },
   socket,
   fetch: fetchWithConnect,
   adapt: adaptLazily,
