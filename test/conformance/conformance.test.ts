@@ -31,6 +31,12 @@ type Way = "own" | "connect";
 const folder = ".conformance";
 const config = join(folder, "config.yaml");
 
+/** As buf.gen.yaml, without our field tables: they do not implement all of the runner's types. */
+const template = {
+  version: "v2",
+  plugins: [{ local: "protoc-gen-es", out: "gen", opt: ["target=ts", "import_extension=ts", "erasable_syntax=true"] }],
+};
+
 /** What a command printed. Throws when it failed. */
 async function done(command: string, args: string[], env: Record<string, string> = {}): Promise<string> {
   const { code, output } = await run(command, args, { env });
@@ -59,7 +65,7 @@ async function prepare(): Promise<void> {
   const told = await done("go", ["mod", "download", "-json", `${module}@${version}`]);
   const { Dir: source } = JSON.parse(told.slice(told.indexOf("{"))) as { Dir: string };
   mkdirSync(folder, { recursive: true });
-  await done("buf", ["generate", join(source, "proto"), "--template", "buf.gen.yaml", "--output", folder]);
+  await done("buf", ["generate", join(source, "proto"), "--template", JSON.stringify(template), "--output", folder]);
   await done("tsc", ["-p", "test/conformance"]);
   // Which is YAML, too.
   writeFileSync(config, JSON.stringify({ features }));
