@@ -82,6 +82,10 @@ const noticed: readonly Row[] = [
     cells: ["A standalone broker serves its topics after a restart", "It takes no messages for them any more."],
   },
   {
+    feature: "cursorTimer",
+    cells: ["The backlog of `explain` is current", "It counts acknowledged messages until the cursor is next stored."],
+  },
+  {
     feature: "topicPaths",
     cells: [
       "Topic names with dots and more than two parts: `/default/orders.v1`, `/iot/sensors/heat`",

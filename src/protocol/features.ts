@@ -45,7 +45,8 @@ export type Feature =
   | "topicPaths"
   | "producerOfTopic"
   | "rightsOfKnown"
-  | "restartsServe";
+  | "restartsServe"
+  | "cursorTimer";
 
 export const features: Readonly<Record<Feature, Range>> = {
   /** CreateProducer has a message for the dispatch, with how long a reliable topic keeps its messages. */
@@ -119,6 +120,8 @@ export const features: Readonly<Record<Feature, Range>> = {
   rightsOfKnown: { from: "0.17" },
   /** A standalone broker serves its topics after a restart. */
   restartsServe: { from: "0.18" },
+  /** A timer stores cursors, so the backlog of ExplainConsumerStall is current. */
+  cursorTimer: { from: "0.18" },
 };
 
 /** Whether brokers of `version` do it. */

@@ -20,6 +20,10 @@ export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
   "subscribe-counts-as-connected": { to: "0.16" },
   "key-shared-name-expires": { to: "0.17" },
   "key-shared-loses-messages": { to: "0.18" },
+  "cursor-is-stored-late": { to: "0.17" },
+  "new-subscription-waits-for-publish": { to: "0.17" },
+  "replay-drops-key-and-schema": { from: "0.17" },
+  "cold-reads-give-up": { from: "0.17" },
 };
 
 /** Part of the protocol, so that they come with the generation. */
@@ -28,8 +32,13 @@ const ofGeneration: readonly BrokerFault[] = [
   "replay-goes-to-first-stream",
   "subscribe-counts-as-connected",
 ];
-/** A version in `faults` does not stand for these: tests of users rely on what it brings. */
-const byNameOnly: readonly BrokerFault[] = [...ofGeneration, "key-shared-name-expires", "key-shared-loses-messages"];
+/** A version in `faults` does not include these: tests of users rely on their absence, or they depend on the storage. */
+const byNameOnly: readonly BrokerFault[] = [
+  ...ofGeneration,
+  "key-shared-name-expires",
+  "key-shared-loses-messages",
+  "cold-reads-give-up",
+];
 
 const names = Object.keys(faultRanges) as readonly BrokerFault[];
 

@@ -17,7 +17,7 @@ export interface Broker {
   readonly loaded: Map<string, Topic>;
   /** Loads a topic that is assigned to this broker. */
   load(record: TopicRecord): Topic;
-  unload(topic: string): void;
+  unload(topic: string, how?: "killed"): void;
   createProducer(wanted: RequestedProducer): bigint;
   publish(message: StreamMessage): Promise<unknown> | undefined;
   knowsProducer(id: bigint): boolean;
@@ -128,7 +128,7 @@ export function createBroker(index: number, shared: Shared): Broker {
     index,
     loaded,
     load,
-    unload(name) {
+    unload(name, how) {
       const topic = loaded.get(name);
       loaded.delete(name);
       for (const id of topic?.producers.keys() ?? []) {
@@ -139,7 +139,7 @@ export function createBroker(index: number, shared: Shared): Broker {
           consumers.delete(id);
         }
       }
-      topic?.unload();
+      topic?.unload(how);
     },
     createProducer(wanted) {
       const { dispatch, subject } = wanted;

@@ -29,6 +29,10 @@ export interface TopicRecord {
   readonly accepted: AcceptedMessage[];
   /** The failure policies of its subscriptions: of all that ever had a consumer, and were not deleted, and those that were set. */
   readonly policies: Map<string, KnownPolicy>;
+  /** The cursors in the cluster's metadata, which lag behind those of the log, and survive it. */
+  readonly storedCursors: Map<string, bigint>;
+  /** The subscriptions whose checkpoints were stored at an unload. They stay listed after their deletion. */
+  readonly storedCheckpoints: Set<string>;
   /** The subscriptions that ever had a consumer or a position, and were not deleted. */
   readonly consumed: Set<string>;
 }

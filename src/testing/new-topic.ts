@@ -42,6 +42,8 @@ export function newTopic(
     log: undefined,
     accepted: [],
     policies: new Map(),
+    storedCursors: new Map(),
+    storedCheckpoints: new Set(),
     consumed: new Set(),
   };
 }

@@ -241,7 +241,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     node.deaths++;
     await Promise.all([node.server.stop(), node.admin?.stop()]);
     for (const [name, { record }] of [...node.broker.loaded]) {
-      node.broker.unload(name);
+      node.broker.unload(name, "killed");
       // Brokers store them when they unload a topic.
       record.log?.checkpoints.clear();
       if (dispatch.faults.has("killed-broker-loses-log")) {

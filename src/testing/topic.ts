@@ -37,13 +37,17 @@ export interface Topic {
   readonly log: readonly Stored[];
   /** Stores where a subscription goes on, and forgets its consumers. */
   seek(name: string, offset: bigint): void;
+  /** Keeps Subscribe waiting until `call` has settled, as the lock on a real topic's subscriptions does. */
+  holdSubscriptions<T>(call: Promise<T>): Promise<T>;
+  /** Resolves when no call holds the subscriptions. */
+  subscriptionsReleased(): Promise<unknown>;
   /** Skips the messages of a task, for all subscriptions. Returns how many were open. */
   cancelTask(id: string): Promise<number>;
   /** What a subscription has not acknowledged, also one without consumers since the topic was loaded. */
   missing(subscription: string): Stored[] | undefined;
   findConsumer(id: bigint): KnownConsumer | undefined;
-  /** Ends the consumers' streams and gives the log back to the cluster. */
-  unload(): void;
+  /** Ends the consumers' streams and gives the log back to the cluster. A broker that is killed stores nothing. */
+  unload(how?: "killed"): void;
 }
 
 /** What `messages()` gives of a topic; up to twice as many are kept. */
@@ -55,7 +59,11 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
   // A second instance of a topic (see Metadata.findBroker) has a log of its own.
   const log: Log = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
+  if (dispatch.faults.has("cursor-is-stored-late")) {
+    log.cursors = new Map(record.storedCursors);
+  }
   const subscriptions = new Map<string, Subscription>();
+  const holding = new Set<Promise<unknown>>();
   const skipped = dispatch.hasTasks ? createSkipped() : undefined;
 
   function checkpointsOf(subscription: string): Map<bigint, string> {
@@ -96,6 +104,7 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
             redelivery: known.redelivery,
             checkpoints: checkpointsOf(name),
             skipped,
+            storeCursor: (cursor) => record.storedCursors.set(name, cursor),
           })
         : nonReliableSubscription(name, type, dispatch);
       subscriptions.set(name, subscription);
@@ -105,6 +114,7 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       subscriptions.get(name)?.close();
       subscriptions.delete(name);
       log.cursors.delete(name);
+      record.storedCursors.delete(name);
       log.checkpoints.delete(name);
       record.policies.delete(name);
       record.consumed.delete(name);
@@ -114,13 +124,23 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       subscriptions.get(name)?.close();
       subscriptions.delete(name);
       log.cursors.set(name, offset);
+      record.storedCursors.set(name, offset);
       log.checkpoints.delete(name);
       record.consumed.add(name);
     },
+    holdSubscriptions(call) {
+      holding.add(call);
+      return call.finally(() => holding.delete(call));
+    },
+    subscriptionsReleased: () => Promise.allSettled(holding),
     async cancelTask(id) {
       skipped?.cancel(id);
-      const counts = await Promise.all([...subscriptions.values()].map((subscription) => subscription.skip()));
-      return counts.reduce((sum, count) => sum + count, 0);
+      // A subscription that waits for a publish delays those after it.
+      let count = 0;
+      for (const subscription of [...subscriptions.values()]) {
+        count += await subscription.skip();
+      }
+      return count;
     },
     missing(name) {
       const cursor = log.cursors.get(name);
@@ -137,10 +157,16 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       }
       return undefined;
     },
-    unload() {
-      for (const subscription of subscriptions.values()) {
-        log.cursors.set(subscription.name, subscription.cursor());
-        subscription.close();
+    unload(how) {
+      for (const { name, cursor, close } of subscriptions.values()) {
+        log.cursors.set(name, cursor());
+        if (how !== "killed") {
+          record.storedCursors.set(name, cursor());
+          if (log.checkpoints.get(name)?.size) {
+            record.storedCheckpoints.add(name);
+          }
+        }
+        close();
       }
       record.log ??= log;
     },

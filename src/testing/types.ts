@@ -103,6 +103,12 @@ export interface BrokerOptions {
  * - `"killed-broker-loses-log"` (up to 0.17): a broker that is killed takes the messages of its topics with it, and offsets begin at 0
  *   again.
  * - `"standby-never-takes-over"` (up to 0.18): when the active consumer of a failover subscription dies, the others get nothing.
+ * - `"cursor-is-stored-late"` (up to 0.17): a cursor is stored at most every 10 s, when it advances. After a kill the subscription
+ *   resumes there, or at the next message if none was stored. With `"killed-broker-loses-log"` it receives nothing until the new
+ *   log reaches that cursor, and with `"unread-stream-blocks-topic"` it blocks its topic meanwhile.
+ * - `"new-subscription-waits-for-publish"` (up to 0.17): a subscription that starts at the end of a topic with messages executes
+ *   no consumer's calls until the next message is published. A call that waits for a subscription also delays Subscribe.
+ * - `"replay-drops-key-and-schema"` (from 0.17): replayed dead letters lose their key and their schema ID.
  *
  * Brokers of the generations up to 0.15 always have these three; later ones have them if they are named:
  *
@@ -110,10 +116,12 @@ export interface BrokerOptions {
  * - `"replay-goes-to-first-stream"` (up to 0.16): open messages are sent again on the first stream after a Subscribe, and on no other.
  * - `"subscribe-counts-as-connected"` (up to 0.16): a consumer that has subscribed counts as connected, also if it never opens its stream.
  *
- * These two have to be named:
+ * These three have to be named:
  *
  * - `"key-shared-name-expires"` (up to 0.17): a key-shared consumer that was away for 3 s gets nothing more under its name.
  * - `"key-shared-loses-messages"` (up to 0.18): the open messages of a key-shared consumer that has gone are given to no other one.
+ * - `"cold-reads-give-up"` (from 0.17): the first admin read at an offset finds nothing, except for the newest message, as with slow
+ *   object storage. A peek is empty, a time range is incomplete, and a seek by time goes to the end of the topic.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -130,7 +138,11 @@ export type BrokerFault =
   | "replay-goes-to-first-stream"
   | "subscribe-counts-as-connected"
   | "key-shared-name-expires"
-  | "key-shared-loses-messages";
+  | "key-shared-loses-messages"
+  | "cursor-is-stored-late"
+  | "new-subscription-waits-for-publish"
+  | "replay-drops-key-and-schema"
+  | "cold-reads-give-up";
 
 /** The calls that brokers answer. `"GetSchema"` is the registry's, and before 0.6 the one that tells a topic's schema. */
 export type Rpc =

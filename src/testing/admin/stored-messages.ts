@@ -1,15 +1,41 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import type { Stored } from "../consumers/stored.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 const ofDeadLetter =
   /^x-(original-(topic|subscription|topic-offset|producer-id|broker-addr)|poison-policy|delivery-attempt|failure-reason)$/;
 
+const seekPageSize = 1_000;
+
 /** The calls of 0.17 that read a topic's log. A broker that does not serve the topic finds an empty one. */
 export function registerStoredMessages(router: ConnectRouter, { broker, shared, around }: AdminServiceOptions): void {
   const { method } = TopicAdmin;
   const logOf = (topic: string) => broker.loaded.get(topic)?.log ?? [];
-  const read = (topic: string, from: bigint, count: number) => logOf(topic).slice(Number(from), Number(from) + count);
+  const { faults } = shared.dispatch;
+  /** The messages at which a read has begun before. */
+  const cached = new WeakSet<Stored>();
+
+  function read(topic: string, from: bigint | number, count: number): Stored[] {
+    const log = logOf(topic);
+    const first = log[Number(from)];
+    if (faults.has("cold-reads-give-up") && first && first !== log.at(-1) && !cached.has(first)) {
+      cached.add(first);
+      return [];
+    }
+    return log.slice(Number(from), Number(from) + count);
+  }
+
+  /** As 0.17 does: in pages, with no regard to the units, and to the end of the log if a page is empty. */
+  function offsetAt(topic: string, time: bigint): bigint {
+    for (let from = 0; ; from += seekPageSize) {
+      const page = read(topic, from, seekPageSize);
+      const found = page.find(({ message }) => message.publishTime >= time);
+      if (found || page.length === 0) {
+        return found?.offset ?? BigInt(logOf(topic).length);
+      }
+    }
+  }
 
   router.rpc(method.peekMessages, ({ topic, startOffset, count }, context) =>
     around("PeekMessages", context, () => ({
@@ -22,13 +48,14 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
   );
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
     around("GetTopicTimeRange", context, () => {
-      const first = logOf(topic).at(0);
       const last = logOf(topic).at(-1);
-      if (!first || !last) {
+      if (!last) {
         return { topic };
       }
-      const times = { earliestPublishTime: first.message.publishTime, latestPublishTime: last.message.publishTime };
-      return { topic, hasMessages: true, minOffset: first.offset, maxOffset: last.offset, ...times };
+      const [first] = read(topic, 0, 1);
+      const earliestPublishTime = first?.message.publishTime ?? 0n;
+      const times = { earliestPublishTime, latestPublishTime: last.message.publishTime };
+      return { topic, hasMessages: true, minOffset: first?.offset ?? 0n, maxOffset: last.offset, ...times };
     }),
   );
   router.rpc(method.seekSubscription, ({ topic, subscription, toOffset, toTimestampNs: time }, context) =>
@@ -41,9 +68,7 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
         // Real brokers may store a position all the same, which the owner overwrites.
         throw new ConnectError("topic storage unavailable", Code.NotFound);
       }
-      // As 0.17 does, with no regard to the units.
-      const atTime = () => served.log.find(({ message }) => message.publishTime >= (time as bigint))?.offset;
-      const resolvedOffset = toOffset ?? atTime() ?? BigInt(served.log.length);
+      const resolvedOffset = toOffset ?? offsetAt(topic, time as bigint);
       served.seek(subscription, resolvedOffset);
       return { success: true, topic, subscription, resolvedOffset };
     }),
@@ -60,7 +85,8 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
           "x-danube-replayed-from-dlq": source,
           "x-danube-replayed-subscription": subscription,
         };
-        await shared.publish(topic, payload, { attributes, key, producer, schemaId, schemaVersion });
+        const rest = faults.has("replay-drops-key-and-schema") ? {} : { key, schemaId, schemaVersion };
+        await shared.publish(topic, payload, { attributes, producer, ...rest });
       }
       const counts = { replayedCount: letters.length, lastReplayedOffset: letters.at(-1)?.offset ?? startOffset };
       return { success: true, sourceDlqTopic: source, targetTopic: topic, ...counts };

@@ -2,22 +2,41 @@ import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { has } from "../../protocol/features.ts";
 import { publishDeadLetter } from "../dead-letters.ts";
+import type { Topic } from "../topic.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { knownPolicy } from "./failure-policy.ts";
 
 export function registerSubscriptions(router: ConnectRouter, { broker, shared, around }: AdminServiceOptions): void {
   const { metadata, dispatch } = shared;
 
+  const listsOnce = has(shared.version, "adminWithClients");
+
+  /** Brokers cut names off at a slash. Before 0.17 they repeat a name for each record that they keep of it. */
+  function listed(name: string): string[] {
+    const record = metadata.topics.get(name);
+    const all = record ? [...record.policies.keys(), ...record.consumed, ...record.storedCheckpoints] : [];
+    const names = all.map((one) => one.replace(/\/.*/s, "")).sort();
+    return listsOnce ? [...new Set(names)] : names;
+  }
+
+  function backlogOf(topic: Topic, subscription: string): number {
+    if (has(shared.version, "cursorTimer")) {
+      return topic.missing(subscription)?.length ?? topic.log.length;
+    }
+    // Brokers store the last acknowledged offset, which cannot be below 0.
+    const stored = topic.record.storedCursors.get(subscription);
+    return Math.max(0, topic.log.length - (stored === undefined ? 0 : Math.max(1, Number(stored))));
+  }
+
   /** Without the broker's suggestions, which are for people. */
   function explained(name: string, subscription: string) {
-    const record = metadata.topics.get(name);
-    if (!record?.policies.has(subscription) && !record?.consumed.has(subscription)) {
+    if (!listed(name).includes(subscription)) {
       return { status: "subscription_not_found", diagnosis: "The topic has no subscription of this name." };
     }
     const topic = broker.loaded.get(name);
     const consumers = topic?.subscriptions.get(subscription)?.consumers ?? [];
     const consumerCount = consumers.filter((consumer) => consumer.isAttached()).length;
-    const backlog = topic?.missing(subscription)?.length ?? 0;
+    const backlog = topic ? backlogOf(topic, subscription) : 0;
     if (backlog === 0) {
       return { status: "caught_up", consumerCount: BigInt(consumerCount), diagnosis: "All messages are acknowledged." };
     }
@@ -34,11 +53,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
 
   const { method } = TopicAdmin;
   router.rpc(method.listSubscriptions, ({ name }, context) =>
-    around("ListSubscriptions", context, () => {
-      const { policies = new Map<string, unknown>(), consumed = [] } = metadata.topics.get(name) ?? {};
-      // Brokers name one again for each thing that they keep of it, and cut names off at a slash.
-      return { subscriptions: [...policies.keys(), ...consumed].map((one) => one.replace(/\/.*/s, "")).sort() };
-    }),
+    around("ListSubscriptions", context, () => ({ subscriptions: listed(name) })),
   );
   router.rpc(method.unsubscribe, ({ topic: name, subscription }, context) =>
     around("Unsubscribe", context, () => {

@@ -3,6 +3,7 @@ import { has } from "../../protocol/features.ts";
 import type { Broker } from "../broker.ts";
 import { panic } from "../panic.ts";
 import type { Shared } from "../shared.ts";
+import type { Topic } from "../topic.ts";
 import type { Subscription } from "./subscription.ts";
 
 /** What Ack, Nack and ExtendVisibility say of a message. */
@@ -12,7 +13,10 @@ interface MessageReference {
 }
 
 /** The subscription and the offset of a message that a consumer has. `doing`: for the broker's words when there is none. */
-export type FindMessage = (message: MessageReference, doing: string) => { subscription: Subscription; offset: bigint };
+export type FindMessage = (
+  message: MessageReference,
+  doing: string,
+) => { topic: Topic; subscription: Subscription; offset: bigint };
 
 export function messageFinder(broker: Broker, { version, topicNames }: Shared): FindMessage {
   const missingIdRefused = has(version, "missingIdRefused");
@@ -30,10 +34,10 @@ export function messageFinder(broker: Broker, { version, topicNames }: Shared): 
     const topicName = nameOf(given);
     const topic = broker.loaded.get(topicName);
     const subscription = topic?.subscriptions.get(subscriptionName);
-    if (!subscription) {
+    if (!topic || !subscription) {
       const why = topic ? "Subscription not found" : `Topic ${topicName} not found in registry`;
       throw new ConnectError(`Error ${doing}: ${why}`, Code.Internal);
     }
-    return { subscription, offset };
+    return { topic, subscription, offset };
   };
 }

@@ -20,6 +20,9 @@ export async function joinTopic(
   const presentByStream = !faults.has("subscribe-counts-as-connected");
   const { consumerName, subscription: name, subscriptionType: type, keyFilters } = request;
   const { subscriptions } = topic;
+  if (faults.has("new-subscription-waits-for-publish")) {
+    await topic.subscriptionsReleased();
+  }
   const known = subscriptions.get(name);
   const same = known?.consumers.find((consumer) => consumer.name === consumerName);
   if (known && same) {

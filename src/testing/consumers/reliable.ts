@@ -24,6 +24,9 @@ const maxUnread = 4;
 const maxWaiting = 32;
 const maxWaitingKeyShared = 128;
 
+/** Brokers store a cursor when it advances this long after the last time. */
+const storeEveryMs = 10_000;
+
 export interface ReliableOptions extends Dispatch {
   readonly name: string;
   readonly type: SubscriptionType;
@@ -37,12 +40,13 @@ export interface ReliableOptions extends Dispatch {
   readonly checkpoints: Map<bigint, string>;
   /** What no consumer gets. */
   readonly skipped: Skipped | undefined;
+  storeCursor(cursor: bigint): void;
 }
 
 /** Delivers each message of a reliable topic until it is acknowledged. */
 export function reliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
-  const { checkpoints, skipped, timers } = options;
+  const { checkpoints, skipped, timers, storeCursor } = options;
   const keyShared = type === SubscriptionType.KeyShared;
   // Consumers that come or go: only what they have themselves is delivered again.
   const several =
@@ -61,8 +65,9 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   );
   const acknowledged = new Set<bigint>();
   const assign = assignment(type, redelivery.keepKeysMs, faults);
+  const mayWait = faults.has("redelivery-waits-for-publish") || faults.has("new-subscription-waits-for-publish");
   const work = createWorkQueue(
-    unreadBlocks ? (keyShared ? maxWaitingKeyShared : maxWaiting) : Number.POSITIVE_INFINITY,
+    unreadBlocks || mayWait ? (keyShared ? maxWaitingKeyShared : maxWaiting) : Number.POSITIVE_INFINITY,
   );
   const lag = faults.has("lag-stops-subscription") ? "stops" : faults.has("lag-is-lost") ? "lost" : "kept";
   const reader = createLogReader(log, start, { lag, isResumed });
@@ -71,6 +76,8 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   let isWoken = false;
   let hasStopped = false;
   let cursor = start;
+  let storedAt = now();
+  let hasRead = false;
   let onPublish = () => {};
   let stopTimer: (() => void) | undefined;
 
@@ -78,8 +85,13 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     open.remove(offset);
     checkpoints.delete(offset);
     acknowledged.add(offset);
+    const before = cursor;
     while (acknowledged.delete(cursor)) {
       cursor++;
+    }
+    if (cursor > before && now() - storedAt >= storeEveryMs) {
+      storedAt = now();
+      storeCursor(cursor);
     }
   }
 
@@ -88,11 +100,24 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       settle(redelivery.isSettled);
     }
     await sendDue();
-    if (faults.has("redelivery-waits-for-publish") && !keyShared && isTakenForBehind()) {
-      await new Promise<void>((resolve) => (onPublish = resolve));
+    if (waitsForPublish()) {
+      do {
+        await new Promise<void>((resolve) => (onPublish = resolve));
+      } while (log.length <= start);
       return check();
     }
     checkLater();
+  }
+
+  /** Real brokers believe that the subscription is behind, and wait for a message that the log does not have yet. */
+  function waitsForPublish(): boolean {
+    if (hasRead) {
+      return faults.has("redelivery-waits-for-publish") && !keyShared && isTakenForBehind();
+    }
+    const isBeyondLog = start > log.length;
+    const hasConsumer = consumers.some((consumer) => consumer.isActive());
+    const startsAtEnd = faults.has("new-subscription-waits-for-publish") && reader.isAtEnd();
+    return log.length > 0 && hasConsumer && (isBeyondLog || startsAtEnd);
   }
 
   async function sendDue(): Promise<void> {
@@ -105,6 +130,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     // A message that is dead stops the subscription; a KeyShared one only for its key.
     while (open.count() < maxUnacked && (keyShared || !open.hasDead())) {
       const stored = consumers.some((consumer) => consumer.isActive()) ? reader.next() : undefined;
+      hasRead ||= stored !== undefined;
       if (!stored || (!(await send(open.add(stored))) && !several)) {
         return;
       }
@@ -215,7 +241,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       onPublish();
       hasStopped ||= mayStop && publishing > 0;
       publishing++;
-      await (unreadBlocks && !unreadBlocksTopic ? wake() : work.add(dispatch));
+      await (unreadBlocksTopic ? work.add(dispatch) : wake());
       if (mayStop) {
         // Messages that a program sends at the same time arrive one right after the other.
         await sleep(1);

@@ -51,8 +51,9 @@ export function registerConsumerService(
   router.rpc(extendVisibility, (request, context) =>
     around("ExtendVisibility", context, async () => {
       const { requestId, extensionMs } = request;
-      const { subscription, offset } = findMessage(request, "extending visibility");
-      const success = await subscription.extend(offset, Number(extensionMs)).catch(failed("extending visibility"));
+      const { topic, subscription, offset } = findMessage(request, "extending visibility");
+      const extending = subscription.extend(offset, Number(extensionMs));
+      const success = await topic.holdSubscriptions(extending).catch(failed("extending visibility"));
       // Not the deadline that the message has, which may be later.
       return { requestId, success, newDeadlineMs: success ? BigInt(Date.now()) + extensionMs : 0n };
     }),
@@ -63,8 +64,9 @@ export function registerConsumerService(
       if (checkpoint.length > maxCheckpointBytes) {
         throw new ConnectError("checkpoint exceeds 64 KiB limit", Code.InvalidArgument);
       }
-      const { subscription, offset } = findMessage(request, "reporting progress");
-      const accepted = await subscription.report(offset, checkpoint).catch(failed("reporting progress"));
+      const { topic, subscription, offset } = findMessage(request, "reporting progress");
+      const reporting = subscription.report(offset, checkpoint);
+      const accepted = await topic.holdSubscriptions(reporting).catch(failed("reporting progress"));
       if (extensionMs > 0n) {
         await subscription.extend(offset, Number(extensionMs)).catch(failed("reporting progress"));
       }
@@ -78,7 +80,8 @@ export function registerConsumerService(
       if (!topic) {
         throw new ConnectError(`Error cancelling task tree: Topic ${name} not found in registry`, Code.Internal);
       }
-      return { requestId, cancelled: true, evictedInFlight: await topic.cancelTask(rootMsgId) };
+      const evictedInFlight = await topic.holdSubscriptions(topic.cancelTask(rootMsgId));
+      return { requestId, cancelled: true, evictedInFlight };
     }),
   );
 }

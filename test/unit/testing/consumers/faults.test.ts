@@ -265,7 +265,8 @@ test("each version has those that are not mended there", () => {
     const left = resolveFaults(version, "0.19");
     return [...resolveFaults("0.15.1", "0.19")].filter((fault) => !left.has(fault));
   };
-  expect(resolveFaults("0.15.1", "0.19").size).toBe(trials.filter(({ version }) => !version).length);
+  // Two more are in cursors.test.ts.
+  expect(resolveFaults("0.15.1", "0.19").size).toBe(trials.filter(({ version }) => !version).length + 2);
   expect(mended("0.17")).toEqual(["unread-stream-blocks-topic", "lag-is-lost"]);
   expect(mended("0.19")).toEqual([
     "unread-stream-blocks-topic",
@@ -273,6 +274,8 @@ test("each version has those that are not mended there", () => {
     "resumed-subscription-stops",
     "killed-broker-loses-log",
     "standby-never-takes-over",
+    "cursor-is-stored-late",
+    "new-subscription-waits-for-publish",
   ]);
   for (const version of ["0.17", "0.19"] as const) {
     expect(resolveFaults(version, "0.19")).toContain("unread-stream-blocks-subscription");

@@ -1,0 +1,101 @@
+import { expect, test } from "vitest";
+import { connectAdmin } from "../../../../src/entries/admin.ts";
+import { connect } from "../../../../src/entries/main.ts";
+import { startBroker } from "../../../../src/testing/start.ts";
+import type { BrokerOptions } from "../../../../src/testing/types.ts";
+import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./world.ts";
+
+useBroker();
+
+const topic = "/default/orders";
+
+/** A subscription whose cursor was stored at 50, and that has acknowledged 53 messages when its broker is killed. */
+async function killedAt53(options: BrokerOptions) {
+  const broker = await startBroker({ generation: "0.19", ...options });
+  const subscribe = () => subscriber({ topic, over: connection(broker.urls[0]) });
+  await broker.createTopic(topic);
+  for (const texts of [numbered(50), numbered(3, 50)]) {
+    await eventually(() => broker.topics()[0]?.servedBy.length, 1);
+    const consumer = await subscribe();
+    const stream = consumer.receive();
+    for (const [i, text] of texts.entries()) {
+      await broker.publish(topic, text);
+      await consumer.ack(...(await stream.count(i + 1)).slice(i));
+    }
+    await (texts.length === 50 ? broker.moveTopic(topic, 0) : broker.restart(0));
+  }
+  return { broker, stream: (await subscribe()).receive(), [Symbol.asyncDispose]: broker.close };
+}
+
+test.each([
+  [[], ["next"]],
+  [["cursor-is-stored-late"], ["50", "51", "52", "next"]],
+] as const)("with the faults %j, a kill is followed by %j", async (faults, expected) => {
+  await using world = await killedAt53({ faults });
+  await world.broker.publish(topic, "next");
+  await eventually(world.stream.texts, [...expected]);
+});
+
+test("a cursor beyond a new log skips the messages before it", async () => {
+  await using world = await killedAt53({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
+  for (const text of numbered(52)) {
+    await world.broker.publish(topic, text);
+  }
+  await eventually(world.stream.texts, ["50", "51"]);
+});
+
+test("a cursor beyond a new log blocks the topic on 0.15.1", async () => {
+  await using world = await killedAt53({ generation: "0.15", mode: "cluster", faults: "0.15.1" });
+  await world.stream.accepted;
+  let acknowledged = 0;
+  for (const text of numbered(40)) {
+    await Promise.race([world.broker.publish(topic, text).then(() => acknowledged++), sleep(100)]);
+  }
+  expect([acknowledged, world.stream.texts()]).toEqual([33, []]);
+});
+
+test.each([
+  [0, 40],
+  [3, 32],
+])("a new subscription of a topic with %i messages answers %i of 40 Nacks", async (count, expected) => {
+  const { topic, send } = await publisher();
+  await send(...numbered(count));
+  const over = connection();
+  const stream = (await subscriber({ topic, over })).receive();
+  await stream.accepted;
+  await sleep(1_500);
+  const request = { subscriptionName: "s", msgId: { topicName: topic, topicOffset: 99n } };
+  const nacks = await Promise.allSettled(numbered(40).map(() => over.consumers.nack(request, { timeoutMs: 2_000 })));
+  expect(nacks.filter(({ status }) => status === "fulfilled")).toHaveLength(expected);
+});
+
+test.each([
+  ["0.17", 10],
+  ["0.19", 0],
+] as const)("the backlog of %s after ten acknowledged messages is %i", async (generation, backlog) => {
+  await using broker = await startBroker({ generation });
+  await using danube = connect(broker.urls);
+  await using admin = connectAdmin(broker.adminUrl);
+  const orders = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
+  await danube.subscribe({ topic, subscription: "shop/billing" });
+  await Promise.all(numbered(10).map((text) => broker.publish(topic, text)));
+  await orders.run(() => {}, { limit: 10 });
+  await broker.acknowledged(topic, "s");
+  expect(await admin.subscriptions.explain(topic, "s")).toMatchObject([{ backlog, consumers: 1 }]);
+  expect(await admin.subscriptions.explain(topic, "shop/billing")).toMatchObject([{ status: "unknown" }]);
+  await expect(admin.subscriptions.seek(topic, "shop/billing", 0)).rejects.toMatchObject({
+    code: "EXCLUSIVE_CONSUMER",
+  });
+});
+
+test.each([
+  [[], "customer"],
+  [["replay-drops-key-and-schema"], undefined],
+] as const)("with the faults %j, a replayed dead letter has the key %s", async (faults, key) => {
+  await using broker = await startBroker({ generation: "0.17", faults });
+  await using admin = connectAdmin(broker.adminUrl);
+  await Promise.all([topic, "/default/dead"].map((name) => broker.createTopic(name)));
+  await broker.publish("/default/dead", "order", { key: "customer" });
+  await admin.subscriptions.replayDeadLetters(topic, "s", { deadLetterTopic: "/default/dead" });
+  expect(broker.messages(topic)).toMatchObject([{ text: "order", key }]);
+});
