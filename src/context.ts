@@ -5,6 +5,7 @@ import type { RegistryClient } from "./registry/registry-client.ts";
 /** What the producers, consumers and requesters of one client share. */
 export interface ClientContext {
   readonly options: {
+    readonly seeds: readonly string[];
     readonly createTimeoutMs: number;
     readonly sendTimeoutMs: number;
     readonly maxMessageBytes: number;

@@ -137,17 +137,27 @@ function inJson(this: DanubeError): object {
 
 /** Anything can be a cause. The words of others, of a token function's error for instance, may hold secrets, and JSON goes to logs. */
 function inShort(cause: unknown): object {
-  const { name, code, message } = Object(cause) as Record<string, unknown>;
-  return {
-    ...(typeof name === "string" && { name }),
-    ...(typeof code === "string" && { code }),
-    ...((isDanubeError(cause) || cause instanceof CallFailure) && { message }),
-  };
+  try {
+    const { name, code, message } = Object(cause) as Record<string, unknown>;
+    return {
+      ...(typeof name === "string" && { name }),
+      ...(typeof code === "string" && { code }),
+      ...((isDanubeError(cause) || cause instanceof CallFailure) && { message }),
+    };
+  } catch {
+    // Its properties throw.
+    return {};
+  }
 }
 
 /** Whether `value` is a {@link DanubeError}, also one from another copy of this package. */
 export function isDanubeError(value: unknown): value is DanubeError {
-  return typeof value === "object" && value !== null && (value as Record<symbol, unknown>)[brand] === true;
+  try {
+    return typeof value === "object" && value !== null && (value as Record<symbol, unknown>)[brand] === true;
+  } catch {
+    // Anything can be thrown, even a proxy whose traps throw.
+    return false;
+  }
 }
 
 /** A copy of `error` that tells what became of the message. */

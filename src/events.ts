@@ -3,9 +3,31 @@ import { type ErrorDetails, withDetails } from "./lib/error-details.ts";
 import { callAside } from "./lib/user-callbacks.ts";
 import type { Generation } from "./wire/generation.ts";
 
+/** The codes of warnings that report a {@link Stall}. */
+export type StallCode =
+  | "SEND_STALLED"
+  | "SEND_QUEUE_GROWING"
+  | "RUN_FAILED"
+  | "WINDOW_BLOCKED"
+  | "ACK_MISSING"
+  | "SUBSCRIPTION_SUSPECT"
+  | "BACKLOG_SUSPECT";
+
+/** A producer or subscription that makes no progress, or may have lost messages. */
+export interface Stall {
+  /** The code of the warning that was raised when it began. */
+  code: StallCode;
+  /** The topic, without the partition. */
+  topic: string;
+  /** Absent for a producer. */
+  subscription?: string;
+  /** Human-readable description of the cause and the fix. */
+  message: string;
+}
+
 /**
  * Something that needs your attention, although the call continues. A client raises each warning once. Only these come
- * back: that no broker answers, each time that this begins, and the number of dead letters, once a minute.
+ * back: an outage or a stall, each time that it begins, and the number of dead letters, once a minute.
  */
 export interface WarningEvent {
   /** The kind of event. */
@@ -42,10 +64,10 @@ export interface WarningEvent {
     | "CLOSE_WAITS"
     | "TOPIC_NOT_RELIABLE"
     | "CONCURRENCY_UNUSED"
-    | "ACK_MISSING"
     | "STREAM_READS_AHEAD"
     | "DEAD_LETTERED"
-    | "TOO_MANY_STREAMS";
+    | "TOO_MANY_STREAMS"
+    | StallCode;
   /** A text for people, which says what to do. */
   message: string;
 }
@@ -231,6 +253,19 @@ export interface EventLog {
 
 const kept = 100;
 
+/** The warnings that are raised again. The log keeps the latest of each code. */
+const recurring: ReadonlySet<WarningEvent["code"]> = new Set([
+  "NO_BROKER_ANSWERS",
+  "DEAD_LETTERED",
+  "SEND_STALLED",
+  "SEND_QUEUE_GROWING",
+  "RUN_FAILED",
+  "WINDOW_BLOCKED",
+  "ACK_MISSING",
+  "SUBSCRIPTION_SUSPECT",
+  "BACKLOG_SUSPECT",
+]);
+
 /**
  * Passes events on to the user's listener. Without one, warnings go to the console, since a warning that is not
  * seen is none. A listener that throws does not disturb the client.
@@ -247,7 +282,7 @@ export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefin
     emit(event) {
       if (event.type === "warning") {
         const { code } = event;
-        const recurs = ["NO_BROKER_ANSWERS", "DEAD_LETTERED"].includes(code);
+        const recurs = recurring.has(code);
         const key = recurs ? code : `${code} ${event.message}`;
         const count = counts.get(code) ?? 0;
         if (!recurs && (warnings.has(key) || count >= kept)) {

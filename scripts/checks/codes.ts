@@ -7,6 +7,7 @@ export function codesAreDocumented(): void {
   const known = [
     ...codesIn("src/errors.ts", "export type DanubeErrorCode ="),
     ...codesIn("src/events.ts", "  code:\n"),
+    ...codesIn("src/events.ts", "export type StallCode ="),
   ];
   const missing = known.filter((code) => !documented.includes(code));
   const foreign = documented.filter((code) => !known.includes(code));

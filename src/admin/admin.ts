@@ -136,7 +136,8 @@ export interface AdminSubscriptions {
   /** The names of a topic's subscriptions, also of those that only have a failure policy yet. */
   list(topic: string): Promise<string[]>;
   /**
-   * Whether a topic keeps messages for a subscription, in all of its partitions: it has had a consumer, or was created. Rejects with `TOPIC_NOT_FOUND`.
+   * Whether a topic keeps messages for a subscription, in all of its partitions: it has had a consumer, or was created. Danube 0.17 and later
+   * also report one that only has a failure policy. Rejects with `TOPIC_NOT_FOUND`.
    */
   exists(topic: string, subscription: string): Promise<boolean>;
   /**
@@ -159,7 +160,7 @@ export interface AdminSubscriptions {
   explain(topic: string, subscription: string): Promise<(BrokerDiagnosis & { topic: string })[]>;
   /**
    * Moves a subscription, or creates it there, and resolves with the offset that comes next in each partition. Rejects with `EXCLUSIVE_CONSUMER` while it
-   * has consumers. From Danube 0.17 on.
+   * has consumers, or may have: brokers cannot tell for a name with a slash. From Danube 0.17 on.
    */
   seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
   /**

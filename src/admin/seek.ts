@@ -3,7 +3,8 @@ import { DanubeError } from "../errors.ts";
 import { describe } from "../lib/check.ts";
 import { classOf } from "../lib/cross-realm.ts";
 import { optionError } from "../lib/error-details.ts";
-import { timeRangeOf } from "../protocol/topic-admin.ts";
+import { errorText } from "../lib/user-callbacks.ts";
+import { readStored, type StoredRange, storedRangeOf } from "../protocol/stored-log.ts";
 import type { Ask } from "../wire/rpc.ts";
 
 /**
@@ -32,21 +33,55 @@ export function publishTimeOf(time: number): Date {
   return new Date(time > 1e17 ? time / 1e6 : time);
 }
 
-/** Moves a subscription of one partition, at its owner. Gives the offset that comes next. */
+type Move = (position: { toOffset: bigint } | { toTimestampNs: bigint }) => Promise<number>;
+
+/** Moves a subscription of one partition, at its owner. Returns the offset that comes next. */
 export async function seek(ask: Ask, topic: string, subscription: string, to: Position): Promise<number> {
-  const { hasMessages, first, last, firstAt } = await timeRangeOf(ask, topic);
-  const end = hasMessages || last > 0 ? last + 1 : 0;
-  const move = async (place: { toOffset: bigint } | { toTimestampNs: bigint }) =>
-    Number((await ask(seekSubscription, { topic, subscription, ...place })).resolvedOffset);
-  if (typeof to === "object" && hasMessages && to > publishTimeOf(firstAt)) {
-    // 0.17 takes milliseconds, whatever the field is called. A broker that takes nanoseconds shows it by going to the beginning, which skips nothing.
-    const time = BigInt(to.getTime());
-    const offset = await move({ toTimestampNs: time });
-    return offset > first ? offset : move({ toTimestampNs: time * 1_000_000n });
+  const range = await storedRangeOf(ask, topic);
+  const { first, end, firstAt = 0 } = range;
+  const move: Move = async (position) =>
+    Number((await ask(seekSubscription, { topic, subscription, ...position })).resolvedOffset);
+
+  if (typeof to === "object" && end > 0 && to > publishTimeOf(firstAt)) {
+    const offset = await seekByTime(move, to, range);
+    if (offset < end || (range.lastAt !== undefined && publishTimeOf(range.lastAt) < to)) {
+      return offset;
+    }
+    // A broker whose search times out moves the subscription to the end. Until we know better, skip nothing.
+    await move({ toOffset: BigInt(first) });
+    const found = await searchByTime(ask, topic, to, range).catch((cause) => {
+      const problem = `could not find the offset of ${to.toISOString()} in ${topic} (${errorText(cause)})`;
+      const message = `${problem}; the subscription ${subscription} is now at the beginning: seek to an offset`;
+      throw new DanubeError("UNAVAILABLE", message, { cause, retryable: false });
+    });
+    return move({ toOffset: BigInt(found) });
   }
   if (typeof to === "number" && to > end) {
     // The broker would skip all messages until there.
     throw new DanubeError("TOPIC_CONFLICT", `${topic} has no offset ${to}: its next message gets ${end}`);
   }
   return move({ toOffset: BigInt(to === "next" ? end : typeof to === "number" ? Math.max(to, first) : first) });
+}
+
+/** 0.17 expects milliseconds, despite the field's name. A broker that expects nanoseconds goes to the beginning. */
+async function seekByTime(move: Move, time: Date, { first }: StoredRange): Promise<number> {
+  const ms = BigInt(time.getTime());
+  const offset = await move({ toTimestampNs: ms });
+  return offset > first ? offset : move({ toTimestampNs: ms * 1_000_000n });
+}
+
+/** Finds the first message that was published at `time` or later, with a binary search. */
+async function searchByTime(ask: Ask, topic: string, time: Date, { first, end }: StoredRange): Promise<number> {
+  let low = first;
+  let high = end;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    const [{ offset, publishTime }] = await readStored(ask, topic, middle, 1);
+    if (publishTimeOf(Number(publishTime)) < time) {
+      low = Number(offset) + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
 }

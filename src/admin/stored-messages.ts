@@ -1,17 +1,19 @@
 // The calls of Danube 0.17 about the messages that reliable topics keep.
 
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { explainConsumerStall } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { explainConsumerStall, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts";
-import { timeRangeOf, toDiagnosis } from "../protocol/topic-admin.ts";
+import { readStored, storedRangeOf } from "../protocol/stored-log.ts";
+import { forgetSubscription } from "../protocol/subscription-epochs.ts";
+import { hasConsumers, recordOf, toDiagnosis } from "../protocol/topic-admin.ts";
 import type { AdminSubscriptions, AdminTopics, PeekedMessage, ReplayResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { type OwnedPart, ownedParts } from "./owners.ts";
 import { checkPosition, offsetOfPartitions, publishTimeOf, seek } from "./seek.ts";
 
-const { getSubscriptionFailurePolicy, peekMessages, replayDlq } = TopicAdmin.method;
+const { getSubscriptionFailurePolicy, replayDlq } = TopicAdmin.method;
 /** Messages in one call, at most. */
 const pageSize = 100;
 
@@ -26,12 +28,32 @@ async function logsOf(calls: AdminCalls, topic: string, offset?: unknown): Promi
   return parts;
 }
 
+/** One end of a time range. Reads the message if the broker did not report its time. */
+async function boundOf(
+  { topic, ask }: OwnedPart,
+  offset: number,
+  time: number | undefined,
+): Promise<{ offset: number; publishedAt: Date }> {
+  if (time !== undefined) {
+    return { offset, publishedAt: publishTimeOf(time) };
+  }
+  const [message] = await readStored(ask, topic, offset, 1);
+  return { offset: Number(message.offset), publishedAt: publishTimeOf(Number(message.publishTime)) };
+}
+
 export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | "timeRange"> {
-  async function peekOne({ topic, url }: OwnedPart, from: number, limit: number): Promise<PeekedMessage[]> {
+  async function peekOne({ topic, ask }: OwnedPart, from: number, limit: number): Promise<PeekedMessage[]> {
     const found: PeekedMessage[] = [];
-    for (let startOffset = BigInt(from); found.length < limit; ) {
+    for (let next = from; found.length < limit; ) {
       const count = Math.min(pageSize, limit - found.length);
-      const { messages } = await calls.call(peekMessages, { topic, startOffset, count }, topic, url);
+      let { messages } = await ask(peekMessages, { topic, startOffset: BigInt(next), count });
+      // An empty response is the end of the log, or a read that has timed out.
+      if (messages.length === 0) {
+        if (next >= (await storedRangeOf(ask, topic)).end) {
+          break;
+        }
+        messages = await readStored(ask, topic, next, count);
+      }
       for (const { offset, payload: bytes, routingKey, attributes, producerName: producer, publishTime } of messages) {
         const publishedAt = publishTimeOf(Number(publishTime));
         const text = () => new TextDecoder().decode(bytes);
@@ -45,10 +67,7 @@ export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | 
           producer,
           publishedAt,
         });
-        startOffset = offset + 1n;
-      }
-      if (messages.length === 0) {
-        break;
+        next = Number(offset) + 1;
       }
     }
     return found;
@@ -64,11 +83,13 @@ export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | 
       return (await Promise.all(parts.map((part) => peekOne(part, from, limit)))).flat();
     },
     async timeRange(name) {
-      const ranges = (await logsOf(calls, name)).map(async ({ topic, ask }) => {
-        const { hasMessages, first, last, firstAt, lastAt } = await timeRangeOf(ask, topic);
-        const end = (offset: number, time: number) =>
-          hasMessages ? { offset, publishedAt: publishTimeOf(time) } : undefined;
-        return { topic, first: end(first, firstAt), last: end(last, lastAt) };
+      const ranges = (await logsOf(calls, name)).map(async (part) => {
+        const { topic, ask } = part;
+        const { first, end, firstAt, lastAt } = await storedRangeOf(ask, topic);
+        if (end === 0) {
+          return { topic, first: undefined, last: undefined };
+        }
+        return { topic, first: await boundOf(part, first, firstAt), last: await boundOf(part, end - 1, lastAt) };
       });
       return Promise.all(ranges);
     },
@@ -82,9 +103,24 @@ export function createSubscriptionMoves(
     Promise.all(
       parts.map(async ({ topic, ask }) => ({
         topic,
-        ...toDiagnosis(await ask(explainConsumerStall, { topic, subscription })),
+        ...toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription),
       })),
     );
+
+  /** Running consumers would discard the messages that they have handled before as duplicates. */
+  async function checkNoConsumers(name: string, subscription: string, { topic, ask }: OwnedPart): Promise<void> {
+    const diagnosis = toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription);
+    const isConsumed = hasConsumers(diagnosis);
+    const what = `the subscription ${subscription} of ${name}`;
+    if (isConsumed) {
+      throw new DanubeError("EXCLUSIVE_CONSUMER", `${what} has consumers: close them first`);
+    }
+    // Its first consumer leaves a failure policy.
+    if (isConsumed === undefined && (await recordOf(ask, topic, subscription)).hasPolicy) {
+      const problem = `${what} may have consumers, and the broker does not tell (${diagnosis.diagnosis})`;
+      throw new DanubeError("EXCLUSIVE_CONSUMER", `${problem}: close them, unsubscribe it, and seek again`);
+    }
+  }
 
   async function deadLettersOf(topic: string, subscription: string): Promise<string> {
     const { failurePolicy } = await calls.call(getSubscriptionFailurePolicy, { topic, subscription }, topic);
@@ -103,10 +139,10 @@ export function createSubscriptionMoves(
     limit: number,
   ): Promise<ReplayResult> {
     // Messages that fail again are added meanwhile.
-    const { hasMessages, first, last } = await timeRangeOf(ask, dlqTopic);
+    const { first, end } = await storedRangeOf(ask, dlqTopic);
     const result = { topic, replayed: 0, next: Math.max(from, first) };
-    while (hasMessages && result.next <= last && result.replayed < limit) {
-      const maxMessages = Math.min(pageSize, limit - result.replayed, last + 1 - result.next);
+    while (result.next < end && result.replayed < limit) {
+      const maxMessages = Math.min(pageSize, limit - result.replayed, end - result.next);
       const request = { topic, subscription, dlqTopic, maxMessages, startOffset: BigInt(result.next) };
       const about = `${dlqTopic} from offset ${result.next}`;
       const { replayedCount, lastReplayedOffset } = await calls.call(replayDlq, request, about, url);
@@ -128,13 +164,8 @@ export function createSubscriptionMoves(
       checkNonEmptyString("subscription", subscription);
       checkPosition("to", to);
       const parts = await logsOf(calls, name, to);
-      // Consumers that run would take messages that they have handled for copies, and drop them.
-      if ((await diagnose(parts, subscription)).some(({ consumers }) => consumers > 0)) {
-        throw new DanubeError(
-          "EXCLUSIVE_CONSUMER",
-          `the subscription ${subscription} of ${name} has consumers: close them first`,
-        );
-      }
+      await Promise.all(parts.map((part) => checkNoConsumers(name, subscription, part)));
+      forgetSubscription(name, subscription);
       return Promise.all(
         parts.map(async ({ topic, ask }) => ({ topic, offset: await seek(ask, topic, subscription, to) })),
       );

@@ -7,7 +7,7 @@ import {
 import { DanubeError } from "../errors.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { isKept } from "../protocol/topic-admin.ts";
+import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 import type { Plain } from "../wire/message.ts";
 import type { AdminSubscriptions, FailurePolicy } from "./admin.ts";
 import { adminAddressOf, registeredBrokers } from "./brokers.ts";
@@ -16,8 +16,13 @@ import { has } from "./errors.ts";
 import { checkName, findTopic, subscriptionsOf } from "./find-topics.ts";
 import { createSubscriptionMoves } from "./stored-messages.ts";
 
-const { getSubscriptionFailurePolicy, listSubscriptions, setSubscriptionFailurePolicy, unsubscribe } =
-  TopicAdmin.method;
+const {
+  explainConsumerStall,
+  getSubscriptionFailurePolicy,
+  listSubscriptions,
+  setSubscriptionFailurePolicy,
+  unsubscribe,
+} = TopicAdmin.method;
 
 export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions {
   const { call } = calls;
@@ -50,16 +55,19 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
   async function isKeptBy(topic: string, subscription: string): Promise<boolean> {
     const { subscriptions } = await call(listSubscriptions, { name: topic }, topic);
     const hasPolicy = async () => (await policyOf(topic, subscription)) !== undefined;
-    const kept = isKept(subscriptions, subscription);
-    if (kept === false && subscriptions.includes(subscription)) {
-      // It only has a failure policy. Brokers before 0.10 know of none, and name each subscription once.
-      return !(await hasPolicy().catch((error) => {
-        if (!has(error, "UNSUPPORTED")) {
-          throw error;
-        }
-      }));
+    if (subscription.includes("/")) {
+      return hasPolicy();
     }
-    return kept ?? hasPolicy();
+    const times = subscriptions.filter((one) => one === subscription).length;
+    if (times !== 1) {
+      return times > 1;
+    }
+    // Danube 0.10 to 0.16 list a name once for each record, so a single one may be a failure policy alone.
+    const listsOnce = await call(explainConsumerStall, { topic, subscription }, topic).then(
+      () => true,
+      falseIfUnsupported,
+    );
+    return listsOnce || !(await hasPolicy().catch(falseIfUnsupported));
   }
 
   return {
@@ -94,6 +102,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       for (const part of (await isOn(topic)) ? [{ topic }] : await findTopic(calls, topic)) {
         if (await isOn(part.topic)) {
           await unsubscribeFrom(part.topic, subscription);
+          forgetSubscription(part.topic, subscription);
           found = true;
         }
       }
@@ -130,6 +139,13 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       }
     },
   };
+}
+
+function falseIfUnsupported(error: unknown): false {
+  if (!has(error, "UNSUPPORTED")) {
+    throw error;
+  }
+  return false;
 }
 
 function mayBeElsewhere({ code, message, cause, retryable }: DanubeError): DanubeError {

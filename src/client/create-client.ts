@@ -27,6 +27,10 @@ export interface Client {
   readonly danube: Danube;
   readonly createProducerHandle: <T>(options: ProducerOptions<T>) => Promise<ProducerHandle<T>>;
   readonly resumeProducer: Producers["resume"];
+  /** Whether it has messages to send, or subscriptions. */
+  isBusy(): boolean;
+  /** When a timer of its request last fired. A busy client has one that fires every second. */
+  aliveAt(): number;
 }
 
 /** Assembles a client. Does no I/O. */
@@ -52,7 +56,7 @@ export function createClient(setup: ClientSetup): Client {
     createTracedProducer,
     onAcknowledge: telemetry?.onAcknowledge,
   });
-  const replyConsumers = build.createConsumers(context, { producers, createTracedProducer });
+  const replyConsumers = build.createConsumers(context, { producers, createTracedProducer, isDisposable: true });
   const requesters = build.createRequesters(context, createTracedProducer, replyConsumers.subscribe);
 
   function createProducerHandle<T>(producerOptions: ProducerOptions<T>): Promise<ProducerHandle<T>> {
@@ -95,6 +99,7 @@ export function createClient(setup: ClientSetup): Client {
   }
 
   function status(): DanubeStatus {
+    const stalls = cluster.stalls.current().map(({ level: _, ...stall }) => stall);
     return {
       state,
       protocol: protocol.generation(),
@@ -102,8 +107,14 @@ export function createClient(setup: ClientSetup): Client {
       owners: cluster.ownership.status().map(({ topic, target, brokerUrl }) => ({ topic, url: target.url, brokerUrl })),
       producers: producers.status(),
       subscriptions: [...consumers.open, ...replyConsumers.open].map((subscription) => subscription.status()),
+      ...(stalls.length > 0 && { stalls }),
       ...historyOf(events),
     };
+  }
+
+  function isBusy(): boolean {
+    const hasSubscriptions = [consumers, replyConsumers].some(({ open, opening }) => [...open, ...opening].length > 0);
+    return hasSubscriptions || producers.status().some(({ queuedMessages }) => queuedMessages > 0);
   }
 
   const danube: Danube = {
@@ -113,10 +124,10 @@ export function createClient(setup: ClientSetup): Client {
     cancel: (cancelOptions) => build.cancel(context, cancelOptions),
     schemas: build.createSchemas(context),
     ready,
-    health: build.createHealth({ ready, status }, consumers),
+    health: build.createHealth({ ready, status }, consumers, cluster.stalls),
     status,
     close,
     [Symbol.asyncDispose]: () => close(),
   };
-  return { danube, createProducerHandle, resumeProducer: producers.resume };
+  return { danube, createProducerHandle, resumeProducer: producers.resume, isBusy, aliveAt: cluster.stalls.sampledAt };
 }

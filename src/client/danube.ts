@@ -2,7 +2,7 @@ import type { ConnectionStatus } from "../cluster/connection-pool.ts";
 import type { SubscribeOptions } from "../consumer/options.ts";
 import type { Subscription, SubscriptionStatus } from "../consumer/subscription.ts";
 import type { DanubeError } from "../errors.ts";
-import type { DanubeEvent, WarningEvent } from "../events.ts";
+import type { DanubeEvent, Stall, WarningEvent } from "../events.ts";
 import type { Payload } from "../producer/message.ts";
 import type { CloseOptions, ProducerOptions } from "../producer/options.ts";
 import type { Producer, ProducerStatus } from "../producer/producer.ts";
@@ -79,11 +79,11 @@ export interface HealthOptions {
 
 /** The answer of `health`. */
 export interface Health {
-  /** Brokers answer, no message waits for one, and each subscription is read or stands by. */
+  /** Brokers answer, no message waits for one, and each subscription is read or stands by. No send or window has stalled. */
   ready: boolean;
-  /** `false` where only a restart helps: the client is closed, a subscription has failed for good, or a handler is stuck. Brokers that are away do not count. */
+  /** `false` where only a restart helps: the client is closed, a subscription or its `run` has failed for good, or a handler is stuck. Brokers that are away do not count. */
   live: boolean;
-  /** For people: why it is not ready or not live, and which subscriptions stand by. */
+  /** For people: why it is not ready or not live, which subscriptions stand by, and all stalls. */
   reasons: string[];
 }
 
@@ -101,6 +101,8 @@ export interface DanubeStatus {
   producers: ProducerStatus[];
   /** The subscriptions that are not closed. */
   subscriptions: SubscriptionStatus[];
+  /** The producers and subscriptions that make no progress, or may have lost messages. Absent if there are none. */
+  stalls?: Stall[];
   /** Since the client was made. */
   counters: {
     /** Lookups of a topic's owner; one may take several calls. */

@@ -1,4 +1,4 @@
-import { DanubeError } from "../errors.ts";
+import { DanubeError, isDanubeError } from "../errors.ts";
 import { detailsOf, type ErrorDetails, withDetails } from "../lib/error-details.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Internal, NotFound } from "../wire/code.ts";
@@ -42,6 +42,11 @@ export function judgeFor({ name, permission = "ManageTopic", instead, details }:
     const message = `${name} needs ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${instead}`;
     return { ...verdict, error: withDetails(new DanubeError(code, message, { cause }), details) };
   };
+}
+
+/** Whether `askOwner` has failed because the broker is too old, or the client lacks the permission. */
+export function isUnavailableFeature(error: unknown): boolean {
+  return isDanubeError(error) && ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"].includes(error.code);
 }
 
 /** Does `work` at the owner of a topic or partition, and again until it succeeds or its failure is final. Other brokers would answer by their own logs. */

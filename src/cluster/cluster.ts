@@ -11,6 +11,7 @@ import type { ClusterOptions } from "./options.ts";
 import { createOutageWatch, type OutageWatch } from "./outage-watch.ts";
 import { createOwnership, type Ownership } from "./ownership.ts";
 import type { Seeds } from "./seeds.ts";
+import { createStallMonitor, type StallMonitor } from "./stall-monitor.ts";
 import { createTopicCreations, type TopicCreations } from "./topic-creations.ts";
 import { createShapeLookup, type TopicShape } from "./topic-shape.ts";
 
@@ -19,6 +20,7 @@ export interface Cluster {
   /** The brokers that are asked what any broker knows. */
   readonly seeds: Seeds;
   readonly outages: OutageWatch;
+  readonly stalls: StallMonitor;
   readonly ownership: Ownership;
   /** How a topic exists, by the seeds' word. Rejects with `CallFailure`. */
   shape(topic: string, signal: AbortSignal): Promise<TopicShape>;
@@ -29,7 +31,7 @@ export interface Cluster {
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
   readonly attemptTimeoutMs: number;
-  /** Closes all connections and stops the sweeper. Idempotent. */
+  /** Closes all connections and stops its timers. Idempotent. */
   close(): void;
 }
 
@@ -80,9 +82,11 @@ export function createCluster(
   }
   const ownership = createOwnership(createLookup({ ...options, seeds, addressing, brokers, events }), events, sweeper);
   const shape = createShapeLookup({ ...options, seeds, brokers });
+  const stalls = createStallMonitor(events);
   return {
     seeds,
     outages,
+    stalls,
     ownership,
     shape,
     creations: createTopicCreations(creationState),
@@ -94,6 +98,7 @@ export function createCluster(
     close() {
       brokers.close();
       sweeper.close();
+      stalls.close();
     },
   };
 }

@@ -26,7 +26,7 @@ export const undecodable: RegExp = /failed to decode|invalid wire type|buffer un
 
 // What each failure of each call means, and what recovery does about it. Brokers overload UNAVAILABLE,
 // PERMISSION_DENIED and ALREADY_EXISTS, so some rows go by the text, without regard to case or to what stands
-// around it. The first row that fits decides. No row makes a loop: "again" is counted, "locate" is bounded by
+// around it. The first row that fits decides. No row makes a loop: "again" is counted, "outlast" is timed, "locate" is bounded by
 // the time of the call and slowed by the backoff. Code that makes other calls adds their rows with
 // `judgeWith`.
 
@@ -44,6 +44,8 @@ export type Action =
   | "fail"
   /** The same call to the same broker, a few times. */
   | "again"
+  /** The same call to the same broker, for some seconds: a proxy may be restarting. */
+  | "outlast"
   /** The same call, for as long as it takes: the broker did not begin with it. */
   | "repeat"
   /** Forget the owner and the producer, look up, create the producer, make the call again; until the time is over. */
@@ -85,7 +87,8 @@ const rows: readonly Row[] = [
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other codes of RST_STREAM stand for statuses that may pass.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
-  // Its handler crashed, most likely, and would again.
+  // A proxy restarts, or the broker's handler has crashed, and would again. Callers wait for other calls, and should hear soon.
+  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage"], kind: "reset", code: "UNAVAILABLE", action: "outlast" },
   { kind: "reset", code: "UNAVAILABLE", action: "again" },
   { kind: "deadline", code: "TIMEOUT", action: "locate" },
   { kind: "aborted", code: "CANCELED" },

@@ -2,11 +2,14 @@ import type { DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
 import type { Backoff } from "../lib/backoff.ts";
 import { sleep } from "../lib/sleep.ts";
+import { now } from "../lib/time.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { Verdict } from "./error-table.ts";
 
 /** Failures in a row that "again" forgives. */
 const maxAgain = 5;
+/** For how long "outlast" forgives failures in a row. */
+const outlastMs = 10_000;
 
 export interface RecoveryOptions {
   backoff: Backoff;
@@ -31,6 +34,7 @@ export interface RecoveryOptions {
 export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOptions): Promise<T> {
   const { backoff, events, topic, signal, judge, forget, onRetry } = options;
   let again = 0;
+  let outlastingSince: number | undefined;
   let last: DanubeError | undefined;
   for (let failures = 1; ; failures++) {
     try {
@@ -42,7 +46,9 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
       } else if (action !== "repeat") {
         again = 0;
       }
-      const final = action === "fail" || action === "ask" || again > maxAgain;
+      outlastingSince = action === "outlast" ? (outlastingSince ?? now()) : undefined;
+      const isSpent = again > maxAgain || (outlastingSince !== undefined && now() - outlastingSince >= outlastMs);
+      const final = action === "fail" || action === "ask" || isSpent;
       if (final || signal.aborted) {
         // An attempt that was cut off by the signal says less than the one before it.
         const cutOff = error.code === "CANCELED" || (signal.aborted && reason === signal.reason);

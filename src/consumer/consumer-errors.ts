@@ -1,4 +1,5 @@
 import { type CallName, type Judge, judgeWith, type Row } from "../cluster/error-table.ts";
+import { inadequateSecurity } from "../transport/http2/error-code.ts";
 import { InvalidArgument, NotFound, PermissionDenied, ResourceExhausted } from "../wire/code.ts";
 
 /** The calls whose failures have rows in the error table. Those of Ack mean nothing: the message comes again. */
@@ -23,9 +24,12 @@ const consumerRows: readonly Row<ConsumerCall>[] = [
   { calls: ["ReceiveMessages"], status: NotFound, code: "UNAVAILABLE", action: "locate" },
 ];
 
-export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith(consumerRows, {
-  status: PermissionDenied,
-  text: /no binding grants Consume on Cluster/i,
-  code: "PERMISSION_DENIED",
-  hint: "subscribers need the permission Consume on the whole cluster: one on the topic or its namespace is enough from Danube 0.17 on",
-});
+// biome-ignore format: a table, with a row a line
+const overriding: readonly Row<ConsumerCall>[] = [
+  { status: PermissionDenied, text: /no binding grants Consume on Cluster/i, code: "PERMISSION_DENIED", hint: "subscribers need the permission Consume on the whole cluster: one on the topic or its namespace is enough from Danube 0.17 on" },
+  { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
+  // A final failure would end the subscription, however briefly a proxy restarts.
+  { calls: ["Subscribe", "ReceiveMessages"], kind: "reset", code: "UNAVAILABLE", action: "locate" },
+];
+
+export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith(consumerRows, ...overriding);

@@ -9,7 +9,7 @@ import type { CreateProducer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";
 import type { AcknowledgeHook } from "./hooks.ts";
 import { OpenSubscription, type SubscriptionContext, type TrackedSubscription } from "./open-subscription.ts";
-import { resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
+import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
 import type { Subscribe, Subscription } from "./subscription.ts";
 import { checkSubscriptionSupport, createMissingSubscriptions } from "./subscription-setup.ts";
 import { createTasks } from "./tasks/tasks.ts";
@@ -22,12 +22,12 @@ export interface Consumers {
   readonly subscriptionHooks?: SubscriptionHooks;
   readonly open: Iterable<TrackedSubscription>;
   /** The calls of `subscribe` that have not settled. */
-  readonly opening: Iterable<{ readonly topic: string }>;
+  readonly opening: Iterable<ResolvedSubscribeOptions>;
   /** Rejects further calls of `subscribe`. Returns a promise only if there is something to wait for. */
   close(options: CloseOptions): Promise<void> | undefined;
 }
 
-export interface ConsumersOptions extends Pick<SubscriptionContext, "createRepairedConsumer"> {
+export interface ConsumersOptions extends Pick<SubscriptionContext, "createRepairedConsumer" | "isDisposable"> {
   /** For dead letters, and for topics that `subscribe` creates. */
   readonly producers: Producers;
   /** For replies, which telemetry sees like the application's own messages. */
@@ -43,14 +43,15 @@ const defaultCleanupMs = 5_000;
 const minCleanupMs = 1_000;
 
 export function createConsumers(client: ClientContext, options: ConsumersOptions): Consumers {
-  const { producers, createTracedProducer, onAcknowledge, createRepairedConsumer } = options;
+  const { producers, createTracedProducer, onAcknowledge, isDisposable, createRepairedConsumer } = options;
   const open = new Set<TrackedSubscription>();
-  const opening = new Set<{ readonly topic: string }>();
+  const opening = new Set<ResolvedSubscribeOptions>();
   const background = new Set<Promise<unknown>>();
   // Aborted before the client's own signal: handlers keep running, and publishing, for a while.
   const closing = new AbortController();
   const context: SubscriptionContext = {
     cluster: client.cluster,
+    clusterName: client.options.seeds.toSorted().join(),
     clientClosing: closing.signal,
     lock: createKeyedLock(),
     tasks: createTasks(client, createTracedProducer),
@@ -59,6 +60,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     open,
     keepOpenUntil,
     onAcknowledge,
+    isDisposable,
     createRepairedConsumer,
   };
   const unsubscribed = options.warnsOfUnsubscribedTopics

@@ -7,6 +7,8 @@ export interface Delivery extends LinkedItem<Delivery> {
   readonly id: string;
   /** The same for every copy that a producer with `deduplicate` sends. */
   readonly sentId: string | undefined;
+  /** The `deduplicationId` of `send`. */
+  readonly givenId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
   /** When the broker sent it last: its clock for the acknowledgement began then. */
@@ -42,8 +44,8 @@ export interface DeliverySource {
 }
 
 /** The id that programs know a message by. */
-export function publicId({ id, sentId }: Delivery): string {
-  return sentId ?? id;
+export function publicId({ id, sentId, givenId }: Delivery): string {
+  return givenId ?? sentId ?? id;
 }
 
 export function offsetOf({ msgId }: DeliveredMessage): number {

@@ -3,6 +3,7 @@ import type { EventLog } from "../events.ts";
 import { EndSignal } from "../lib/end-signal.ts";
 import { expireAfter } from "../lib/expiry.ts";
 import { sleep } from "../lib/sleep.ts";
+import { now } from "../lib/time.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import { callAs } from "./caller-context.ts";
 import type { DeadLetters } from "./dead-letters.ts";
@@ -46,6 +47,10 @@ export class Dispatcher<T> implements InFlightListener<T> {
   #stop: "pending" | "spent" | "draining" | "drained" | undefined;
   #stopping = new EndSignal();
   failure: DanubeError | undefined;
+  /** What the latest `run` has rejected with, until the next reader begins. */
+  runFailure: { readonly error: unknown; readonly at: number } | undefined;
+  /** When each message has last failed. */
+  failedAt: WeakMap<Delivery, number> | undefined;
   #refusals: WeakMap<Delivery, number> | undefined;
   #exempt: readonly object[] | undefined;
   #whenIdle: (() => void)[] | undefined;
@@ -88,6 +93,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
       const how = '"concurrency" of run() handles several messages at once';
       throw new TypeError(`the subscription is being read already; ${how}`);
     }
+    this.runFailure = undefined;
     this.reader = new Reader(options, () => {
       onEnd?.();
       this.queue.wake();
@@ -157,6 +163,8 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   tellFailed(delivery: Delivery, cause: unknown, type: "handler-failed" | "dead-lettered" = "handler-failed"): void {
+    this.failedAt ??= new WeakMap();
+    this.failedAt.set(delivery, now());
     const id = publicId(delivery);
     const error = new DanubeError("HANDLER_FAILED", `message ${id}: ${errorText(cause)}`, { cause });
     const kind = type === "dead-lettered" ? { type } : { type, attempt: delivery.attempts };

@@ -1,16 +1,14 @@
-import { deduplicationAttribute } from "../producer/deduplication-id.ts";
+import { deduplicationAttribute, givenIdAttributeName } from "../producer/deduplication-id.ts";
 import { getsAll } from "../protocol/subscription-type.ts";
 import type { Delivery, DeliverySource } from "./delivery.ts";
+import { HandledIds } from "./handled-ids.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
-import { createSequenceSet } from "./sequence-set.ts";
 
-/** 16 million messages of one producer, or 16,384 producers of a thousand: 2 MiB, and as much again for their names. */
-const handled = createSequenceSet(16_384);
 /** The messages that a subscription has and has not handled, and the subscriptions in which copies of them wait. */
 const claims = new Map<string, { delivery: Delivery; by: Duplicates; waiting: Duplicates[] }>();
 
 /**
- * Keeps messages of producers with `deduplicate` from being handled twice, by any subscription of one name in this process. A copy of a message that
+ * Keeps messages with `deduplicate` or a `deduplicationId` from being handled twice, by any subscription of one name in this process. A copy of a message that
  * was handled is acknowledged. One of a message that is being handled waits for the outcome.
  */
 export class Duplicates {
@@ -20,12 +18,14 @@ export class Duplicates {
   /** The program does not read, so the subscription claims nothing. */
   isPaused = false;
   readonly #options: ResolvedSubscribeOptions;
+  readonly #handled: HandledIds;
   readonly #deliver: (delivery: Delivery) => void;
   /** Partitions in which nothing may overtake a copy that waits for the subscription that had them before. */
   #blocked: DeliverySource[] = [];
 
-  constructor(options: ResolvedSubscribeOptions, deliver: (delivery: Delivery) => void) {
+  constructor(options: ResolvedSubscribeOptions, cluster: string, deliver: (delivery: Delivery) => void) {
     this.#options = options;
+    this.#handled = new HandledIds(options.topic, options.subscription, cluster);
     this.#deliver = deliver;
   }
 
@@ -35,13 +35,16 @@ export class Duplicates {
     if (deduplicationAttribute in message.attributes) {
       delete message.attributes[deduplicationAttribute];
     }
-    const id = this.isPaused ? undefined : this.#idOf(delivery);
-    const claim = id && claims.get(id.join());
+    if (givenIdAttributeName in message.attributes) {
+      delete message.attributes[givenIdAttributeName];
+    }
+    const id = this.isPaused ? undefined : this.#handled.keyOf(delivery);
+    const claim = id && claims.get(id);
     if (delivery.isLost) {
       source.forget(delivery);
     } else if (this.#blocked.includes(source)) {
       this.waiting.push(delivery);
-    } else if (id && handled.has(...id)) {
+    } else if (id && this.#handled.has(delivery, id)) {
       this.count++;
       source.handled(delivery);
     } else if (claim) {
@@ -52,7 +55,7 @@ export class Duplicates {
       }
     } else {
       if (id) {
-        claims.set(id.join(), { delivery, by: this, waiting: [] });
+        claims.set(id, { delivery, by: this, waiting: [] });
       }
       this.#deliver(delivery);
     }
@@ -60,13 +63,13 @@ export class Duplicates {
 
   /** The message was handled, perhaps after another subscription has got it; or this subscription will not handle it. */
   settle(delivery: Delivery): void {
-    const id = this.#idOf(delivery);
+    const id = this.#handled.keyOf(delivery);
     if (id && delivery.isHandled) {
-      handled.add(...id);
+      this.#handled.add(delivery, id);
     }
-    const claim = id && claims.get(id.join());
+    const claim = id ? claims.get(id) : undefined;
     if (id && claim?.delivery === delivery) {
-      claims.delete(id.join());
+      claims.delete(id);
       for (const other of claim.waiting) {
         other.#admitWaiting();
       }
@@ -89,10 +92,5 @@ export class Duplicates {
     for (const delivery of this.waiting.splice(0)) {
       this.admit(delivery);
     }
-  }
-
-  #idOf({ sentId }: Delivery): [session: string, sequence: number] | undefined {
-    const parts = sentId?.split("-");
-    return parts && [`${this.#options.topic} ${this.#options.subscription} ${parts[0]}`, Number(parts[1])];
   }
 }

@@ -1,5 +1,6 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
+import type { ProgressSource, StallReport } from "../cluster/stall-monitor.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
 import { type CallLimits, withinTime } from "../cluster/within-time.ts";
 import { closedError, type DanubeError, isDanubeError } from "../errors.ts";
@@ -18,11 +19,11 @@ import { createDeadLetters, type DeadLetters } from "./dead-letters.ts";
 import { schemaAsWritten } from "./decoding/before-registry.ts";
 import { createPayloadDecoder } from "./decoding/payload-decoder.ts";
 import { createWriterSchemas, type WriterSchemas } from "./decoding/writer-schemas.ts";
-import { deleteTemporary } from "./delete-subscription.ts";
 import type { Delivery } from "./delivery.ts";
-import { checkDispatch, warnOfClose, watchAcks, watchKeys } from "./diagnostics/advice.ts";
+import { checkDispatch, warnOfClose, watchKeys } from "./diagnostics/advice.ts";
 import { explain } from "./diagnostics/explain.ts";
 import { type Finding, findingsOf } from "./diagnostics/findings.ts";
+import { stallsOf } from "./diagnostics/stalls.ts";
 import { Dispatcher, type DispatcherHost } from "./dispatcher.ts";
 import { Duplicates } from "./duplicates.ts";
 import { batchesOf, messagesOf } from "./loops.ts";
@@ -35,11 +36,15 @@ import type { StopSubscriptionOptions, Subscribe, Subscription, SubscriptionStat
 import type { CancelWatch } from "./tasks/cancel-watch.ts";
 import { forgetCheckpoint } from "./tasks/checkpoint.ts";
 import type { Tasks } from "./tasks/tasks.ts";
+import { TemporarySubscription } from "./temporary-subscription.ts";
 import { TopicConsumers } from "./topic-consumers.ts";
 
 /** The parts that the subscriptions of a client share. */
-export interface SubscriptionContext extends Pick<PartitionOptions, "lock" | "clientClosing" | "onAcknowledge"> {
+export interface SubscriptionContext
+  extends Pick<PartitionOptions, "lock" | "clientClosing" | "onAcknowledge" | "isDisposable"> {
   readonly cluster: Cluster;
+  /** Its seeds, which identify it among the clients of this process. */
+  readonly clusterName: string;
   readonly tasks: Tasks;
   readonly producers: Producers;
   readonly subscribe: Subscribe;
@@ -51,7 +56,10 @@ export interface SubscriptionContext extends Pick<PartitionOptions, "lock" | "cl
 }
 
 /** An open subscription, as its client sees it. */
-export type TrackedSubscription = Pick<OpenSubscription<unknown>, "options" | "close" | "status" | "findings">;
+export type TrackedSubscription = Pick<
+  OpenSubscription<unknown>,
+  "options" | "close" | "status" | "findings" | "isStopped"
+>;
 
 const defaultCloseMs = 20_000;
 /** The least time for each last step of `close`: aborted handlers, acknowledgements, the end of the streams. */
@@ -65,11 +73,12 @@ function timeoutOf(name: string, options: StopSubscriptionOptions): number | und
 }
 
 /** A subscription from `subscribe` to `close`. It passes the messages of its partitions through `Duplicates` to the `Dispatcher`. */
-export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T> {
+export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>, ProgressSource {
   readonly context: SubscriptionContext;
   readonly events: EventLog;
   readonly options: ResolvedSubscribeOptions;
   readonly deadLetters: DeadLetters<T> | undefined;
+  readonly temporary: TemporarySubscription | undefined;
   readonly #consumers = new TopicConsumers(this);
   readonly #dispatcher = new Dispatcher<T>(this);
   readonly #writers: WriterSchemas | undefined;
@@ -86,13 +95,14 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.events = context.cluster.events;
     this.options = options;
     this.deadLetters = createDeadLetters<T>(context, this.events, options);
+    this.temporary = options.temporary ? new TemporarySubscription(context.cluster, options) : undefined;
     this.#writers = createWriterSchemas(context.cluster, options.schema);
   }
 
   /** Resolves when the streams of all partitions are open. */
   async open(): Promise<Subscription<T>> {
     const { cluster, keepOpenUntil, open, clientClosing: closing } = this.context;
-    const { topic, schema, deadLetter, ack, create, createTimeoutMs: timeoutMs, signal } = this.options;
+    const { topic, schema, deadLetter, create, createTimeoutMs: timeoutMs, signal } = this.options;
     const limits: CallLimits = {
       name: `subscribe to ${topic}`,
       operation: { name: "subscribe", topic },
@@ -124,11 +134,9 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       throw isDanubeError(cause) && cause.code === "TOPIC_NOT_FOUND" ? cause : error;
     }
     open.add(this);
+    cluster.stalls.watch(this);
     if (create?.dispatch === "reliable") {
       checkDispatch(cluster, topic, this.status().partitions[0]?.topic ?? topic).catch(() => {});
-    }
-    if (ack === "manual") {
-      void this.#consumers.following.during((signal) => watchAcks(this.#dispatcher, signal));
     }
     return this.#publicObject();
   }
@@ -150,7 +158,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       flush: () => consumers.each((one) => one.flush()),
       close: (options) => this.close(options),
       status: () => this.status(),
-      explain: () => explain(this.context.cluster, this.status(), this.findings()),
+      explain: () => explain(this.context.cluster, this.status(), this.#reasons()),
       topic,
       subscription,
       name,
@@ -160,12 +168,22 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   }
 
   consumerOf(partition: number | undefined): PartitionConsumer {
-    const { cluster, lock, clientClosing, onAcknowledge, createRepairedConsumer } = this.context;
+    const { cluster, lock, clientClosing, onAcknowledge, isDisposable, createRepairedConsumer } = this.context;
     const { topic, subscription, isNameUnique, type, keys, admin, sharedStorage } = this.options;
     const topicName = nameAtBroker(topic, partition);
     const name = partition === undefined ? this.options.name : `${this.options.name}-${partition}`;
     const names = { topic, partition, topicName, subscription, name };
-    const options = { isNameUnique, type, keys, lock, clientClosing, onAcknowledge, listener: this, ...names };
+    const options = {
+      isNameUnique,
+      isDisposable,
+      type,
+      keys,
+      lock,
+      clientClosing,
+      onAcknowledge,
+      listener: this,
+      ...names,
+    };
     if (admin && !createRepairedConsumer) {
       this.events.warn("ADMIN_FAILED", `${topic}: "admin" repairs subscriptions on Node, Deno and Bun only`);
     }
@@ -233,10 +251,23 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     return findingsOf(this.#dispatcher, this.#consumers.all(), stuckAfterMs);
   }
 
+  stalls(): StallReport[] {
+    return stallsOf(this.#dispatcher, this.#consumers.all(), this.options);
+  }
+
+  isStopped(): boolean {
+    return this.#pause !== undefined;
+  }
+
+  #reasons(): string[] {
+    return [...this.stalls().map(({ message }) => message), ...this.findings().map(({ text }) => text)];
+  }
+
   async close(options: StopSubscriptionOptions = {}): Promise<void> {
     const timeoutMs = timeoutOf("close", options) ?? defaultCloseMs;
     void messagesOfCaller().then((messages) => this.#dispatcher.exempt(messages));
     if (!this.#closed) {
+      this.context.cluster.stalls.unwatch(this);
       this.#consumers.following.end();
       this.#stop();
       this.#closed = this.#finish(timeoutMs);
@@ -250,7 +281,9 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
 
   /** Made for the first message: programs may have thousands of subscriptions that get none for hours. */
   #withDuplicates(): Duplicates {
-    this.#duplicates ??= new Duplicates(this.options, (delivery) => this.#dispatcher.push(delivery));
+    this.#duplicates ??= new Duplicates(this.options, this.context.clusterName, (delivery) =>
+      this.#dispatcher.push(delivery),
+    );
     return this.#duplicates;
   }
 
@@ -309,8 +342,6 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
 
   async #leave(): Promise<void> {
     this.#cancels?.close();
-    if (this.options.temporary) {
-      await deleteTemporary(this.context.cluster, this.options, this.status().partitions);
-    }
+    await this.temporary?.delete();
   }
 }

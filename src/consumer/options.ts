@@ -36,7 +36,10 @@ export interface SubscribeOptions<T = Uint8Array> {
   subscription: string;
   /** Where a new subscription begins; one that exists keeps its place. Default `"next"`. The others need Danube 0.17 and the permission `ManageTopic`. */
   from?: Position | undefined;
-  /** `close()` deletes the subscription: from Danube 0.17 on with the permission `ManageTopic`, or by `admin`. Otherwise it warns. Default `false`. */
+  /**
+   * `close()` deletes the subscription, unless it existed before. Requires `admin`, or Danube 0.17 or later and the permission
+   * `ManageTopic`. If the subscription stays, the client warns. Default `false`.
+   */
   temporary?: boolean | undefined;
   /** Default `"shared"`. The subscription's first consumer decides, for as long as the topic is loaded. */
   type?: SubscriptionType | undefined;

@@ -1,6 +1,7 @@
 import { checkInteger, checkOptions, checkSignal } from "../lib/check.ts";
 import { expireAfter } from "../lib/expiry.ts";
 import { onAbort } from "../lib/on-abort.ts";
+import type { Delivery } from "./delivery.ts";
 import type { ReadOptions, RunResult } from "./subscription.ts";
 
 /** The lifetime of one loop or `run`. */
@@ -9,6 +10,8 @@ export class Reader {
   reason: RunResult["reason"] | undefined;
   /** Its timers and listeners, for the dispatcher to end. */
   readonly cleanups: ((() => void) | undefined)[];
+  /** Of `run`: the messages that wait for an earlier one of their key, while a handler is idle. */
+  waitingForKey: (() => Delivery[]) | undefined;
   readonly #onEnd: () => void;
 
   constructor({ forMs, signal }: ReadOptions, onEnd: () => void) {

@@ -2,12 +2,13 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { checkFunction, checkInteger, checkOneOf } from "../lib/check.ts";
 import { createInFlightWindow, type InFlightItem } from "../lib/in-flight.ts";
 import { sleep } from "../lib/sleep.ts";
+import { now } from "../lib/time.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
-import { callAs } from "./caller-context.ts";
+import { callHandler } from "./call-handler.ts";
 import { type Delivery, publicId } from "./delivery.ts";
 import { type Dispatcher, defaultRetries, retryDelayMs } from "./dispatcher.ts";
 import { checkReadOptions } from "./reader.ts";
-import type { Handler, HandlerContext, RunOptions, RunResult } from "./subscription.ts";
+import type { Handler, RunOptions, RunResult } from "./subscription.ts";
 import { skipExpired } from "./tasks/deadlines.ts";
 
 /** Messages of other keys are looked for behind so many that wait for theirs. */
@@ -27,11 +28,15 @@ export async function run<T>(
   onTaken?: OnTaken,
 ): Promise<RunResult> {
   checkFunction("handler", handler);
-  checkReadOptions("run", options, ["concurrency", "order", "retries"]);
+  checkReadOptions("run", options, ["concurrency", "order", "retries", "handlerTimeoutMs"]);
   const { concurrency = 1, order = "key", limit = Number.POSITIVE_INFINITY, retries = defaultRetries } = options;
   checkInteger("concurrency", concurrency, 1);
   checkOneOf("order", order, ["key", "partition", "none"]);
   checkInteger("retries", typeof retries === "function" ? 0 : retries, 0);
+  const { handlerTimeoutMs } = options;
+  if (handlerTimeoutMs !== undefined) {
+    checkInteger("handlerTimeoutMs", handlerTimeoutMs, 1);
+  }
   const { queue, host } = dispatcher;
   const over = new AbortController();
   const waiting = new Set<Task>();
@@ -66,18 +71,7 @@ export async function run<T>(
     }
     for (let attempt = 1; !delivery.isLost && !reader.reason; attempt++) {
       const one = dispatcher.hand(delivery);
-      const context: HandlerContext = {
-        checkpoint: (value) => one.tasks.checkpoint(delivery, value),
-        get signal() {
-          return one.controller.signal;
-        },
-      };
-      let thrown: { error: unknown } | undefined;
-      try {
-        await callAs({ messages: [one] }, () => handler(one.message, context));
-      } catch (error) {
-        thrown = { error };
-      }
+      const thrown = await callHandler(handler, one, handlerTimeoutMs);
       const nack = typeof one.outcome === "object" ? one.outcome : undefined;
       if (one.outcome === "ack" || !(nack || thrown)) {
         handled++;
@@ -86,7 +80,7 @@ export async function run<T>(
       const error = thrown ? thrown.error : new Error(nack?.reason ?? "the handler called nack()");
       one.finish("failed");
       dispatcher.tellFailed(delivery, error);
-      if (delivery.isLost || (reader.reason && context.signal.aborted)) {
+      if (delivery.isLost || (reader.reason && one.controller.signal.aborted)) {
         // The message is not at fault.
         break;
       }
@@ -124,6 +118,8 @@ export async function run<T>(
       }
     }
   });
+  reader.waitingForKey = () =>
+    order === "key" && running < concurrency ? Array.from(waiting, ({ delivery }) => delivery) : [];
   try {
     while ((taken < limit || running > 0) && !reader.reason) {
       const delivery = taken < limit && waiting.size < maxWaiting ? await dispatcher.take() : undefined;
@@ -153,6 +149,7 @@ export async function run<T>(
   }
   dispatcher.end(failure !== undefined);
   if (failure) {
+    dispatcher.runFailure = { error: failure, at: now() };
     throw failure;
   }
   return { handled, failed: setAside.length + givenUp, reason: reader.reason ?? "limit" };

@@ -1,12 +1,12 @@
-import { getSubscriptionFailurePolicy, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { offsetOfPartitions, type Position, seek } from "../admin/seek.ts";
-import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
+import { askOwner, isUnavailableFeature, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { isNonReliable } from "../protocol/is-non-reliable.ts";
-import { hasSubscription } from "../protocol/known-subscription.ts";
-import { isKept } from "../protocol/topic-admin.ts";
+import { forgetSubscription } from "../protocol/subscription-epochs.ts";
+import { hasStoredCursor, recordOf } from "../protocol/topic-admin.ts";
+import type { Ask } from "../wire/rpc.ts";
 
 const apiHint = " or createProducer({ subscriptions })";
 const details = { options: ["from"], apiHint };
@@ -34,24 +34,54 @@ export async function setStartPosition(
   }
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
   await askOwner(cluster, feature, name, signal, async (ask, target) => {
-    const { subscriptions } = await ask(listSubscriptions, { name });
+    const isNew = await isCertainlyNew(ask, name, subscription);
     if (await isNonReliable(brokers, target, name, { timeoutMs, signal })) {
       throw withDetails(
         new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, and keeps no messages for "from"`),
         details,
       );
     }
-    // Each subscription that has had a consumer has a policy, but an administrator may set one before that.
-    const hasPolicy =
-      (await ask(getSubscriptionFailurePolicy, { topic: name, subscription })).failurePolicy !== undefined;
-    const isServed = () => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal });
-    if (hasPolicy && (isKept(subscriptions, subscription) !== false || (await isServed()))) {
+    if (!isNew) {
       const words = `the subscription ${subscription} of ${topic} exists, and keeps its place: "from" is for new ones`;
       return events.warn("FROM_IGNORED", `${words}; admin.subscriptions.seek() moves it`, details);
     }
+    forgetSubscription(topic, subscription);
     const offset = await seek(ask, name, subscription, from);
     if (typeof from === "number" && offset > from) {
       events.warn("MESSAGES_MISSED", `${name} no longer keeps the offsets ${from} to ${offset - 1}`);
     }
   });
+}
+
+/**
+ * Has a subscription receive all messages of a partition that was added while it was running. Does nothing where brokers or
+ * permissions do not allow that: the producer that adds the partition warns of it.
+ */
+export async function startAtBeginning(
+  cluster: Cluster,
+  subscription: string,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
+  await askOwner(cluster, feature, name, signal, async (ask, target) => {
+    const isNew = await isCertainlyNew(ask, name, subscription);
+    if (isNew && !(await isNonReliable(brokers, target, name, { timeoutMs, signal }))) {
+      await seek(ask, name, subscription, "beginning");
+    }
+  }).catch((error) => {
+    if (!isUnavailableFeature(error)) {
+      throw error;
+    }
+  });
+}
+
+/** A broker that has just loaded a topic does not tell a subscription with a backlog from one with only a failure policy. */
+async function isCertainlyNew(ask: Ask, topic: string, subscription: string): Promise<boolean> {
+  const { hasPolicy, isListed } = await recordOf(ask, topic, subscription);
+  if (hasPolicy || !isListed) {
+    return !hasPolicy;
+  }
+  // It has had no consumer. A seek has given it a cursor, or the entry is that of a longer or a deleted subscription.
+  return !(await hasStoredCursor(ask, topic, subscription));
 }

@@ -1,3 +1,5 @@
+import { getSubscriptionFailurePolicy, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { askOwner, isUnavailableFeature, type NewFeature } from "../cluster/ask-owner.ts";
 import { atOwner } from "../cluster/at-owner.ts";
 import { directTarget, type Target } from "../cluster/connection-pool.ts";
 import { recover } from "../cluster/recovery.ts";
@@ -11,9 +13,10 @@ import { now } from "../lib/time.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { ProducedTopic } from "../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../producer/options.ts";
-import { hasSubscription, subscriptionsOf } from "../protocol/known-subscription.ts";
+import { hasSubscription } from "../protocol/known-subscription.ts";
 import { getsAll, type SubscriptionType } from "../protocol/subscription-type.ts";
-import { isKept } from "../protocol/topic-admin.ts";
+import { hasStoredCursor, isListed } from "../protocol/topic-admin.ts";
+import type { Ask } from "../wire/rpc.ts";
 import { beginSubscription } from "./begin-subscription.ts";
 import { judgeConsumer } from "./consumer-errors.ts";
 import type { Subscribe } from "./subscription.ts";
@@ -33,6 +36,7 @@ export function keepsNothing(subscription: string): DanubeError {
 /** How long a producer waits for another one that has just created the topic and is about to create its subscriptions. */
 const otherProducerMs = 2_000;
 const pollMs = 100;
+const lookup: NewFeature = { name: '"subscriptions"', instead: 'createProducer() also accepts "admin"' };
 
 /** Rejects if creating the topic would be useless: the client may not consume, or the brokers would keep nothing. */
 export async function checkSubscriptionSupport(
@@ -88,24 +92,29 @@ export async function createMissingSubscriptions(
         judge: (reason, owner) => judgeConsumer(owner ? "Subscribe" : "TopicLookup", reason, name),
       });
     const isServed = () => ask((target) => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal }));
-    const isListed = async () => {
-      if (admin) {
-        return unlessAborted(admin.subscriptions.exists(name, subscription), signal).catch((error) => {
-          events.warn(
-            "ADMIN_FAILED",
-            `${name}: could not look for the subscription ${subscription}: ${errorText(error)}`,
-          );
-          return undefined;
-        });
+    const isKept = async () => {
+      const isKeptByOwner = await askOwner(cluster, lookup, name, signal, (ask) =>
+        keepsMessages(ask, name, subscription),
+      ).catch((error) => (isUnavailableFeature(error) ? undefined : Promise.reject(error)));
+      if (isKeptByOwner !== undefined || !admin) {
+        return isKeptByOwner;
       }
-      const listed = await ask((target) => subscriptionsOf(brokers, target, name, { timeoutMs, signal }));
-      return listed && isKept(listed, subscription);
+      return unlessAborted(admin.subscriptions.exists(name, subscription), signal).catch((error) => {
+        events.warn(
+          "ADMIN_FAILED",
+          `${name}: could not look for the subscription ${subscription}: ${errorText(error)}`,
+        );
+        return undefined;
+      });
     };
 
-    const isKnown = created.has(name) ? false : await isListed();
-    let isThere = isKnown || (await isServed());
-    if (isThere || isKnown === false) {
-      return !isThere;
+    let isThere = await isServed();
+    if (isThere) {
+      return false;
+    }
+    const isKnown = created.has(name) ? false : await isKept();
+    if (isKnown !== undefined) {
+      return !isKnown;
     }
     for (const until = now() + otherProducerMs; isThere === false && now() < until && !signal.aborted; ) {
       await sleep(pollMs, signal);
@@ -135,13 +144,23 @@ export async function createMissingSubscriptions(
   await Promise.all(subscriptions.map(prepare));
 }
 
+/** Whether a subscription that the owner has not loaded has a cursor. A failure policy alone keeps no messages. */
+async function keepsMessages(ask: Ask, topic: string, subscription: string): Promise<boolean> {
+  const { subscriptions } = await ask(listSubscriptions, { name: topic });
+  const listed = isListed(subscriptions, subscription);
+  if (listed === undefined) {
+    return (await ask(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy !== undefined;
+  }
+  return listed && hasStoredCursor(ask, topic, subscription);
+}
+
 function mayBeMissing(topic: string, subscription: string, type: SubscriptionType): string {
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
   return `${topic} was there before, and may lack the subscription ${subscription}, for which it then keeps nothing: \`${command}\` looks, and creates it; createProducer does so with "admin"`;
 }
 
 /** A consumer of another name has come first: the subscription is there. */
-function unlessHeld(error: unknown): void {
+export function unlessHeld(error: unknown): void {
   if (!isDanubeError(error) || error.code !== "EXCLUSIVE_CONSUMER") {
     throw error;
   }

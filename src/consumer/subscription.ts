@@ -26,7 +26,7 @@ export interface BatchOptions {
 
 /** What a handler has beside its message. */
 export interface HandlerContext {
-  /** Aborted when it is no use to go on: the time of `stop` is over, or nearly that of `close`; another process has the message; its task was cancelled. */
+  /** Aborted when it is no use to go on: `handlerTimeoutMs` or the time of `stop` is over, or nearly that of `close`; another process has the message; its task was cancelled. */
   readonly signal: AbortSignal;
   /** Keeps up to 64 KiB of bytes, text or JSON for `message.checkpoint` of the next attempt. Rejects with `CANCELED` if the message is no longer this consumer's. */
   readonly checkpoint: (value: unknown) => Promise<void>;
@@ -49,6 +49,12 @@ export interface RunOptions extends ReadOptions {
    * the number of the attempt, from 1, that gives the milliseconds until the next one, or `false`. Default 3.
    */
   retries?: number | ((error: unknown, attempt: number) => number | false) | undefined;
+  /**
+   * Time limit for one attempt, in milliseconds. When it expires, the handler's `signal` aborts, and the attempt fails with
+   * `TIMEOUT`: the message is retried or dead-lettered. `run` does not wait for a handler that ignores the signal, so that
+   * one may overlap the retry and later messages of its key. Default: none.
+   */
+  handlerTimeoutMs?: number | undefined;
 }
 
 /** What came of a `run`. */

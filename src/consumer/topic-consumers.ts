@@ -12,7 +12,8 @@ import type { Producers } from "../producer/producers.ts";
 import type { CallFailure } from "../transport/call-failure.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { PartitionConsumer } from "./partition/ports.ts";
-import { setStartPosition } from "./start-position.ts";
+import { setStartPosition, startAtBeginning } from "./start-position.ts";
+import type { TemporarySubscription } from "./temporary-subscription.ts";
 
 /** How often a subscription checks whether its missing topic exists. */
 const missingPollMs = 500;
@@ -30,6 +31,7 @@ let creations = 0;
 interface TopicHost {
   readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
+  readonly temporary: TemporarySubscription | undefined;
   consumerOf(partition: number | undefined): PartitionConsumer;
 }
 
@@ -83,14 +85,25 @@ export class TopicConsumers {
   }
 
   async #open(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
-    await setStartPosition(this.#host.context.cluster, this.#host.options, consumer.status().topic, signal);
+    const { context, options, temporary } = this.#host;
+    const { topic } = consumer.status();
+    await temporary?.claim(topic, signal);
+    await setStartPosition(context.cluster, options, topic, signal);
     await consumer.open(signal);
+  }
+
+  async #openAdded(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
+    const { context, options, temporary } = this.#host;
+    const { topic } = consumer.status();
+    await startAtBeginning(context.cluster, options.subscription, topic, signal);
+    await consumer.open(signal);
+    temporary?.claimAdded(topic);
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
     // A partition that cannot be opened is found again the next time.
     const open = (added: PartitionConsumer) =>
-      this.#open(added, signal).catch(async () => {
+      this.#openAdded(added, signal).catch(async () => {
         await added.close();
         this.#consumers = this.#consumers.filter(({ consumer }) => consumer !== added);
       });

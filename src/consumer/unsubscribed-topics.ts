@@ -1,5 +1,6 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
+import { setNewest } from "../lib/bounded-map.ts";
 import { subscriptionsOf } from "../protocol/known-subscription.ts";
 
 /**
@@ -40,11 +41,7 @@ export function watchUnsubscribedTopics(
 
   return {
     add(topic, partitions) {
-      topics.set(topic, nameAtBroker(topic, partitions > 0 ? 0 : undefined));
-      const [oldest] = topics.keys();
-      if (oldest !== undefined && topics.size > maxTopics) {
-        topics.delete(oldest);
-      }
+      setNewest(topics, topic, nameAtBroker(topic, partitions > 0 ? 0 : undefined), maxTopics);
     },
     delete(topic) {
       topics.delete(topic);

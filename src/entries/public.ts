@@ -47,6 +47,8 @@ export type {
   RecoveredEvent,
   RetryingEvent,
   StandbyEvent,
+  Stall,
+  StallCode,
   WarningEvent,
 } from "../events.ts";
 export type { Backoff, BackoffOptions } from "../lib/backoff.ts";

@@ -11,6 +11,8 @@ export interface ErrorDetails {
   readonly invalidTopic?: string;
   /** The topic does not exist, and the operation cannot create it. */
   readonly isTopicMissing?: true;
+  /** The subscription may receive nothing more after a failover, and should be replaced. */
+  readonly isStranded?: true;
   /** The operation that timed out. */
   readonly timeout?: { readonly operation: TopicOperation; readonly ms: number };
   /** The URL to which no connection could be opened. */

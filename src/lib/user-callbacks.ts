@@ -1,4 +1,4 @@
-import { classOf } from "./cross-realm.ts";
+import { classOf, isError } from "./cross-realm.ts";
 
 // What comes of functions that are the user's own.
 
@@ -30,5 +30,14 @@ export function errorText(thrown: unknown): string {
     return String(thrown);
   } catch {
     return "something that has no words";
+  }
+}
+
+/** The `message` of a thrown error, or else its {@link errorText}. Never throws. */
+export function errorMessage(thrown: unknown): string {
+  try {
+    return isError(thrown) ? String(thrown.message) : errorText(thrown);
+  } catch {
+    return errorText(thrown);
   }
 }

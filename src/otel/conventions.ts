@@ -12,6 +12,9 @@ export const scope = [
 /** The limits of the buckets of durations, in seconds. */
 export const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
 
+/** The same for the ages of messages, which a backlog raises to hours. */
+export const ageBounds: readonly number[] = [0.01, 0.05, 0.25, 1, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400];
+
 /** Where something happens. */
 export interface Place {
   /** The topic, without the partition. */
@@ -54,7 +57,12 @@ function serverIn(url: string): Record<string, string | number> {
 
 /** Of few values, as metrics want it. */
 export function errorType(reason: unknown): string {
-  return isDanubeError(reason) ? reason.code : reason instanceof Error ? reason.name : "_OTHER";
+  try {
+    return isDanubeError(reason) ? reason.code : reason instanceof Error ? String(reason.name) : "_OTHER";
+  } catch {
+    // A handler can throw an object that throws when it is inspected.
+    return "_OTHER";
+  }
 }
 
 /** Their texts repeat what functions of the program have said. */

@@ -64,8 +64,15 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
         receive({ ...about, parent: around, agoMs: waitedMs }).end();
       }
       // A message that is tried again was delivered before.
-      const delivered = messages.filter(({ attempt }) => attempt === 1).length;
-      const running = begin({ ...about, delivered, parent: isOfSender ? (creations[0] ?? around) : around });
+      const delivered = messages.filter(({ attempt }) => attempt === 1);
+      // The producer's clock may be ahead of ours.
+      const ages = delivered.map(({ publishedAt }) => Math.max(0, Date.now() - publishedAt.getTime()) / 1_000);
+      const running = begin({
+        ...about,
+        delivered: delivered.length,
+        ages,
+        parent: isOfSender ? (creations[0] ?? around) : around,
+      });
       for (const { attributes, attempt, id } of messages) {
         known.set(attributes, { context: running.context, id });
         readings.redelivered += attempt > 1 ? 1 : 0;

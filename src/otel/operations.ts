@@ -1,6 +1,6 @@
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi, SpanContext, Tracer } from "./api.ts";
-import { bounds, errorType, errorWords, placeAttributes, scope, serverAttributes } from "./conventions.ts";
+import { ageBounds, bounds, errorType, errorWords, placeAttributes, scope, serverAttributes } from "./conventions.ts";
 
 /** OpenTelemetry's numbers for kinds of spans, and for the status of one that has failed. */
 const kinds = { send: 3, process: 4, settle: 2, receive: 2 } as const;
@@ -32,6 +32,8 @@ interface BeginOptions<Context> {
   count?: number | undefined;
   /** How many messages came to the program by it. */
   delivered?: number;
+  /** The ages of these messages, in seconds. */
+  ages?: readonly number[];
   /** Only for its span: there are too many values for metrics. */
   details?: Attributes;
   /** Whether consumers get its own context with the message. */
@@ -71,13 +73,14 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
   /** Not before they are needed: what was made before the program has set OpenTelemetry up would measure nothing. */
   function createInstruments() {
     const meter = api.metrics.getMeter(...scope);
-    const duration = (name: string, description: string) =>
-      meter.createHistogram(name, { description, unit: "s", advice: { explicitBucketBoundaries: [...bounds] } });
+    const duration = (name: string, description: string, boundaries = bounds) =>
+      meter.createHistogram(name, { description, unit: "s", advice: { explicitBucketBoundaries: [...boundaries] } });
     const messages = (name: string, description: string) =>
       meter.createCounter(name, { description, unit: "{message}" });
     return {
       operation: duration("messaging.client.operation.duration", "Duration of an operation of a producer or consumer."),
       process: duration("messaging.process.duration", "Duration of processing messages."),
+      age: duration("messaging.danube.subscription.message.age", "Age of messages at delivery.", ageBounds),
       sent: messages("messaging.client.sent.messages", "Messages that the producer attempted to send."),
       consumed: messages("messaging.client.consumed.messages", "Messages that were delivered to the program."),
     };
@@ -120,7 +123,13 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
       }
     }
 
-    return ({ parent, links, partition, count, delivered = 0, details, isCreation = true, url: likely, agoMs = 0 }) => {
+    return (options) => {
+      const { parent, links, partition, count, delivered = 0, ages = [], details, isCreation = true } = options;
+      const { url: likely, agoMs = 0 } = options;
+      for (const age of ages) {
+        instruments ??= createInstruments();
+        instruments.age.record(age, attributesFor(partition, likely).all);
+      }
       const startedAt = now() - agoMs;
       const attributes = { ...attributesFor(partition, likely).all, ...details };
       if (count !== undefined) {

@@ -19,6 +19,8 @@ export interface Outbox {
 export class ClientReadings implements Source {
   readonly #status: Danube["status"];
   readonly #outboxes = new Map<string, Outbox>();
+  /** OpenTelemetry takes a value that is no longer reported for unchanged, so each stall ends with a 0. */
+  readonly #pastStalls = new Map<string, Measurement>();
 
   constructor({ status }: Danube) {
     this.#status = status;
@@ -31,11 +33,19 @@ export class ClientReadings implements Source {
   }
 
   read(): Measurement[] {
-    const { retries, recoveries } = this.#status().counters;
+    const { counters, stalls = [] } = this.#status();
+    const { retries, recoveries } = counters;
+    const current = stalls.map(({ code, topic, subscription }): Measurement => {
+      const attributes = { ...placeAttributes({ topic, subscription }), "messaging.danube.stall.code": code };
+      this.#pastStalls.set(JSON.stringify(attributes), { name: "stalls", value: 0, attributes });
+      return { name: "stalls", value: 1, attributes };
+    });
     const attributes = placeAttributes({});
     return [
       { name: "retries", value: retries, attributes },
       { name: "recoveries", value: recoveries, attributes },
+      ...current,
+      ...this.#pastStalls.values(),
       ...[...this.#outboxes].flatMap(([topic, { queued, inFlight }]): Measurement[] => {
         const ofTopic = placeAttributes({ topic });
         return [

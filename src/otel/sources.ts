@@ -18,6 +18,7 @@ const gauges = {
   queued: ["producer.queued.messages", "{message}", "Messages that wait to be sent."],
   inFlight: ["producer.in_flight.messages", "{message}", "Messages that were sent and are not acknowledged."],
   unacknowledged: ["subscription.unacknowledged.messages", "{message}", "Messages that came and are not acknowledged."],
+  stalls: ["client.stalls", "{stall}", "Producers and subscriptions that make no progress, by cause."],
   partitions: ["subscription.partitions", "{partition}", "Partitions of subscriptions, by their state."],
 } as const;
 

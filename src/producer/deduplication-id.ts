@@ -2,7 +2,7 @@
 export const deduplicationAttribute = "x-deduplication-id";
 
 /** The attribute of a message: its session, its number there, and when it was sent, by which another message with a copy of the attribute is told apart. */
-export function deduplicationId(session: string, sequence: number, publishTime: number): Record<string, string> {
+export function sentIdAttribute(session: string, sequence: number, publishTime: number): Record<string, string> {
   return { [deduplicationAttribute]: `${session}-${sequence}-${publishTime}` };
 }
 
@@ -10,4 +10,26 @@ export function deduplicationId(session: string, sequence: number, publishTime: 
 export function readDeduplicationId(attributes: Record<string, string>, publishTime: number): string | undefined {
   const match = attributes[deduplicationAttribute]?.match(/^([0-9a-f]{16}-\d{1,15})-(\d{1,15})$/);
   return match && Number(match[2]) === publishTime ? match[1] : undefined;
+}
+
+/** The attribute for `SendOptions.deduplicationId`. Consumers that do not know it treat it like any other. */
+export const givenIdAttributeName = "x-application-deduplication-id";
+
+/** Binds the ID to its message, so that an application that forwards attributes does not make a duplicate of another one. */
+export function givenIdAttribute(id: string, topic: string, publishTime: number): Record<string, string> {
+  return { [givenIdAttributeName]: `${publishTime} ${topic} ${id}` };
+}
+
+/** The `deduplicationId` that a message was sent with. `topic` has no partition suffix. */
+export function readGivenId(
+  attributes: Record<string, string>,
+  topic: string,
+  publishTime: number,
+): string | undefined {
+  const value = attributes[givenIdAttributeName];
+  if (value === undefined) {
+    return undefined;
+  }
+  const prefix = `${publishTime} ${topic} `;
+  return value.startsWith(prefix) ? value.slice(prefix.length) : undefined;
 }

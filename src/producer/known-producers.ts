@@ -1,3 +1,4 @@
+import { setNewest } from "../lib/bounded-map.ts";
 import { now } from "../lib/time.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
@@ -36,11 +37,11 @@ export function createKnownProducers(): KnownProducers {
       const entries = bySchema.get(options.schema) ?? new Map<string, Entry>();
       bySchema.set(options.schema, entries);
       const original = state.producers.map(({ current }) => current);
-      setNewest(entries, keyOf(options), { state, addedAt: now(), original });
+      setNewest(entries, keyOf(options), { state, addedAt: now(), original }, maxEntries);
     },
     routeFor(topic) {
       const route = routes.get(topic) ?? defaultRoute();
-      setNewest(routes, topic, route);
+      setNewest(routes, topic, route, maxEntries);
       return route;
     },
   };
@@ -57,14 +58,4 @@ function isValid({ state, addedAt, original }: Entry, options: ResolvedProducerO
   return (
     !mayHaveGrown && state.producers.every(({ current }, i) => current && (!mustBeOriginal || current === original[i]))
   );
-}
-
-/** Sets an entry, and evicts the least recently set one if there are too many. */
-function setNewest<T>(entries: Map<string, T>, key: string, value: T): void {
-  entries.delete(key);
-  entries.set(key, value);
-  const [oldest] = entries.keys();
-  if (oldest !== undefined && entries.size > maxEntries) {
-    entries.delete(oldest);
-  }
 }

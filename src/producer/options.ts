@@ -160,6 +160,11 @@ export interface SendOptions {
   signal?: AbortSignal | undefined;
   /** Time limit of this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
   timeoutMs?: number | undefined;
+  /**
+   * Your idempotency key, such as the ID of an outbox row: 1 to 256 characters, unique in the topic. It becomes `message.id`.
+   * A consuming process discards a message whose ID its subscription has handled among the process's last 50,000.
+   */
+  deduplicationId?: string | undefined;
   /** Consumers skip the message so many milliseconds after this call. */
   ttlMs?: number | undefined;
   /** The piece of work that the message belongs to, for `danube.cancel`. Use a new id for each. */
@@ -308,11 +313,15 @@ function checkSubscriptions(name: string, subscriptions: unknown): void {
   }
 }
 
+/** Consumers keep the IDs in memory. */
+const maxDeduplicationIdLength = 256;
+
 const sendOptionNames: readonly (keyof SendOptions)[] = [
   "attributes",
   "key",
   "signal",
   "timeoutMs",
+  "deduplicationId",
   "ttlMs",
   "task",
   "parent",
@@ -321,7 +330,7 @@ const sendOptionNames: readonly (keyof SendOptions)[] = [
 /** `withTaskAttributes` validates `ttlMs`, `task` and `parent`. */
 export function checkSendOptions(options: SendOptions): void {
   checkOptions("the options of send()", options, sendOptionNames);
-  const { attributes, key, signal, timeoutMs } = options;
+  const { attributes, key, signal, timeoutMs, deduplicationId } = options;
   if (attributes !== undefined) {
     // What is iterable (a Map, Headers, an array) would lose its entries in silence.
     if (typeof attributes !== "object" || attributes === null || Symbol.iterator in attributes) {
@@ -334,6 +343,13 @@ export function checkSendOptions(options: SendOptions): void {
   }
   if (key !== undefined) {
     checkString("key", key);
+  }
+  if (deduplicationId !== undefined) {
+    checkString("deduplicationId", deduplicationId);
+    const { length } = deduplicationId;
+    if (length === 0 || length > maxDeduplicationIdLength) {
+      throw optionError("deduplicationId", `must have 1 to ${maxDeduplicationIdLength} characters; received ${length}`);
+    }
   }
   if (signal !== undefined) {
     checkSignal("signal", signal);

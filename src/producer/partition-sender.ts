@@ -31,6 +31,17 @@ export interface PartitionSenderOptions {
 export interface PartitionSender extends MessageSender {
   /** Takes a message. It is settled exactly once, later. */
   add(entry: QueueEntry): void;
+  readonly counts: Readonly<SenderCounts>;
+}
+
+/** The progress of a sender. */
+interface SenderCounts {
+  /** Number of messages that it has taken. */
+  added: number;
+  /** Number of those that are settled. */
+  settled: number;
+  /** Number of those that the broker has acknowledged or rejected. */
+  answered: number;
 }
 
 export function createPartitionSender(
@@ -43,6 +54,7 @@ export function createPartitionSender(
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
   // Since when messages were given up to a producer that has acknowledged none meanwhile.
   let doubt: { producer: BrokerProducer; since: number } | undefined;
+  const counts: SenderCounts = { added: 0, settled: 0, answered: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
 
   function createCall(entry: QueueEntry): Pick<BrokerCall<unknown>, "begin" | "cancel"> {
@@ -54,6 +66,8 @@ export function createPartitionSender(
     doubt = undefined;
     entry.call = undefined;
     entry.open = false;
+    counts.settled++;
+    counts.answered++;
     // The next message first: its write is then due before the callers of this one go on.
     window.done(entry);
     entry.settle(undefined);
@@ -82,6 +96,10 @@ export function createPartitionSender(
   function settle(entry: QueueEntry, error: DanubeError | undefined): void {
     if (!entry.open) {
       return;
+    }
+    counts.settled++;
+    if (!error || error.outcome === "rejected") {
+      counts.answered++;
     }
     // What waits behind others must not be kept for them.
     window.remove(entry);
@@ -190,7 +208,12 @@ export function createPartitionSender(
     }
   }
 
-  return { add: window.add, drop: settle, trouble: topicProducer.trouble, timeoutMs, acknowledged, failed };
+  function add(entry: QueueEntry): void {
+    counts.added++;
+    window.add(entry);
+  }
+
+  return { add, counts, drop: settle, trouble: topicProducer.trouble, timeoutMs, acknowledged, failed };
 }
 
 function describeAttempt({ result, target, message }: QueueEntry): SentMessage {

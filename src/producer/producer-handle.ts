@@ -3,7 +3,7 @@ import { jsonable } from "../lib/bigint-json.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { Codec } from "../schema/encode.ts";
 import { encode } from "../schema/encode.ts";
-import { deduplicationId } from "./deduplication-id.ts";
+import { givenIdAttribute, sentIdAttribute } from "./deduplication-id.ts";
 import { encodeMessage, type MessageId, NewMessageId } from "./message.ts";
 import { encodedSize, type MessageFields, noAttributes, releaseAddress } from "./message-encoder.ts";
 import {
@@ -101,7 +101,7 @@ export function createProducerHandle<T>(
     if (sendOptions !== noOptions) {
       checkSendOptions(sendOptions);
     }
-    const { key, signal, timeoutMs = sendTimeoutMs } = sendOptions;
+    const { key, signal, deduplicationId, timeoutMs = sendTimeoutMs } = sendOptions;
     const attributes = withTaskAttributes(sendOptions);
     throwIfClosedOrAborted(signal);
     const partition = partitions === 0 ? undefined : partitionOf({ key, attributes: attributes ?? noAttributes });
@@ -115,8 +115,12 @@ export function createProducerHandle<T>(
     const fields: MessageFields = {
       payloadLength: bytes.length,
       attributes:
-        attributes || deduplicate
-          ? { ...attributes, ...(deduplicate && deduplicationId(session, sequence, publishTime)) }
+        attributes || deduplicate || deduplicationId !== undefined
+          ? {
+              ...attributes,
+              ...(deduplicate && sentIdAttribute(session, sequence, publishTime)),
+              ...(deduplicationId !== undefined && givenIdAttribute(deduplicationId, topic, publishTime)),
+            }
           : noAttributes,
       key,
       sequence,
@@ -126,7 +130,7 @@ export function createProducerHandle<T>(
     if (size > maxMessageBytes) {
       throw tooLarge(size, maxMessageBytes);
     }
-    const { limit, queue, senders } = ensurePipeline();
+    const { limit, queue, senders, progress } = ensurePipeline();
     if (!limit.enter(size)) {
       const held = `${limit.messages()} messages, ${limit.bytes()} bytes`;
       const message = `the producer of ${topic} holds ${held}; await ready() before send()`;
@@ -137,6 +141,7 @@ export function createProducerHandle<T>(
     const sender = senders[partition ?? 0] as PartitionSender;
     const id = new NewMessageId(topic, partition, name, session, sequence);
     const settled = queue.add(message, timeoutMs, signal, sender, id);
+    progress.onSend();
     if (sequence === 1) {
       onFirstSend?.(topic);
     }
@@ -172,7 +177,7 @@ export function createProducerHandle<T>(
 
   function beginClose(): Closing {
     // Not ensurePipeline(): the sweeper would hold a producer that has sent nothing, and is closed.
-    const { limit, queue } = pipeline ?? createSendPipeline(context, options, topicProducers);
+    const { limit, queue, progress } = pipeline ?? createSendPipeline(context, options, topicProducers);
     const begun = closeSendQueue(topic, queue);
     // Senders that wait for room find the producer closed.
     limit.releaseAll();
@@ -180,13 +185,19 @@ export function createProducerHandle<T>(
       for (const topicProducer of topicProducers) {
         topicProducer.leave();
       }
+      progress.close();
       listener?.();
     });
     return begun;
   }
 
   function ready(): Promise<void> {
-    return closed ? Promise.resolve() : ensurePipeline().limit.ready();
+    if (closed) {
+      return Promise.resolve();
+    }
+    const { limit, progress } = ensurePipeline();
+    progress.onPaced();
+    return limit.ready();
   }
 
   async function flush(): Promise<void> {

@@ -5,6 +5,7 @@ import type { ResolvedProducerOptions } from "./options.ts";
 import { createPartitionSender, type PartitionSender } from "./partition-sender.ts";
 import type { QueueEntry } from "./queue-entry.ts";
 import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
+import { SendProgress } from "./send-progress.ts";
 import { createSendQueue, type SendQueue } from "./send-queue.ts";
 import { createSendRate } from "./send-rate.ts";
 import type { TopicProducer } from "./topic-producer.ts";
@@ -22,6 +23,7 @@ export interface SendPipeline {
   readonly queue: SendQueue;
   /** By partition. */
   readonly senders: readonly PartitionSender[];
+  readonly progress: SendProgress;
 }
 
 /** The share of its time that a message may wait before `ready()` holds back the next ones. */
@@ -39,18 +41,11 @@ export function createSendPipeline(
   const late = (messages: number) => !rate.allows(messages) || queue.oldestAgeMs() > horizonMs;
   const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, late, rate });
   const queue = createSendQueue(topic, limit, deadlines, cluster.events.tally);
-  return {
-    limit,
-    queue,
-    senders: topicProducers.map((topicProducer) =>
-      createPartitionSender(cluster, topicProducer, {
-        topic: topicProducer.topic,
-        order,
-        resend,
-        maxInFlight,
-        maxMessageBytes,
-        onSendAttempt,
-      }),
-    ),
-  };
+  const partitions = topicProducers.map((topicProducer) => {
+    const { topic: name } = topicProducer;
+    const senderOptions = { topic: name, order, resend, maxInFlight, maxMessageBytes, onSendAttempt };
+    return { name, sender: createPartitionSender(cluster, topicProducer, senderOptions) };
+  });
+  const progress = new SendProgress(cluster.stalls, options, queue, partitions);
+  return { limit, queue, senders: partitions.map(({ sender }) => sender), progress };
 }

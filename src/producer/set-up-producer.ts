@@ -1,9 +1,11 @@
+import { findShape } from "../cluster/find-shape.ts";
 import { type CallLimits, withinTime } from "../cluster/within-time.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError, inFullEntries, isDanubeError } from "../errors.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import { prepare } from "../schema/encode.ts";
+import { extendSubscriptions } from "./added-partitions.ts";
 import type { SubscriptionHooks } from "./hooks.ts";
 import { applyIntent } from "./intents.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
@@ -36,12 +38,17 @@ export function setUpProducer(
     const topicProducers = await withinTime(cluster, limitsOf(context, options), async (signal) => {
       await unlessAborted(prepare(schema), signal);
       await subscriber?.checkSupport(options, signal);
+      const existing = options.grow ? await countPartitions(context, options, signal) : 0;
       if (create) {
         await applyIntent(cluster, options, create.intent, signal);
       }
-      return loadOrCreate(context, options, signal).catch((error) => {
+      const producers = await loadOrCreate(context, options, signal).catch((error) => {
         throw subscriber ? explainMismatch(error, topic) : error;
       });
+      if (existing > 0 && producers.partitions > existing) {
+        await extendSubscriptions(cluster, options, producers, existing, signal);
+      }
+      return producers;
     });
 
     const { partitions, all } = topicProducers;
@@ -65,6 +72,15 @@ export async function createTopic(context: ClientContext, options: ResolvedProdu
     createTopicProducers(context, options, signal),
   );
   releaseTopicProducers(topicProducers);
+}
+
+async function countPartitions(
+  { cluster }: SetupContext,
+  { topic }: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<number> {
+  const shape = await findShape(cluster, topic, signal);
+  return shape.kind === "partitioned" ? shape.partitions : 0;
 }
 
 async function loadOrCreate(

@@ -42,7 +42,7 @@ export async function hasSubscription(
 const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
 
 /**
- * The subscriptions of a topic or partition, as the cluster has them, for `isKept`. From 0.17 on any broker tells; `undefined` where it does not. Rejects with
+ * The subscriptions of a topic or partition, as the cluster has them. From 0.17 on any broker tells; `undefined` where it does not. Rejects with
  * `CallFailure` where no broker has answered.
  */
 export async function subscriptionsOf(

@@ -1,23 +1,57 @@
-import { type ExplainConsumerStallResponse, getTopicTimeRange } from "../../gen/danube_admin/danube_admin_wire.ts";
+import {
+  type ExplainConsumerStallResponse,
+  explainConsumerStall,
+  getSubscriptionFailurePolicy,
+  listSubscriptions,
+} from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Ask } from "../wire/rpc.ts";
+import { storedRangeOf } from "./stored-log.ts";
 
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
 
 /**
- * Whether a subscription keeps messages, by what the call gives; `undefined` where that does not tell. Brokers name one again for each thing that they have of it,
- * and of one that has had no consumer they have a failure policy at most. Names are cut off at a slash.
+ * Whether ListSubscriptions has the name; `undefined` if the list cannot tell, because brokers cut names off at a slash.
+ * A listed subscription may have a cursor, or only a failure policy.
  */
-export function isKept(listed: readonly string[], subscription: string): boolean | undefined {
-  return subscription.includes("/") ? undefined : listed.filter((one) => one === subscription).length > 1;
+export function isListed(listed: readonly string[], subscription: string): boolean | undefined {
+  const [prefix = ""] = subscription.split("/");
+  return listed.includes(prefix) && (prefix === subscription || undefined);
+}
+
+/** What brokers have stored of a subscription. */
+export interface SubscriptionRecord {
+  /** Every subscription that has had a consumer has a failure policy, but an administrator may set one before that. */
+  readonly hasPolicy: boolean;
+  /** See {@link isListed}. */
+  readonly isListed: boolean | undefined;
+}
+
+export async function recordOf(ask: Ask, topic: string, subscription: string): Promise<SubscriptionRecord> {
+  const [{ subscriptions }, { failurePolicy }] = await Promise.all([
+    ask(listSubscriptions, { name: topic }),
+    ask(getSubscriptionFailurePolicy, { topic, subscription }),
+  ]);
+  return { hasPolicy: failurePolicy !== undefined, isListed: isListed(subscriptions, subscription) };
+}
+
+/**
+ * Whether the owner has stored a cursor for a listed subscription: without one, it counts the whole log as backlog. Always
+ * `false` for an empty log.
+ */
+export async function hasStoredCursor(ask: Ask, topic: string, subscription: string): Promise<boolean> {
+  // In this order, so that a message that is published meanwhile does not look acknowledged.
+  const { end } = await storedRangeOf(ask, topic);
+  const { backlog } = await ask(explainConsumerStall, { topic, subscription });
+  return backlog < end;
 }
 
 /** What a broker says of a subscription in one partition. */
 export interface BrokerDiagnosis {
-  /** `"caught_up"`, `"no_active_consumers"`, `"backlogged_or_stalled"` or `"subscription_not_found"`. */
+  /** `"caught_up"`, `"no_active_consumers"`, `"backlogged_or_stalled"` or `"subscription_not_found"`. `"unknown"`: the broker cannot look up a name with a slash, and the numbers mean nothing. */
   status: string;
   /** The consumers whose streams are open. */
   consumers: number;
-  /** Messages behind the position that the broker has stored, which it does every 10 s. Before the first time, 0.17 counts all. */
+  /** Messages behind the position that the broker has stored, which it does every 10 s. 0.17 counts all before the first time, and stays behind while the topic is idle. */
   backlog: number;
   /** Of these, the broker's estimate of those that consumers have. */
   open: number;
@@ -27,7 +61,11 @@ export interface BrokerDiagnosis {
   suggestions: string[];
 }
 
-export function toDiagnosis(response: ExplainConsumerStallResponse): BrokerDiagnosis {
+export function toDiagnosis(response: ExplainConsumerStallResponse, subscription: string): BrokerDiagnosis {
+  if (response.status === "subscription_not_found" && subscription.includes("/")) {
+    const diagnosis = "The broker cannot look up a subscription whose name contains a slash.";
+    return { status: "unknown", consumers: 0, backlog: 0, open: 0, diagnosis, suggestions: [] };
+  }
   return {
     status: response.status,
     consumers: Number(response.consumerCount),
@@ -38,22 +76,14 @@ export function toDiagnosis(response: ExplainConsumerStallResponse): BrokerDiagn
   };
 }
 
-/** The offsets and publish times of the oldest and newest message that a topic or partition keeps. */
-interface StoredRange {
-  hasMessages: boolean;
-  first: number;
-  last: number;
-  firstAt: number;
-  lastAt: number;
-}
+const statusesWithCounts: readonly string[] = [
+  "caught_up",
+  "no_active_consumers",
+  "backlogged_or_stalled",
+  "subscription_not_found",
+];
 
-export async function timeRangeOf(ask: Ask, name: string): Promise<StoredRange> {
-  const response = await ask(getTopicTimeRange, { name });
-  return {
-    hasMessages: response.hasMessages,
-    first: Number(response.minOffset),
-    last: Number(response.maxOffset),
-    firstAt: Number(response.earliestPublishTime),
-    lastAt: Number(response.latestPublishTime),
-  };
+/** Whether a consumer has its stream open; `undefined` if the status does not tell. */
+export function hasConsumers({ status, consumers }: BrokerDiagnosis): boolean | undefined {
+  return consumers > 0 || (statusesWithCounts.includes(status) ? false : undefined);
 }

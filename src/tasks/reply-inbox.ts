@@ -2,6 +2,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { deleteSubscription } from "../consumer/delete-subscription.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscribe, Subscription } from "../consumer/subscription.ts";
+import { detailsOf } from "../lib/error-details.ts";
 import { attribute } from "../wire/attributes.ts";
 
 /** Brokers up to 0.17 lose messages of a subscription that is more than 256 behind. */
@@ -20,24 +21,43 @@ export class ReplyInbox {
   readonly #cluster: Cluster;
   readonly #underWay = new Map<string, PendingRequest>();
   readonly #waiting = new Map<string, PendingRequest & { start(): void }>();
+  readonly #closing = new AbortController();
+  #current: Promise<Subscription>;
   #failure: unknown;
 
   /** `before`: the end of an inbox of the same name, which deletes the subscription. */
   constructor(cluster: Cluster, subscribe: Subscribe, topic: string, subscription: string, before: Promise<unknown>) {
     this.#cluster = cluster;
     // Shared, since an exclusive subscription would warn of the late replies that brokers skip.
-    this.opened = before.then(() =>
-      subscribe({ topic, subscription, name: subscription, create: { dispatch: "reliable" } }),
-    );
+    const { signal } = this.#closing;
+    const open = (name: string) =>
+      subscribe({ topic, subscription: name, name, create: { dispatch: "reliable" }, signal });
+    this.opened = before.then(() => open(subscription));
+    this.#current = this.opened;
+    this.#read(() => open(`${subscription}-${crypto.randomUUID().slice(0, 8)}`)).catch((error) => {
+      this.#failure = error;
+      for (const one of [...this.#waiting.values(), ...this.#underWay.values()]) {
+        one.fail(error);
+      }
+    });
+  }
+
+  /** Passes replies to their requests, and replaces a subscription that a failover may have stranded. */
+  async #read(openAnother: () => Promise<Subscription>): Promise<void> {
     const take = (reply: Message) => this.#underWay.get(reply.attributes[attribute.correlation] ?? "")?.answer(reply);
-    this.opened
-      .then(({ run }) => run(take))
-      .catch((error) => {
-        this.#failure = error;
-        for (const one of [...this.#waiting.values(), ...this.#underWay.values()]) {
-          one.fail(error);
+    for (;;) {
+      const subscription = await this.#current;
+      try {
+        await subscription.run(take);
+        return;
+      } catch (error) {
+        if (!detailsOf(error).isStranded || this.#closing.signal.aborted) {
+          throw error;
         }
-      });
+        void subscription.close();
+        this.#current = openAnother();
+      }
+    }
   }
 
   /** Gives what the request has to wait for before it is sent, if anything. */
@@ -64,7 +84,8 @@ export class ReplyInbox {
 
   /** Never rejects: without Danube 0.17 and the permission ManageTopic the subscription stays, as the manual says. */
   async close(): Promise<void> {
-    const opened = await this.opened.catch(() => {});
+    this.#closing.abort();
+    const opened = await this.#current.catch(() => {});
     if (opened) {
       await opened.close();
       await deleteSubscription(this.#cluster, opened, [opened]);

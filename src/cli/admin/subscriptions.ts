@@ -1,8 +1,9 @@
 import process from "node:process";
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
+import { isUnavailableFeature } from "../../cluster/ask-owner.ts";
 import { beginSubscription } from "../../consumer/begin-subscription.ts";
 import { adviceOf } from "../../consumer/diagnostics/explain.ts";
-import { keepsNothing } from "../../consumer/subscription-setup.ts";
+import { keepsNothing, unlessHeld } from "../../consumer/subscription-setup.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { getsAll, subscriptionTypes } from "../../protocol/subscription-type.ts";
 import { type Command, command, type Listed } from "../command.ts";
@@ -108,7 +109,9 @@ its consumers are not disturbed.
       }
       const created = await withNearAdmin({ ...values, adminTimeoutMs: values["timeout-ms"] }, async (admin) => {
         const missing = await partitionsWithout(admin, topic, subscription);
-        if (missing.length === 0) {
+        const doubtful = missing.length === 0 ? await partitionsInDoubt(admin, topic, subscription) : [];
+        const wanted = [...missing, ...doubtful];
+        if (wanted.length === 0) {
           return false;
         }
         if (!getsAll(type)) {
@@ -119,12 +122,12 @@ its consumers are not disturbed.
           const options = { topic, subscription, type };
           await beginSubscription(
             danube,
-            missing[0] === undefined ? options : { ...options, partitions: missing as number[] },
-          );
+            wanted[0] === undefined ? options : { ...options, partitions: wanted as number[] },
+          ).catch((error) => (doubtful.length > 0 ? unlessHeld(error) : Promise.reject(error)));
         } finally {
           await danube.close();
         }
-        return true;
+        return missing.length > 0;
       });
       const what = created ? `created, ${type}` : "is there already";
       console.log(values.json ? toJson({ subscription, topic, created }) : `${subscription} of ${topic}: ${what}`);
@@ -141,6 +144,28 @@ async function partitionsWithout(admin: Admin, topic: string, subscription: stri
   }
   const kept = await Promise.all(partitions.map((one) => admin.subscriptions.exists(one.topic, subscription)));
   return kept.flatMap((isKept, i) => (isKept ? [] : [partitions[i]?.topic === topic ? undefined : i]));
+}
+
+/**
+ * From 0.17 on, brokers also list a subscription that only has a failure policy, and keeps nothing. Returns the partitions
+ * where a consumer can make sure of it without receiving a message, and warns of the others.
+ */
+async function partitionsInDoubt(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
+  const [diagnoses, ranges] = await Promise.all([
+    admin.subscriptions.explain(topic, subscription),
+    admin.topics.timeRange(topic),
+  ]).catch((error) => (isUnavailableFeature(error) ? [[], []] : Promise.reject(error)));
+  return diagnoses.flatMap(({ topic: name, status, consumers, backlog }, i) => {
+    const last = ranges[i]?.last;
+    if (status === "unknown" || consumers > 0) {
+      return [];
+    }
+    if (last && backlog > last.offset) {
+      const fix = "if it only has a failure policy, it keeps no messages until its first consumer starts";
+      console.error(`danube: ${name} reports no cursor for ${subscription}: ${fix}`);
+    }
+    return last ? [] : [name === topic ? undefined : i];
+  });
 }
 
 /** Brokers that know no failure policies are of before 0.10. */

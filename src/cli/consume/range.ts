@@ -56,8 +56,11 @@ export interface RangeEnd {
   /** Told of each message. Gives whether it was the last one. */
   isLast(message: Message<unknown>): boolean;
   /** The last one may never come: it has expired, or another consumer has it. */
-  isCaughtUp(): Promise<boolean>;
+  isCaughtUp(quietMs: number): Promise<boolean>;
 }
+
+/** The backlog of an idle subscription never reaches 0 on Danube 0.17, and is unknown for a name with a slash. */
+const staleAfterMs = 10_000;
 
 type WithAdmin = <T>(work: (admin: Admin) => Promise<T>) => Promise<T>;
 type Wanted = { topic: string; subscription: string; partitions: number[] | undefined };
@@ -95,9 +98,16 @@ export async function prepareRange(
       }
       return ends.size === 0;
     },
-    async isCaughtUp() {
+    async isCaughtUp(quietMs) {
       const all = await withAdmin(({ subscriptions }) => subscriptions.explain(topic, subscription));
-      return all.every((one) => one.status === "caught_up" || !ends.has(one.topic));
+      const open = all.filter((one) => one.status !== "caught_up" && ends.has(one.topic));
+      if (open.length > 0 && quietMs >= staleAfterMs) {
+        const names = open.map((one) => one.topic).join(", ");
+        console.error(
+          `danube: no message for ${staleAfterMs / 1_000} s; the broker does not confirm the end of ${names}`,
+        );
+      }
+      return open.length === 0 || quietMs >= staleAfterMs;
     },
   };
   return untilEnd ? end : undefined;

@@ -85,7 +85,7 @@ async function* until(
       }
       if (end && Math.min(quietMs, now() - askedAt) >= askMs) {
         askedAt = now();
-        if (await end.isCaughtUp().catch(() => false)) {
+        if (await end.isCaughtUp(quietMs).catch(() => false)) {
           return stop();
         }
       }

@@ -1,3 +1,6 @@
+import { DanubeError } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
+
 /** What is kept for one request, or for one Durable Object. */
 export interface RequestContext<T> {
   readonly own: T;
@@ -9,8 +12,13 @@ export interface RequestContextsOptions<T> {
   /** Gives a function that tells whether it is called in the request that this is called in. */
   thisRequest(): () => boolean;
   make(): T;
-  /** Nothing is under way in it. */
-  isIdle(own: T): boolean;
+}
+
+/** What a request owns. */
+export interface RequestOwned {
+  isBusy(): boolean;
+  /** When its request last showed that it has not ended. */
+  aliveAt(): number;
 }
 
 export interface RequestContexts<T> {
@@ -21,35 +29,57 @@ export interface RequestContexts<T> {
 }
 
 /**
- * Workers do not tell when a request has ended, so that those which have done nothing for the longest time are let go. A request that goes on
- * all the same is only found anew: that costs it a connection.
+ * Workers do not tell when a request has ended, so the least recently used idle contexts are evicted. A request that
+ * continues gets a new one, which costs it a connection.
  */
 const maxIdle = 16;
-/** With messages under way; of these, too, some have ended, because their clients are gone. */
-const maxBusy = 256;
+/** A busy context is evicted only when its timers have not fired for this long: its request has ended. */
+const endedAfterMs = 60_000;
+/** Each has a connection and messages, and a Worker has 128 MB. */
+const maxContexts = 2_048;
 
 /** Keeps one of something for each request that is being served. */
-export function createRequestContexts<T>(options: RequestContextsOptions<T>): RequestContexts<T> {
-  const { thisRequest, make, isIdle } = options;
-  // The one that was used last comes first.
-  let contexts: RequestContext<T>[] = [];
+export function createRequestContexts<T extends RequestOwned>(options: RequestContextsOptions<T>): RequestContexts<T> {
+  const { thisRequest, make } = options;
+  /** When each was last used, the least recent first. */
+  const contexts = new Map<RequestContext<T>, number>();
 
   function find(likely?: RequestContext<T>): RequestContext<T> | undefined {
-    return likely?.isHere() ? likely : contexts.find(({ isHere }) => isHere());
+    // The request of an evicted context may have another one by now, with messages to flush.
+    if (likely && contexts.has(likely) && likely.isHere()) {
+      return likely;
+    }
+    return [...contexts.keys()].findLast(({ isHere }) => isHere());
+  }
+
+  /** Evicts two for each new one, so that their number falls again after a peak. */
+  function evictIdle(): void {
+    const target = Math.max(maxIdle - 1, contexts.size - 2);
+    for (const [context, usedAt] of contexts) {
+      if (contexts.size <= target) {
+        return;
+      }
+      if (now() - Math.max(usedAt, context.own.aliveAt()) >= endedAfterMs || !context.own.isBusy()) {
+        contexts.delete(context);
+      }
+    }
+  }
+
+  function create(): RequestContext<T> {
+    evictIdle();
+    if (contexts.size >= maxContexts) {
+      const message = `${maxContexts} requests of this Worker have unsent messages or open subscriptions; try again later`;
+      throw new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
+    }
+    return { isHere: thisRequest(), own: make() };
   }
 
   return {
     find,
     here(likely) {
-      const context = find(likely) ?? { isHere: thisRequest(), own: make() };
-      if (contexts[0] !== context) {
-        contexts = contexts.filter((other) => other !== context);
-        if (contexts.length >= maxIdle) {
-          const surplus = contexts.findLast(({ own }) => isIdle(own)) ?? contexts[maxBusy - 1];
-          contexts = contexts.filter((other) => other !== surplus);
-        }
-        contexts.unshift(context);
-      }
+      const context = find(likely) ?? create();
+      contexts.delete(context);
+      contexts.set(context, now());
       return context;
     },
   };

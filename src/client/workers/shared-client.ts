@@ -20,7 +20,7 @@ import { sharedProducer } from "./shared-producer.ts";
  */
 export function connectShared(argument: ConnectArgument, build: Build, thisRequest: () => () => boolean): Danube {
   const setup: ClientSetup = { ...createSetup(argument, build), knownProducers: createKnownProducers() };
-  const requests = createRequestContexts<Client>({ thisRequest, make: () => createClient(setup), isIdle });
+  const requests = createRequestContexts<Client>({ thisRequest, make: () => createClient(setup) });
   let state: DanubeStatus["state"] = "open";
 
   function currentRequest(likely?: RequestContext<Client>): RequestContext<Client> {
@@ -83,9 +83,4 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
     [Symbol.asyncDispose]: () => close(),
   };
   return setup.telemetry ? setup.telemetry.instrument(danube) : danube;
-}
-
-function isIdle({ danube }: Client): boolean {
-  const { producers, subscriptions } = danube.status();
-  return subscriptions.length === 0 && producers.every(({ queuedMessages }) => queuedMessages === 0);
 }

@@ -1,7 +1,10 @@
 import { closedError, withOutcome } from "../../errors.ts";
+import type { MessageId } from "../../producer/message.ts";
+import type { SendOptions } from "../../producer/options.ts";
 import { checkCloseOptions } from "../../producer/options.ts";
 import type { Producer } from "../../producer/producer.ts";
 import type { ProducerHandle } from "../../producer/producer-handle.ts";
+import { createWritable } from "../../producer/writable.ts";
 import type { Client } from "../create-client.ts";
 import type { RequestContext, RequestContexts } from "./request-contexts.ts";
 
@@ -41,17 +44,22 @@ export function sharedProducer<T>(
     await used()?.close(closeOptions);
   }
 
+  function send(payload: T, sendOptions?: SendOptions): Promise<MessageId> {
+    try {
+      return here().send(payload, sendOptions);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  const ready = async () => used()?.ready();
+  const flush = async () => used()?.flush();
   return {
-    send(payload, sendOptions) {
-      try {
-        return here().send(payload, sendOptions);
-      } catch (error) {
-        return Promise.reject(error);
-      }
-    },
-    ready: async () => used()?.ready(),
-    writable: (writableOptions) => here().writable(writableOptions),
-    flush: async () => used()?.flush(),
+    send,
+    ready,
+    // Not that of this request's producer, which is replaced if the request idles and its context is evicted.
+    writable: (writableOptions = {}) => createWritable({ send, ready, flush }, writableOptions),
+    flush,
     close,
     topic,
     name,

@@ -2,8 +2,6 @@
 
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { EventLog } from "../../events.ts";
-import { sleep } from "../../lib/sleep.ts";
-import { now } from "../../lib/time.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import type { Dispatcher } from "../dispatcher.ts";
 import type { OnTaken } from "../run.ts";
@@ -11,9 +9,6 @@ import type { RunOptions } from "../subscription.ts";
 
 /** So many messages without a key that wait while a handler is idle are no coincidence. */
 const fewWaiting = 4;
-/** Work in the background may take its time. */
-const leftOpenMs = 20_000;
-const lookEveryMs = 2_000;
 const askMs = 5_000;
 
 /** Another program may have created the topic, as non-reliable, which is the default of `createProducer`. */
@@ -23,23 +18,6 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
     const words = `${topic} exists and is not reliable, though "create" asks for that: what comes while nobody reads is lost`;
     const how = `delete it (danube topics delete ${topic}), and have its producers use dispatch: "reliable", too`;
     cluster.events.warn("TOPIC_NOT_RELIABLE", `${words}; ${how}`, { options: ["create"] });
-  }
-}
-
-/** A program with `ack: "manual"` may forget it in one branch. */
-export async function watchAcks<T>(dispatcher: Dispatcher<T>, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
-    await sleep(lookEveryMs, signal);
-    const { inFlight, host } = dispatcher;
-    const left = [...inFlight].filter(({ outcome, throughAt = now() }) => !outcome && now() - throughAt >= leftOpenMs);
-    for (const source of new Set(left.map(({ delivery }) => delivery.source))) {
-      const count = left.filter(({ delivery }) => delivery.source === source).length;
-      // The newest message may be acknowledged already, which brokers are told last.
-      if (count >= source.window() - 1 && source.isReliable()) {
-        const words = `${count} messages of ${source.topic} wait for message.ack(), and the broker sends few more, or none, until then`;
-        return host.events.warn("ACK_MISSING", `${words}; call ack() or nack() for each, also for those that you skip`);
-      }
-    }
   }
 }
 

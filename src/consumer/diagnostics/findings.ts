@@ -1,11 +1,12 @@
 import { now } from "../../lib/time.ts";
+import { errorMessage } from "../../lib/user-callbacks.ts";
 import type { Dispatcher } from "../dispatcher.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
 /** Something that keeps messages from a program, as the client sees it. */
 export interface Finding {
-  /** `"note"` means nothing for the health of a service. */
-  readonly level: "dead" | "unready" | "standby" | "note";
+  /** `health()` reports `"standby"` and `"degraded"` without failing, and omits `"note"`. */
+  readonly level: "dead" | "unready" | "degraded" | "standby" | "note";
   readonly text: string;
 }
 
@@ -30,6 +31,8 @@ export function findingsOf<T>(
   }
   if (dispatcher.isStopped()) {
     add("unready", "stop() or close() has ended the reading");
+  } else if (dispatcher.runFailure) {
+    add("unready", `run() has failed, and nothing reads it: ${errorMessage(dispatcher.runFailure.error)}`);
   } else if (!reader) {
     add("note", `no loop or run() reads it, and ${queue.size()} messages wait for one`);
   }

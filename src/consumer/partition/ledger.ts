@@ -1,6 +1,6 @@
 import { RecentSet } from "../../lib/recent-set.ts";
 import { now } from "../../lib/time.ts";
-import { readDeduplicationId } from "../../producer/deduplication-id.ts";
+import { readDeduplicationId, readGivenId } from "../../producer/deduplication-id.ts";
 import { type DeliveredMessage, idOf } from "../../wire/delivered-message.ts";
 import { type Delivery, type DeliverySource, offsetOf } from "../delivery.ts";
 
@@ -25,6 +25,7 @@ export interface LedgerListener {
 class Entry implements Delivery {
   readonly id: string;
   readonly sentId: string | undefined;
+  readonly givenId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
   sentAt: number = Number.NaN;
@@ -43,6 +44,7 @@ class Entry implements Delivery {
   constructor(id: string, message: DeliveredMessage, source: DeliverySource) {
     this.id = id;
     this.sentId = readDeduplicationId(message.attributes, message.publishTime);
+    this.givenId = readGivenId(message.attributes, source.topic, message.publishTime);
     this.message = message;
     this.source = source;
   }
@@ -75,6 +77,7 @@ export class Ledger implements DeliverySource {
   /** Acknowledged too late. Their copies may come after many other messages, so there is room for the largest window. */
   readonly #uncertain = new RecentSet<string>(10_000);
   #acknowledgedAt = Number.NEGATIVE_INFINITY;
+  #receivedAt = Number.NEGATIVE_INFINITY;
   #window = usualWindow;
   // Only reliable topics have offsets, which begin with 0: one message of that offset tells nothing, and two on one stream do.
   #highest = 0;
@@ -105,6 +108,7 @@ export class Ledger implements DeliverySource {
     this.#owedBytes += bytes;
     const isNew = !known && !entry.isHandled;
     if (isNew) {
+      this.#receivedAt = entry.sentAt;
       entry.bytes = bytes;
       this.#heldBytes += bytes;
     }
@@ -189,6 +193,11 @@ export class Ledger implements DeliverySource {
   isFirstDelivery(delivery: Delivery): boolean {
     const { isRefill, sentAt, message } = delivery as Entry;
     return isRefill || Math.abs(Date.now() - (now() - sentAt) - message.publishTime) < promptMs;
+  }
+
+  /** For how long no new message was received, and none acknowledged. */
+  quietMs(): number {
+    return now() - Math.max(this.#receivedAt, this.#acknowledgedAt);
   }
 
   isBehind(): boolean {

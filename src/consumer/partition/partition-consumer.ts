@@ -12,11 +12,12 @@ import { brokerUrlOf, targetKey } from "../../cluster/connection-pool.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { hasConnectedConsumer } from "../../protocol/connected-consumers.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
+import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { knowsKeyShared } from "../../protocol/key-shared.ts";
 import { hasSubscription } from "../../protocol/known-subscription.ts";
 import { knowsExtendVisibility } from "../../protocol/knows-extend-visibility.ts";
+import { hasConnectedConsumer, positionOf } from "../../protocol/subscription-queries.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
@@ -46,7 +47,7 @@ class BrokerDriver implements Driver {
     this.events = cluster.events;
     this.#cluster = cluster;
     this.#stopNeeding = cluster.ownership.need(options.topicName);
-    this.session = new Session(options, this, rulesFor(options.type));
+    this.session = new Session(options, this, rulesFor(options.type, options.isDisposable));
   }
 
   atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal) {
@@ -105,12 +106,24 @@ class BrokerDriver implements Driver {
     return hasConnectedConsumer(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
   }
 
-  async knows({ target }: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
+  isLoaded({ target }: Owner, signal: AbortSignal) {
     const { topicName, subscription } = this.session.options;
-    const { brokers } = this.#cluster;
+    return hasSubscription(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
+  }
+
+  async isReliable({ target }: Owner, signal: AbortSignal) {
+    return !(await isNonReliable(this.#cluster.brokers, target, this.session.options.topicName, this.#limits(signal)));
+  }
+
+  position({ target }: Owner, signal: AbortSignal) {
+    const { topicName, subscription } = this.session.options;
+    return positionOf(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
+  }
+
+  async knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
     return call === "Nack"
-      ? (await hasSubscription(brokers, target, topicName, subscription, this.#limits(signal))) !== undefined
-      : knowsExtendVisibility(brokers, target, this.#limits(signal));
+      ? (await this.isLoaded(owner, signal)) !== undefined
+      : knowsExtendVisibility(this.#cluster.brokers, owner.target, this.#limits(signal));
   }
 
   extend({ target }: Owner, message: DeliveredMessage, ms: number, { signal, timeoutMs }: Partial<CallOptions>) {

@@ -24,12 +24,22 @@ export interface PartitionConsumer {
   status(): SubscribedPartition;
   /** Whether the broker sends no more until something is acknowledged, as far as is known. */
   isFull(): boolean;
+  /** The messages that fill the window, if it has not moved for `ms`. Otherwise none. */
+  blockingFor(ms: number): Delivery[];
+  /** What a known issue of brokers may have done to it. */
+  suspicions(): Suspicion[];
   /** Resolves when the broker has answered the acknowledgements. */
   flush(): Promise<void>;
   /** The program stops reading, until `resumed` is aborted. Resolves when no further message is worth waiting for. Never rejects. */
   leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
   /** Ends the stream. The next consumer gets the messages that were not acknowledged. */
   close(): Promise<void>;
+}
+
+/** A stall or a loss that the client cannot be sure of. */
+export interface Suspicion {
+  readonly code: "SUBSCRIPTION_SUSPECT" | "BACKLOG_SUSPECT";
+  readonly message: string;
 }
 
 export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partition"> {
@@ -40,6 +50,8 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   name: string;
   /** No other consumer subscribes under this name. */
   isNameUnique?: boolean;
+  /** Its owner replaces the subscription with a new one if it fails with `isStranded`. */
+  isDisposable?: boolean | undefined;
   keys?: readonly string[] | undefined;
   /** Has the consumers of one name in a client open their streams one after the other. */
   lock: KeyedLock;
@@ -80,6 +92,11 @@ export interface Driver extends JoinCalls {
   isAlive(consumer: ConsumerRef, signal: AbortSignal): Promise<boolean>;
   /** Whether any consumer of the subscription has a stream; `undefined` where the broker does not tell this client. */
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
+  /** Whether the owner has had a consumer of the subscription since it loaded the topic; `undefined` before 0.10. */
+  isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
+  isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
+  /** The offset of the next message, and the backlog; `undefined` where the broker does not tell this client. */
+  position(owner: Owner, signal: AbortSignal): Promise<{ end: number; backlog: number | undefined } | undefined>;
   /** Whether the broker has the call: Nack came with 0.10, ExtendVisibility with 0.17. */
   knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
   extend(owner: Owner, message: DeliveredMessage, ms: number, limits: Partial<CallOptions>): Promise<LeaseAnswer>;

@@ -11,7 +11,7 @@ import type { Delivery } from "../delivery.ts";
 import type { SubscribedPartition } from "../subscription.ts";
 import { type ConsumerRef, type ConsumerStream, endedMs, type StreamEnd } from "./consumer-stream.ts";
 import { giveBack } from "./give-back.ts";
-import type { Driver, JoinCalls, PartitionConsumer, PartitionOptions, SessionView } from "./ports.ts";
+import type { Driver, JoinCalls, PartitionConsumer, PartitionOptions, SessionView, Suspicion } from "./ports.ts";
 import type { Rule } from "./rules/rule.ts";
 import { createMessages } from "./session-messages.ts";
 import { type Contest, onceSettled, standBy } from "./standby.ts";
@@ -69,6 +69,16 @@ export class Session implements PartitionConsumer, SessionView {
 
   isFull(): boolean {
     return this.messages !== undefined && this.messages.ledger.open.size >= this.messages.ledger.window();
+  }
+
+  blockingFor(ms: number): Delivery[] {
+    const ledger = this.messages?.ledger;
+    const isBlocked = this.#state === "attached" && ledger?.isReliable() && this.isFull() && ledger.quietMs() >= ms;
+    return ledger && isBlocked ? [...ledger.open.values()] : [];
+  }
+
+  suspicions(): Suspicion[] {
+    return this.#state === "attached" ? this.#rules.flatMap((rule) => rule.suspicion ?? []) : [];
   }
 
   async flush(): Promise<void> {
@@ -201,8 +211,12 @@ export class Session implements PartitionConsumer, SessionView {
   /** Subscribes at the owner of the topic, and opens the stream. */
   #attach(signal: AbortSignal): Promise<ConsumerStream> {
     const attach = (calls: JoinCalls, signal: AbortSignal) => {
-      const join = (owner: Owner) =>
-        this.#named(signal, async (name) => calls.receive(await calls.subscribe(owner, name, signal), this, signal));
+      const join = async (owner: Owner) => {
+        await this.#rules.find((rule) => rule.beforeSubscribe)?.beforeSubscribe?.(this, owner, signal);
+        return this.#named(signal, async (name) =>
+          calls.receive(await calls.subscribe(owner, name, signal), this, signal),
+        );
+      };
       return this.driver.atOwner(join, signal);
     };
     return this.#rules.find((rule) => rule.attach)?.attach?.(this, attach, signal) ?? attach(this.driver, signal);

@@ -47,9 +47,9 @@ export async function standBy(driver: Driver, contest: Contest): Promise<boolean
   if (answer === "none" || !((await isKnown()) || contest.isStandby)) {
     return false;
   }
-  await (answer === undefined
-    ? claim(driver, contest, isKnown)
-    : watch(contest, () => isConnected().catch(() => false)));
+  // Without an answer, the other consumer may still be there: only a broker that no longer knows ours ends the wait.
+  const isOpen = async () => (await isConnected().catch(() => undefined)) ?? (await isKnown());
+  await (answer === undefined ? claim(driver, contest, isKnown) : watch(contest, isOpen));
   return true;
 }
 

@@ -1,5 +1,6 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { isDanubeError } from "../../errors.ts";
+import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { getsAll } from "../../protocol/subscription-type.ts";
@@ -13,12 +14,15 @@ export interface Probed {
   hasCome(id: string): boolean;
   /** For how long it could have got a message, and has not. */
   quietMs(): number;
+  /** Resolves when the broker has everything that the consumer has sent. Rejects if the broker is unreachable. */
+  sync(): Promise<unknown>;
   /** It gets nothing. The probe stays until this resolves. `missing`: the messages that only the probe has got. */
   onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
 /** How long the messages of one subscription may come later than those of another one. */
 const lateMs = 2_000;
+const confirmMs = 1_000;
 const lookMs = 250;
 /** After so many messages that came on both, the subscription works. */
 const enough = 50;
@@ -39,6 +43,8 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
   const name = `${prefix}${crypto.randomUUID()}`;
   let unseen: Delivery[] = [];
   let seen = 0;
+  /** Messages that did not fit into memory while the probed subscription was quiet. */
+  let discarded = 0;
 
   function missing(): Delivery[] {
     const left = unseen.filter(({ id }) => !probed.hasCome(id));
@@ -49,7 +55,26 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
       return bytes > maxKeptBytes;
     });
     unseen = left.slice(tooOld + 1).slice(-maxKept);
+    const quietSince = now() - probed.quietMs();
+    discarded += left.slice(0, left.length - unseen.length).filter(({ sentAt }) => sentAt >= quietSince).length;
     return unseen;
+  }
+
+  function seemsStalled(): boolean {
+    const quietSince = now() - probed.quietMs();
+    const alone = missing().filter(({ sentAt }) => sentAt >= quietSince);
+    const isEnough = getsAll(options.type) || alone.length >= fewestOfShared;
+    return alone[0] !== undefined && now() - alone[0].sentAt >= lateMs && isEnough;
+  }
+
+  /** A repair deletes the backlog, and a connection that was frozen looks like a stall too. */
+  async function isConfirmed(): Promise<boolean> {
+    const isSynced = await unlessAborted(probed.sync(), signal).then(
+      () => true,
+      () => false,
+    );
+    await sleep(confirmMs, signal);
+    return isSynced && !signal.aborted && seemsStalled();
   }
 
   function onDelivery(delivery: Delivery): void {
@@ -68,10 +93,13 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
   try {
     await consumer.open(signal);
     while (!signal.aborted && seen < enough) {
-      const quietSince = now() - probed.quietMs();
-      const alone = missing().filter(({ sentAt }) => sentAt >= quietSince);
-      if (alone[0] && now() - alone[0].sentAt >= lateMs && (getsAll(options.type) || alone.length >= fewestOfShared)) {
-        return await probed.onStalled(missing);
+      if (seemsStalled() && (await isConfirmed())) {
+        await probed.onStalled(missing);
+        if (discarded > 0) {
+          const problem = `${topicName}: the subscription ${options.subscription} has missed ${discarded} messages`;
+          cluster.events.warn("MESSAGES_MISSED", `${problem}; its repair keeps ${maxKept} messages or 16 MiB at most`);
+        }
+        return;
       }
       await sleep(lookMs, signal);
     }

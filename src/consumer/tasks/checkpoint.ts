@@ -6,9 +6,11 @@ import { withinTime } from "../../cluster/within-time.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { fromBase64, toBase64 } from "../../lib/base64.ts";
+import { setNewest } from "../../lib/bounded-map.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
+import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, offsetOf, publicId } from "../delivery.ts";
 import { bytesOf, type Contents, contentsOf } from "./contents.ts";
@@ -22,7 +24,7 @@ const lookMs = 50;
 /** The checkpoints that no broker keeps, the oldest first, for subscriptions that this process opens later. */
 const inProcess = new Map<string, string>();
 const maxInProcess = 1_000;
-const keyOf = ({ id, source }: Delivery) => `${source.subscription} ${id}`;
+const keyOf = ({ id, source }: Delivery) => `${epochOf(source.topic, source.subscription)} ${id}`;
 
 export function checkpointOf(delivery: Delivery): Contents | undefined {
   const text =
@@ -97,9 +99,7 @@ export function createCheckpoints({
     if (!isKept) {
       const words = "checkpoints last as long as this process: only reliable topics of Danube 0.17 and later keep them";
       cluster.events.warn("CHECKPOINT_NOT_KEPT", words);
-      if (inProcess.set(key, text).size > maxInProcess) {
-        inProcess.delete(inProcess.keys().next().value as string);
-      }
+      setNewest(inProcess, key, text, maxInProcess);
     }
   };
 }

@@ -1,7 +1,6 @@
 import { DanubeError } from "../../errors.ts";
 import { checkOptions } from "../../lib/check.ts";
-import { isError } from "../../lib/cross-realm.ts";
-import { errorText } from "../../lib/user-callbacks.ts";
+import { errorMessage } from "../../lib/user-callbacks.ts";
 import { checkSendOptions } from "../../producer/options.ts";
 import type { CreateProducer, Producer } from "../../producer/producer.ts";
 import { encode, prepare } from "../../schema/encode.ts";
@@ -57,9 +56,7 @@ export class Replies {
     if (!(attribute.acceptsError in request.message.attributes) || this.#answered.has(request)) {
       return false;
     }
-    const words = String(isError(error) ? error.message : errorText(error))
-      .slice(0, maxErrorLength)
-      .toWellFormed();
+    const words = errorMessage(error).slice(0, maxErrorLength).toWellFormed();
     // The span of the handler is over.
     const { traceparent } = request.message.attributes;
     return this.send(request, "", {

@@ -19,7 +19,7 @@ const crashed = {
   status: Code.Canceled,
   words: "…",
   error: { code: "UNAVAILABLE", outcome: "unknown" },
-  recovery: "few",
+  recovery: "time",
 } as const;
 
 const noBuffer = "it needs a write buffer (Valkey)";

@@ -25,7 +25,7 @@ const judge = (call: AnyCall, reason: unknown, about = topic): Verdict =>
 const status = (code: Code, message: string) => new CallFailure("status", message, { status: code });
 
 describe("what brokers answer, in other spellings too", () => {
-  const actions = { none: ["fail", "ask"], few: ["again"], time: ["locate", "repeat"] } as const;
+  const actions = { none: ["fail", "ask"], few: ["again"], time: ["locate", "repeat", "outlast"] } as const;
   // The rest is no failure, or one that the caller is not told of: cluster/lookup.ts.
   const judged = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
 
@@ -73,13 +73,29 @@ describe("other calls, and words that may stand alone", () => {
 });
 
 describe("no answer: a failure on the way", () => {
+  test("a reset is outlasted by producers and consumers, and repeated a few times by the registry", () => {
+    const actionOf = (call: AnyCall) => judge(call, new CallFailure("reset", "RST_STREAM")).action;
+    const calls = [
+      "TopicLookup",
+      "CreateProducer",
+      "SendMessage",
+      "Subscribe",
+      "ReceiveMessages",
+      "GetSchema",
+    ] as const;
+    expect(calls.map(actionOf)).toEqual(["outlast", "outlast", "outlast", "locate", "locate", "again"]);
+    expect(judge("SendMessage", new CallFailure("reset", "")).error).toMatchObject({
+      code: "UNAVAILABLE",
+      outcome: "unknown",
+    });
+  });
+
   // The outcome is that of a message. The text of the failure has no effect.
   test.each<[FailureKind, ErrorDetails, DanubeErrorCode, Action, SendOutcome]>([
     ["unreachable", {}, "UNAVAILABLE", "locate", "not-sent"],
     ["silent", {}, "UNAVAILABLE", "locate", "unknown"],
     ["refused", {}, "UNAVAILABLE", "repeat", "not-sent"],
     ["lost", {}, "UNAVAILABLE", "locate", "unknown"],
-    ["reset", {}, "UNAVAILABLE", "again", "unknown"],
     ["reset", { resetCode: 12 }, "PERMISSION_DENIED", "fail", "unknown"],
     ["deadline", {}, "TIMEOUT", "locate", "unknown"],
     ["aborted", {}, "CANCELED", "fail", "unknown"],

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { createStallMonitor } from "../../../src/cluster/stall-monitor.ts";
 import { createDeadLetters } from "../../../src/consumer/dead-letters.ts";
-import { watchAcks } from "../../../src/consumer/diagnostics/advice.ts";
+import { stallsOf } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
 import { connect, type Message, type RunOptions, type SubscribeOptions } from "../../../src/entries/main.ts";
 import { createEventLog } from "../../../src/events.ts";
@@ -146,8 +147,8 @@ describe("in time", () => {
   ])("ACK_MISSING, once, for a program that %s", async (_, ackAfterMs, count, warnings) => {
     vi.useFakeTimers();
     const { dispatcher, partition, events } = readingTrial({ isManual: true });
-    const closing = new AbortController();
-    void watchAcks(dispatcher, closing.signal);
+    const monitor = createStallMonitor(dispatcher.host.events);
+    monitor.watch({ stalls: () => stallsOf(dispatcher, [], { topic, subscription: "s" }) });
     const rounds = Number.isFinite(ackAfterMs) ? 3 : 1;
     for (let offset = 0; offset < rounds * count; offset += count) {
       for (let i = 0; i < count; i++) {
@@ -159,7 +160,7 @@ describe("in time", () => {
       }
       await vi.advanceTimersByTimeAsync(30_000);
     }
-    closing.abort();
+    monitor.close();
     expect(events).toMatchObject(Array(warnings).fill({ code: "ACK_MISSING" }));
     expect(vi.getTimerCount()).toBe(0);
   });

@@ -17,12 +17,12 @@ test("no reader, no messages, and then a handler that is stuck", async () => {
   void orders.run(() => new Promise(() => {}));
   await told(orders).toMatch(/waits for messages.*"from".*no backlog/s);
   await Promise.all(numbered(25).map((text) => broker.publish(topic, text)));
-  await told(orders).toMatch(/has had message .* 9 others.*window .* is full.*backlog of 25/s);
+  await told(orders).toMatch(/has had message .* 9 others.*window .* is full.*backlog of up to 25/s);
   expect((await orders.explain()).partitions).toMatchObject([{ broker: { backlog: 25, open: 10, consumers: 1 } }]);
   expect(danube.health()).toEqual(well);
   await expect.poll(() => danube.health({ stuckAfterMs: 50 })).toMatchObject({ ready: false, live: false });
   const { stdout } = await run(["subscriptions", "explain", topic, "billing"], "", { DANUBE_URL: broker.adminUrl });
-  expect(stdout).toMatch(/backlog of 25.*the broker: /s);
+  expect(stdout).toMatch(/backlog of up to 25.*the broker: /s);
 });
 
 test.each([

@@ -66,13 +66,67 @@ test.each(["SeekSubscription", "Subscribe"] as const)("a start that fails at %s 
   expect(await texts(await danube.subscribe(late), 2)).toEqual(numbered(2));
 });
 
-test("neither a failure policy nor a longer name is the subscription", async () => {
-  const { danube, admin } = await filled(1);
-  await admin.subscriptions.setFailurePolicy(topic, "late", {});
-  await danube.subscribe({ topic, subscription: "team/one" });
-  for (const subscription of ["late", "team"]) {
-    expect(await texts(await danube.subscribe({ ...late, subscription }), 1)).toEqual(numbered(1));
+test.each(["0.17", "0.19"] as const)(
+  "on %s, only a subscription that is certainly new is moved",
+  async (generation) => {
+    const { danube, admin, broker } = await filled(3, { generation });
+    await danube.subscribe({ topic, subscription: "team/one" });
+    expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numbered(3));
+    expect(warningsOf(danube)).toEqual([]);
+
+    await admin.subscriptions.seek(topic, "sought", 2);
+    expect(await texts(await danube.subscribe({ ...late, subscription: "sought" }), 1)).toEqual(numbered(1, 2));
+    // After a restart, a subscription with a backlog looks the same.
+    await admin.subscriptions.setFailurePolicy(topic, "late", {});
+    await danube.subscribe(late);
+    expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, ["FROM_IGNORED", "FROM_IGNORED"]]);
+  },
+);
+
+test.each(["beginning", new Date()] as const)("from %s keeps the backlog after a restart", async (from) => {
+  const { danube, admin, broker } = await filled(2);
+  const first = await danube.subscribe(late);
+  await texts(first, 1);
+  await first.close();
+  await broker.restart(0);
+  expect(await admin.subscriptions.exists(topic, "late")).toBe(true);
+  expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numbered(1, 1));
+});
+
+describe("with storage that is too slow for the broker's search", () => {
+  async function slow() {
+    const all = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
+    const from = new Date(Date.now() - 1_000);
+    // The search reads pages of a thousand, and the second one is cold.
+    const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 60_000);
+    for (const text of numbered(1_000, 5)) {
+      await all.broker.publish(topic, text);
+    }
+    clock.mockRestore();
+    await all.broker.publish(topic, "new 1");
+    await all.broker.publish(topic, "new 2");
+    return { ...all, from };
   }
+
+  test("from a time finds its message", async () => {
+    const { danube, broker, from } = await slow();
+    expect(await texts(await danube.subscribe({ ...late, from }), 2)).toEqual(["new 1", "new 2"]);
+    expect(broker.calls("PeekMessages")).toBeGreaterThan(0);
+  });
+
+  test("a search that fails is an error, and skips nothing", async () => {
+    const { danube, broker, from } = await slow();
+    broker.fault({ rpc: "PeekMessages", ...denied });
+    await expect(danube.subscribe({ ...late, from })).rejects.toMatchObject(failure("UNAVAILABLE", /at the beginning/));
+    expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numbered(1));
+  });
+
+  test("peek and timeRange read again", async () => {
+    const { admin } = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
+    expect((await admin.topics.peek(topic, { from: 1 })).map(({ text }) => text())).toEqual(numbered(4, 1));
+    const [range] = await admin.topics.timeRange(topic);
+    expect(range?.first?.publishedAt).toEqual(range?.last?.publishedAt);
+  });
 });
 
 test.each([

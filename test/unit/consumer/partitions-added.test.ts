@@ -1,6 +1,8 @@
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
+import { numbered } from "../../contract/consumers/gather.ts";
+import { denied, texts, warningsOf, world } from "../support/world.ts";
 
 // Partitions are looked for once a minute, which is half a second here.
 vi.mock("../../../src/lib/sleep.ts", async (original) => {
@@ -24,4 +26,56 @@ test("partitions that are added later are read, also when the first attempt fail
   const seen = new Set<number | undefined>();
   await subscription.run(({ partition }) => seen.add(partition), { limit: 4, forMs: 20_000 });
   expect(seen).toEqual(new Set([0, 1, 2, 3]));
+});
+
+describe("the messages of new partitions", () => {
+  const topic = "/default/orders";
+  const grown = { topic, partitions: 4, grow: true };
+
+  test.each(["0.17", "0.19"] as const)("reach running and stopped subscriptions on %s", async (generation) => {
+    const { danube, broker, admin } = await world({ generation, faults: generation, brokers: 3 });
+    await broker.createTopic(topic, { partitions: 2 });
+    await admin.subscriptions.setFailurePolicy(topic, "stopped", { ackTimeoutMs: 77_000 });
+    const stopped = { topic, subscription: "stopped", type: "exclusive" } as const;
+    await (await danube.subscribe(stopped)).close();
+    const running = await danube.subscribe({ topic, subscription: "running", temporary: true });
+    const { send } = await danube.createProducer(grown);
+    await Promise.all(numbered(40).map((text) => send(text)));
+    for (const subscription of [running, await danube.subscribe(stopped)]) {
+      expect((await texts(subscription, 40)).sort()).toEqual(numbered(40).sort());
+    }
+    expect(await admin.subscriptions.failurePolicy(`${topic}-part-3`, "stopped")).toMatchObject({
+      ackTimeoutMs: 77_000,
+    });
+    await running.close();
+    expect([await admin.subscriptions.list(topic), warningsOf(danube)]).toEqual([["stopped"], []]);
+  });
+
+  test("reach a running subscription if another client has added them", async () => {
+    const { danube, broker } = await world();
+    await broker.createTopic(topic, { partitions: 2 });
+    const orders = await danube.subscribe({ topic, subscription: "billing" });
+    await broker.createTopic(`${topic}-part-2`);
+    await broker.publish(`${topic}-part-2`, "early");
+    expect(await texts(orders, 1)).toEqual(["early"]);
+  });
+
+  test.each([
+    ["an old broker", "0.15", "reliable", "billing", /its subscriptions may miss.*0\.17/],
+    ["an old broker, with admin", "0.15", "reliable", "billing", /the subscriptions billing may miss/],
+    ["no permission", "0.19", "reliable", "billing", /ManageTopic/],
+    ["a name with a slash", "0.19", "reliable", "shop/billing", /shop\/…/],
+    ["a non-reliable topic", "0.19", "non-reliable", "billing", /within a minute/],
+  ] as const)("are warned of before the first send: %s", async (why, generation, dispatch, subscription, words) => {
+    const { danube, broker, admin } = await world({ generation });
+    await broker.createTopic(topic, { partitions: 2, dispatch });
+    await (await danube.subscribe({ topic, subscription })).close();
+    if (why === "no permission") {
+      broker.fault({ rpc: "ListSubscriptions", ...denied });
+    }
+    await danube.createProducer({ ...grown, admin: why.includes("admin") ? admin : undefined });
+    expect(danube.status().warnings).toMatchObject([
+      { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(words) },
+    ]);
+  });
 });

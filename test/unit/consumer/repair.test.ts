@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { type Admin, connectAdmin } from "../../../src/entries/admin.ts";
 import { connect, type Danube, type DanubeEvent, type SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
@@ -239,4 +239,97 @@ test.each([
 ])("%j is refused", async (options, words) => {
   const { danube } = await start();
   await expect(danube.subscribe({ ...names, ...(options as object) })).rejects.toThrow(words);
+});
+
+describe("with a cursor beyond the log", () => {
+  /** The owner dies after the cursor was stored at 100. Returns a function that publishes without waiting. */
+  async function strand({ broker, danube }: Trial): Promise<(text: string) => void> {
+    const subscription = await danube.subscribe({ ...names, type: "exclusive" });
+    const running = subscription.run(() => {}, { limit: 100 });
+    for (let i = 0; i < 100; i++) {
+      await broker.publish(topic, "earlier");
+    }
+    await running;
+    await subscription.close();
+    await broker.moveTopic(topic, 1);
+    await expect.poll(() => broker.topics()[0]?.servedBy).toEqual([1]);
+    await broker.restart(1);
+    return (text) => void broker.publish(topic, text);
+  }
+
+  test("a subscription that already blocks its topic is recreated before it is subscribed", patience, async () => {
+    const trial = await start({ faults: "0.15.1" });
+    const { danube, admin, broker, events } = trial;
+    const publish = await strand(trial);
+    const withoutAdmin = await danube.subscribe({ ...names, type: "exclusive" });
+    Array.from({ length: 40 }, () => publish("lost"));
+    await withoutAdmin.close();
+    const texts = await read(danube, { admin, type: "exclusive" });
+    await broker.publish(topic, "new");
+    await expect.poll(() => texts).toEqual(["new"]);
+    expect(repaired(events)).toHaveLength(1);
+  });
+
+  test("a repair that cannot hold what was published meanwhile says how much is missed", patience, async () => {
+    const trial = await start({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
+    const { danube, admin, broker } = trial;
+    await strand(trial);
+    const texts = await read(danube, { admin, type: "exclusive" });
+    await expect.poll(() => witnesses(admin)).toHaveLength(1);
+    for (let i = 0; i < 17; i++) {
+      await broker.publish(topic, String(i).padEnd(1024 * 1024));
+    }
+    const missed = { code: "MESSAGES_MISSED", message: expect.stringContaining("has missed 1 messages") };
+    await expect.poll(() => danube.status().warnings, { timeout: 20_000 }).toMatchObject([missed]);
+    expect(texts.map(Number)).toEqual(Array.from({ length: 16 }, (_, i) => i + 1));
+  });
+
+  test("it is repaired when the admin API comes back", patience, async () => {
+    const trial = await start({ faults: "0.15.1" });
+    const { danube, admin, broker } = trial;
+    const publish = await strand(trial);
+    const endOutage = broker.fault({ rpc: "GetSubscriptionFailurePolicy", code: 8, message: "busy", times: 1_000 });
+    const texts = await read(danube, { admin, type: "exclusive" });
+    endOutage();
+    await expect.poll(() => witnesses(admin), { timeout: 20_000 }).toHaveLength(1);
+    publish("new");
+    await expect.poll(() => texts, { timeout: 20_000 }).toEqual(["new"]);
+  });
+});
+
+test("a subscription whose acknowledgements are delayed is not recreated", patience, async () => {
+  const { danube, admin, broker, events } = await start();
+  const texts = await read(danube, { admin, type: "exclusive" });
+  await expect.poll(() => witnesses(admin)).toHaveLength(1);
+  const held = await danube.subscribe({ topic, subscription: "held", type: "exclusive", admin });
+  await expect.poll(async () => (await admin.subscriptions.list(topic)).length).toBe(4);
+  for (let i = 0; i < 10; i++) {
+    await broker.publish(topic, "first");
+  }
+  await broker.acknowledged(topic, "billing");
+  await expect.poll(() => held.status().received).toBe(10);
+  await new Promise((resolve) => setTimeout(resolve, 300));
+  broker.fault({ rpc: "Ack", delayMs: 4_000, times: 10 });
+  const running = held.run(() => {}, { limit: 11 });
+  await expect.poll(() => held.status().handled).toBe(10);
+  await new Promise((resolve) => setTimeout(resolve, 100));
+  await broker.publish(topic, "next");
+  await running;
+  expect([texts.length, repaired(events)]).toEqual([11, []]);
+});
+
+test("a resumed subscription that stops after its first probe is repaired", { timeout: 60_000 }, async () => {
+  const { danube, admin, broker, events } = await start({ faults: ["resumed-subscription-stops"] });
+  const texts = await read(danube, { admin, type: "exclusive" });
+  await broker.moveTopic(topic, 1);
+  await expect.poll(() => events.filter(({ type }) => type === "attached"), { timeout: 10_000 }).toHaveLength(2);
+  for (let i = 0; i < 200; i++) {
+    await broker.publish(topic, "one by one");
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+  await Promise.all([broker.publish(topic, "together"), broker.publish(topic, "together")]);
+  const publishing = setInterval(() => broker.publish(topic, "later"), 200);
+  onTestFinished(() => clearInterval(publishing));
+  await expect.poll(() => texts, { timeout: 30_000 }).toContain("later");
+  expect(repaired(events)).toHaveLength(1);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { denied, world } from "../support/world.ts";
+import { denied, failure, texts, world } from "../support/world.ts";
 
 const topic = "/default/news";
 const page = { topic, subscription: "page", temporary: true, create: { dispatch: "reliable", partitions: 3 } } as const;
@@ -24,4 +24,18 @@ test.each([
   await (await danube.subscribe(page)).close();
   const message = expect.stringMatching(`${why}.*unsubscribe ${topic} page`);
   expect(danube.status().warnings).toMatchObject([{ code: "SUBSCRIPTION_LEFT", message }]);
+});
+
+test.each([
+  ["0.19", "billing", false],
+  ["0.19", "shop/billing", false],
+  ["0.15", "billing", true],
+] as const)("on %s, keeps %s, which it did not create (admin: %s)", async (generation, subscription, hasAdmin) => {
+  const { danube, broker, admin } = await world({ generation });
+  const durable = { topic: "/default/durable", subscription };
+  await (await danube.subscribe({ ...durable, create: { dispatch: "reliable" } })).close();
+  await broker.publish(durable.topic, "order");
+  await (await danube.subscribe({ ...durable, temporary: true, admin: hasAdmin ? admin : undefined })).close();
+  expect(danube.status().warnings).toMatchObject([failure("SUBSCRIPTION_LEFT", /existed before/)]);
+  expect(await texts(await danube.subscribe(durable), 1)).toEqual(["order"]);
 });

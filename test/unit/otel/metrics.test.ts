@@ -1,8 +1,9 @@
 import * as api from "@opentelemetry/api";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connect, type Danube } from "../../../src/entries/main.ts";
 import { openTelemetry } from "../../../src/entries/otel.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+import { ClientReadings } from "../../../src/otel/readings.ts";
 import { startSdk } from "./sdk.ts";
 
 const sdk = startSdk();
@@ -87,4 +88,27 @@ test("clients of a program are added up, and what they have counted stays when t
     [`messaging_danube_subscription_set_aside_messages_total${labels}`]: 2,
     [partitions("attached")]: 0,
   });
+});
+
+test("the age of a message is recorded at its first attempt", async () => {
+  const topic = "/default/lagging";
+  const orders = await newClient().subscribe({ topic, subscription, create: { dispatch: "reliable" } });
+  const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 600_000);
+  await broker.publish(topic, "old");
+  clock.mockRestore();
+  await orders.run(({ attempt }) => attempt === 1 && Promise.reject(new Error("once")), { limit: 1 });
+  const metrics = Object.entries(await sdk.metrics(topic));
+  const age = (part: string) => metrics.find(([name]) => name.includes(`message_age_${part}`))?.[1];
+  expect([age("count"), age("sum")]).toEqual([1, expect.closeTo(600, -2)]);
+});
+
+test("a stall counts 1 while it lasts, and then 0", () => {
+  const stall = { code: "RUN_FAILED", topic: "/default/orders", subscription, message: "" };
+  const stalls = [stall];
+  const readings = new ClientReadings({ status: () => ({ counters: {}, stalls }) } as unknown as Danube);
+  const read = () => readings.read().filter(({ name }) => name === "stalls");
+  const attributes = expect.objectContaining({ "messaging.danube.stall.code": "RUN_FAILED" });
+  expect(read()).toContainEqual({ name: "stalls", value: 1, attributes });
+  stalls.pop();
+  expect(read()).toEqual([{ name: "stalls", value: 0, attributes }]);
 });

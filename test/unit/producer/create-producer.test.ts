@@ -106,6 +106,8 @@ describe("send", () => {
     await vi.advanceTimersByTimeAsync(1_000);
     expect(first.value).toMatchObject({ code: "TIMEOUT", outcome: "unknown", retryable: true });
     expect(second.value).toMatchObject({ code: "TIMEOUT", outcome: "not-sent" });
+    // The partition is watched for a stall a little longer.
+    await vi.advanceTimersByTimeAsync(11_000);
     expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
   });
 

@@ -3,6 +3,7 @@ import { connectAdmin } from "../../../src/entries/admin.ts";
 import { type ConnectOptions, connect, type DanubeEvent, type ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
+import { texts as nextTexts, world } from "../support/world.ts";
 
 // Producers that come before the consumers of a reliable topic.
 
@@ -156,7 +157,7 @@ test("a partition that is added gets the subscriptions of the others", async () 
   await send("a");
   const orders = await danube.subscribe({ topic, subscription: "billing" });
   expect((await orders.run(() => {}, { limit: 1, forMs: 10_000 })).handled).toBe(1);
-  expect(warnings()).toEqual([]);
+  expect(warnings()).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING: .*any other subscription/)]);
 });
 
 test("brokers that answer late", async () => {
@@ -332,5 +333,17 @@ test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(nex
     await broker.createTopic(topic);
     await client(broker, options).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
     expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
+  },
+);
+
+test.each(["0.17", "0.19"] as const)(
+  "on %s, a subscription that has only a failure policy is created",
+  async (generation) => {
+    const { danube, broker, admin } = await world({ generation });
+    await broker.createTopic(topic);
+    await broker.publish(topic, "earlier");
+    await admin.subscriptions.setFailurePolicy(topic, "billing", {});
+    await (await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).send("order");
+    expect(await nextTexts(await danube.subscribe({ topic, subscription: "billing" }), 1)).toEqual(["order"]);
   },
 );

@@ -5,6 +5,7 @@ import type { Cluster } from "../../../src/cluster/cluster.ts";
 import type { Target } from "../../../src/cluster/connection-pool.ts";
 import { createOwnership, type Owner } from "../../../src/cluster/ownership.ts";
 import { createSeeds } from "../../../src/cluster/seeds.ts";
+import { createStallMonitor } from "../../../src/cluster/stall-monitor.ts";
 import { createTopicCreations } from "../../../src/cluster/topic-creations.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
 import { everyGeneration } from "../../../src/protocol/dialects.ts";
@@ -52,6 +53,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
     outages: { trying: () => () => {}, doubt() {} },
+    stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     shape: async () => ({ kind: "none" }),
     creations: createTopicCreations(),

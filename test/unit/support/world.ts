@@ -6,8 +6,11 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../s
 type More = Partial<Exclude<Parameters<typeof connect>[0], string>>;
 type World = { broker: EmbeddedBroker; admin: Admin; client(more?: More): Danube; danube: Danube };
 
-/** Embedded brokers of 0.19 with their clients, which end with the test. `client` makes one more, as another process would. */
-export async function world(options: BrokerOptions = {}): Promise<World> {
+/** Embedded brokers of 0.19 with their clients, which end with the test. `client` makes one more, as another process would. Concurrent tests pass their own `onTestFinished`. */
+export async function world(
+  options: BrokerOptions = {},
+  onFinished: typeof onTestFinished = onTestFinished,
+): Promise<World> {
   const broker = await startBroker({ generation: "0.19", ...options });
   const admin = connectAdmin(broker.adminUrl);
   const clients: Danube[] = [];
@@ -16,7 +19,7 @@ export async function world(options: BrokerOptions = {}): Promise<World> {
     clients.push(danube);
     return danube;
   }
-  onTestFinished(async () => {
+  onFinished(async () => {
     await Promise.all([admin.close(), ...clients.map((danube) => danube.close({ timeoutMs: 0 }))]);
     await broker.close();
   });

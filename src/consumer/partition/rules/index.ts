@@ -1,7 +1,10 @@
 import { getsAll, type SubscriptionType } from "../../../protocol/subscription-type.ts";
 import { ackTimeoutIsFixed } from "./ack-timeout-is-fixed.ts";
+import { CursorIsStoredLate } from "./cursor-is-stored-late.ts";
 import { KeySharedLosesMessages } from "./key-shared-loses-messages.ts";
 import { KeySharedNameExpires } from "./key-shared-name-expires.ts";
+import { LagIsLost } from "./lag-is-lost.ts";
+import { LagStopsSubscription } from "./lag-stops-subscription.ts";
 import { RedeliveryWaitsForPublish } from "./redelivery-waits-for-publish.ts";
 import { ReplayGoesToFirstStream } from "./replay-goes-to-first-stream.ts";
 import type { Rule } from "./rule.ts";
@@ -9,13 +12,19 @@ import { SubscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
 import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
 
 /** No other file imports a rule: to drop one, delete its file and its place here. */
-export function rulesFor(type: SubscriptionType): Rule[] {
-  const common: Rule[] = [new UnreadStreamBlocksTopic(), new SubscribeCountsAsConnected()];
+export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
+  const common: Rule[] = [
+    new UnreadStreamBlocksTopic(),
+    new SubscribeCountsAsConnected(),
+    new CursorIsStoredLate(isDisposable),
+  ];
   return type === "key-shared"
     ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages())
     : common.concat(
         getsAll(type) ? new ReplayGoesToFirstStream() : [],
         new RedeliveryWaitsForPublish(),
         ackTimeoutIsFixed,
+        new LagIsLost(),
+        new LagStopsSubscription(),
       );
 }

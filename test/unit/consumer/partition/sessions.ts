@@ -85,6 +85,9 @@ export function newSession(
     forgetOwner: () => out.calls.push("forget"),
     isAlive: async () => true,
     isConnected: async () => false,
+    isLoaded: async () => true,
+    isReliable: async () => true,
+    position: async () => undefined,
     knows: async () => true,
     async extend(_, message) {
       out.calls.push(`extend ${offsetOf(message)}`);

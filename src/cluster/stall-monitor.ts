@@ -1,0 +1,86 @@
+import type { EventLog, Stall } from "../events.ts";
+import { clearInterval, now, setInterval } from "../lib/time.ts";
+import { unrefTimer } from "../lib/unref-timer.ts";
+
+/** A stall, and what it means for `health()`. `"degraded"` only adds a reason: a restart or less traffic would not help. */
+export interface StallReport extends Stall {
+  readonly level: "dead" | "unready" | "degraded";
+}
+
+/** A producer or subscription that tracks its own progress. */
+export interface ProgressSource {
+  /** Called every {@link sampleMs}. Returns `false` when there is nothing to watch until the source is added again. */
+  sample?(): boolean;
+  /** The current stalls, at most one of each code. Has no side effects. */
+  stalls(): StallReport[];
+}
+
+/** The one source of stalls for warnings, `health()`, `status()` and metrics. */
+export interface StallMonitor {
+  watch(source: ProgressSource): void;
+  unwatch(source: ProgressSource): void;
+  current(): StallReport[];
+  /** When its timer last fired. */
+  sampledAt(): number;
+  close(): void;
+}
+
+export const sampleMs = 1_000;
+/** How long there may be no progress before that is reported. Longer than a slow call, or the move of a topic. */
+export const stalledAfterMs = 20_000;
+/** One outage can stall thousands of topics at once. `status()` has them all. */
+const maxWarningsPerSample = 10;
+
+export function createStallMonitor(events: Pick<EventLog, "warn">): StallMonitor {
+  /** The codes that each source had at the last sample. */
+  const sources = new Map<ProgressSource, readonly string[]>();
+  let timer: ReturnType<typeof setInterval> | undefined;
+  let isClosed = false;
+  let sampledAt = Number.NEGATIVE_INFINITY;
+
+  function sampleAll(): void {
+    sampledAt = now();
+    const begun: Stall[] = [];
+    for (const [source, reported] of sources) {
+      if (source.sample?.() === false) {
+        unwatch(source);
+        continue;
+      }
+      const stalls = source.stalls();
+      begun.push(...stalls.filter(({ code }) => !reported.includes(code)));
+      sources.set(
+        source,
+        stalls.map(({ code }) => code),
+      );
+    }
+    for (const { code, message } of begun.slice(0, maxWarningsPerSample)) {
+      events.warn(code, message);
+    }
+  }
+
+  function unwatch(source: ProgressSource): void {
+    sources.delete(source);
+    if (sources.size === 0) {
+      clearInterval(timer);
+      timer = undefined;
+    }
+  }
+
+  return {
+    watch(source) {
+      if (isClosed) {
+        return;
+      }
+      sources.set(source, []);
+      timer ??= setInterval(sampleAll, sampleMs);
+      unrefTimer(timer);
+    },
+    unwatch,
+    current: () => [...sources.keys()].flatMap((source) => source.stalls()),
+    sampledAt: () => sampledAt,
+    close() {
+      isClosed = true;
+      [...sources.keys()].forEach(unwatch);
+    },
+  };
+}

@@ -1,0 +1,52 @@
+import { DanubeError } from "../errors.ts";
+import { expireAfter } from "../lib/expiry.ts";
+import { callAs } from "./caller-context.ts";
+import { publicId } from "./delivery.ts";
+import type { InFlightMessage } from "./in-flight-message.ts";
+import type { Handler, HandlerContext } from "./subscription.ts";
+
+/**
+ * Makes one attempt at a message, and returns what the handler has thrown. After `timeoutMs` the attempt has failed, even
+ * if the handler keeps running.
+ */
+export async function callHandler<T>(
+  handler: Handler<T>,
+  one: InFlightMessage<T>,
+  timeoutMs: number | undefined,
+): Promise<{ error: unknown } | undefined> {
+  let timeout: DanubeError | undefined;
+  let stopTimer: (() => void) | undefined;
+  const context: HandlerContext = {
+    // A late checkpoint would overwrite those of the next attempt.
+    checkpoint: (value) => (timeout ? Promise.reject(tooLate(timeout)) : one.tasks.checkpoint(one.delivery, value)),
+    get signal() {
+      return one.controller.signal;
+    },
+  };
+  const call = () => callAs({ messages: [one] }, () => handler(one.message, context));
+
+  function callWithin(ms: number): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      stopTimer = expireAfter(ms, () => {
+        const message = `the handler of message ${publicId(one.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
+        timeout = new DanubeError("TIMEOUT", message);
+        reject(timeout);
+        one.controller.abort(timeout);
+      });
+      Promise.resolve(call()).then(resolve, reject);
+    });
+  }
+
+  try {
+    await (timeoutMs === undefined ? call() : callWithin(timeoutMs));
+    return undefined;
+  } catch (error) {
+    return { error };
+  } finally {
+    stopTimer?.();
+  }
+}
+
+function tooLate(cause: DanubeError): DanubeError {
+  return new DanubeError("CANCELED", `${cause.message}: the checkpoint was not kept`, { cause });
+}

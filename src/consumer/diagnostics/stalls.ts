@@ -1,0 +1,96 @@
+import { type StallReport, stalledAfterMs } from "../../cluster/stall-monitor.ts";
+import { now } from "../../lib/time.ts";
+import { errorMessage } from "../../lib/user-callbacks.ts";
+import { type Delivery, publicId } from "../delivery.ts";
+import type { Dispatcher } from "../dispatcher.ts";
+import type { PartitionConsumer } from "../partition/ports.ts";
+
+type Found = Pick<StallReport, "code" | "level" | "message">;
+
+/** The stalls of a subscription: of each code, the first one among its partitions. */
+export function stallsOf<T>(
+  dispatcher: Dispatcher<T>,
+  consumers: readonly PartitionConsumer[],
+  { topic, subscription }: { topic: string; subscription: string },
+): StallReport[] {
+  if (dispatcher.isStopped()) {
+    return [];
+  }
+  const found = [
+    failedRun(dispatcher, `the subscription ${subscription} of ${topic}`),
+    missingAcks(dispatcher),
+    ...consumers.flatMap((consumer) => [
+      blockedWindow(dispatcher, consumer, subscription),
+      ...consumer.suspicions().map((suspicion): Found => ({ ...suspicion, level: "degraded" })),
+    ]),
+  ].filter((one) => one !== undefined);
+  return found
+    .filter(({ code }, i) => found.findIndex((other) => other.code === code) === i)
+    .map((one) => ({ ...one, topic, subscription }));
+}
+
+/** An application may call `run` again after a pause, or only log the error. */
+function failedRun<T>({ runFailure, failure }: Dispatcher<T>, what: string): Found | undefined {
+  if (!runFailure || now() - runFailure.at < stalledAfterMs) {
+    return undefined;
+  }
+  const fix = failure ? "subscribe again" : "fix the cause, and call run() again";
+  const message = `nothing has read ${what} since run() failed (${errorMessage(runFailure.error)}); ${fix}, or exit the process`;
+  return { code: "RUN_FAILED", level: "dead", message };
+}
+
+/** An application with `ack: "manual"` may forget it in one branch. */
+function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
+  if (host.options.ack !== "manual") {
+    return undefined;
+  }
+  const left = [...inFlight].filter(
+    ({ outcome, throughAt = now() }) => !outcome && now() - throughAt >= stalledAfterMs,
+  );
+  for (const source of new Set(left.map(({ delivery }) => delivery.source))) {
+    const count = left.filter(({ delivery }) => delivery.source === source).length;
+    // The newest message may be acknowledged already, which brokers are told last.
+    if (count >= source.window() - 1 && source.isReliable()) {
+      const problem = `${count} messages of ${source.topic} wait for message.ack(), and the broker sends few more, or none, until then`;
+      const message = `${problem}; call ack() or nack() for each, also for those that you skip`;
+      return { code: "ACK_MISSING", level: "degraded", message };
+    }
+  }
+  return undefined;
+}
+
+/** A full window alone is no stall: that is how long jobs look. */
+function blockedWindow<T>(
+  dispatcher: Dispatcher<T>,
+  consumer: PartitionConsumer,
+  subscription: string,
+): Found | undefined {
+  const blocking = dispatcher.reader ? consumer.blockingFor(stalledAfterMs) : [];
+  const cause = blocking.length > 0 && (retriesIn(dispatcher, blocking) ?? stuckKeyIn(dispatcher, blocking));
+  if (!cause) {
+    return undefined;
+  }
+  const problem = `the subscription ${subscription} of ${consumer.status().topic} is blocked: ${blocking.length} unacknowledged messages fill its window`;
+  return { code: "WINDOW_BLOCKED", level: "unready", message: `${problem}, ${cause}` };
+}
+
+function retriesIn<T>({ failedAt, inFlight, queue }: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
+  const failed = blocking.filter((delivery) => failedAt?.has(delivery));
+  // Beside a running handler, a message that has failed once may only be waiting for its turn.
+  const keepsFailing = (delivery: Delivery) =>
+    delivery.attempts > 1 && now() - (failedAt?.get(delivery) ?? 0) < stalledAfterMs;
+  const culprit = failed.find(keepsFailing) ?? (inFlight.size + queue.size() === 0 ? failed[0] : undefined);
+  const fix = 'limit "retries" or the delay of nack(), and set "deadLetter"';
+  return culprit && `and ${failed.length} of them wait for a retry, such as ${publicId(culprit)}; ${fix}`;
+}
+
+function stuckKeyIn<T>({ reader }: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
+  const source = blocking[0]?.source;
+  const waiting = reader?.waitingForKey?.().filter((one) => one.source === source && one.message.routingKey) ?? [];
+  if (2 * waiting.length < blocking.length) {
+    return undefined;
+  }
+  const key = JSON.stringify(waiting.at(-1)?.message.routingKey);
+  const fix = 'set "handlerTimeoutMs" in run(), or raise max_unacked_messages on the brokers';
+  return `and ${waiting.length} of them wait for a handler of their key, such as ${key}, while other keys get nothing; ${fix}`;
+}

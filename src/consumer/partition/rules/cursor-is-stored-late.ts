@@ -1,0 +1,135 @@
+import type { Owner } from "../../../cluster/ownership.ts";
+import { DanubeError } from "../../../errors.ts";
+import { withDetails } from "../../../lib/error-details.ts";
+import { now } from "../../../lib/time.ts";
+import type { CallFailure } from "../../../transport/call-failure.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
+import { offsetOf } from "../../delivery.ts";
+import type { SessionView, Suspicion } from "../ports.ts";
+import { lossReportedMs, type Rule } from "./rule.ts";
+
+/** A subscription that has received nothing for this long after a failover is reported. */
+const quietMs = 15_000;
+/** Brokers store the first cursor of a subscription after 10 s, or when they unload its topic. */
+const firstStoredMs = 8_000;
+/** Other consumers of a shared subscription may have the first messages of a new log. */
+const minSkipped = 10;
+const ownerLost: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
+
+/**
+ * Danube up to 0.17 starts a new log after a failover, and keeps the stored cursor. The subscription receives nothing until the
+ * log reaches that cursor, and up to 0.15 it blocks its topic. The session reports that it may be stranded like this. A
+ * disposable one fails before it subscribes again, so that it can be replaced.
+ */
+export class CursorIsStoredLate implements Rule {
+  suspicion: Suspicion | undefined;
+  readonly #isDisposable: boolean;
+  readonly #createdAt = now();
+  #consumerId: bigint | undefined;
+  #highest = -1;
+  #mayHaveCursor = false;
+  /** By the wall clock, to compare with publish times. */
+  #ownerLostAt: number | undefined;
+  /** From the first stream at the next owner to its first message. */
+  #failover: { readonly lostAt: number; checkAt: number } | undefined;
+  #forgetAt = Number.POSITIVE_INFINITY;
+
+  constructor(isDisposable: boolean) {
+    this.#isDisposable = isDisposable;
+  }
+
+  onRetry(_: SessionView, { cause }: DanubeError): void {
+    if (this.#consumerId !== undefined && ownerLost.includes((cause as CallFailure | undefined)?.kind ?? "")) {
+      this.#ownerLostAt ??= Date.now();
+    }
+  }
+
+  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
+    const isAtRisk = this.#isDisposable && this.#mayHaveCursor && this.#ownerLostAt !== undefined;
+    // An owner that still has the subscription was only unreachable.
+    if (
+      isAtRisk &&
+      !(await session.driver.isLoaded(owner, signal)) &&
+      (await this.#mayBeStranded(session, owner, signal))
+    ) {
+      const { topicName, subscription } = session.options;
+      const message = `the cursor of the subscription ${subscription} may be beyond the log of ${topicName} after a failover`;
+      throw withDetails(new DanubeError("UNAVAILABLE", message, { retryable: false }), { isStranded: true });
+    }
+  }
+
+  onOpen({ stream }: SessionView): void {
+    // A consumer keeps its ID for as long as its topic stays loaded.
+    if (this.#consumerId !== undefined && this.#consumerId !== stream?.consumerId) {
+      this.#mayHaveCursor = true;
+      if (this.#ownerLostAt !== undefined) {
+        this.#failover = { lostAt: this.#ownerLostAt, checkAt: now() + quietMs };
+      }
+    }
+    this.#consumerId = stream?.consumerId;
+    this.#ownerLostAt = undefined;
+  }
+
+  onMessage({ options }: SessionView, message: DeliveredMessage): undefined {
+    const offset = offsetOf(message);
+    if (this.#failover) {
+      const isNewLog = offset <= this.#highest && message.publishTime >= this.#failover.lostAt;
+      this.suspicion = isNewLog && offset >= minSkipped ? skipped(options, offset) : undefined;
+      this.#forgetAt = now() + lossReportedMs;
+      this.#failover = undefined;
+      this.#highest = offset;
+    }
+    this.#highest = Math.max(this.#highest, offset);
+    if (this.#isDisposable && !this.#mayHaveCursor) {
+      this.#mayHaveCursor = now() - this.#createdAt >= firstStoredMs;
+    }
+  }
+
+  onTick(session: SessionView): void {
+    const failover = this.#failover;
+    const owner = session.stream?.owner;
+    if (!failover) {
+      if (this.suspicion && now() >= this.#forgetAt) {
+        this.suspicion = undefined;
+      }
+    } else if (owner && now() >= failover.checkAt) {
+      failover.checkAt = Number.POSITIVE_INFINITY;
+      void session.closing
+        .during((signal) => this.#mayBeStranded(session, owner, signal))
+        .catch(() => true)
+        .then((mayBe) => {
+          if (mayBe && this.#failover === failover) {
+            this.suspicion = stranded(session.options);
+          }
+        });
+    }
+  }
+
+  /** Danube 0.17 cannot be told from later versions, but these can show that the log has survived. */
+  async #mayBeStranded({ driver, messages }: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
+    if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
+      return false;
+    }
+    if (!(await driver.knows(owner, "ExtendVisibility", signal))) {
+      return true;
+    }
+    return this.#highest >= ((await driver.position(owner, signal))?.end ?? 0);
+  }
+}
+
+function stranded({ topicName, subscription }: SessionView["options"]): Suspicion {
+  const problem = `the subscription ${subscription} has received nothing from ${topicName} since its broker was lost, and may be dead`;
+  const cause = "Danube 0.17 and earlier can leave its cursor beyond the new log";
+  const fix =
+    'if messages are being published, delete the subscription and subscribe again; up to 0.16, "admin" in subscribe() does that';
+  return { code: "SUBSCRIPTION_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
+}
+
+function skipped({ topicName, subscription }: SessionView["options"], count: number): Suspicion {
+  const problem = `the subscription ${subscription} may have lost its backlog and the next ${count} messages of ${topicName}`;
+  const cause = "the log began again when its broker was lost";
+  return {
+    code: "BACKLOG_SUSPECT",
+    message: `${problem}: ${cause}; publish them again, and upgrade to Danube 0.18 or later`,
+  };
+}

@@ -1,0 +1,108 @@
+import { now } from "../../../lib/time.ts";
+import { getsAll } from "../../../protocol/subscription-type.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
+import { offsetOf } from "../../delivery.ts";
+import type { SessionView, Suspicion } from "../ports.ts";
+import { lossReportedMs, type Rule } from "./rule.ts";
+
+/** Brokers keep 256 messages. The tolerance is for other consumers, and for the time that messages travel. */
+const keptLag = { min: 251, max: 290 };
+/** Other consumers of a shared subscription explain smaller jumps in the offsets. */
+const largeJump = 32;
+/** Small jumps count if the lag is at the limit so many times in a row. */
+const pinnedTimes = 3;
+/** A consumer that has had nothing to do for this long has caught up. */
+const caughtUpMs = 2_000;
+
+/** Measures how many messages had been published from `offset` on, at the time `at` of the wall clock. */
+interface LagMeasurement {
+  readonly after: "start" | "small jump" | "large jump";
+  readonly offset: number;
+  readonly at: number;
+  /** The newest message so far that was published by then. */
+  lastOffset: number;
+  lastPublishTime: number;
+}
+
+/**
+ * Danube up to 0.16 keeps the newest 256 messages for a subscription that is behind, and skips the rest. A gap in the offsets
+ * does not show that at the start of a stream, or in a shared subscription. But delivery then resumes just 256 messages behind
+ * the newest one, which publish times reveal. The session reports that the backlog may be lost.
+ */
+export class LagIsLost implements Rule {
+  suspicion: Suspicion | undefined;
+  #openedAt = 0;
+  /** The offset that is expected next on this stream. */
+  #next: number | undefined;
+  #measurement: LagMeasurement | undefined;
+  #timesPinned = 0;
+  #forgetAt = 0;
+
+  onOpen(): void {
+    this.#openedAt = Date.now();
+    this.#next = undefined;
+  }
+
+  onMessage(session: SessionView, message: DeliveredMessage): undefined {
+    const offset = offsetOf(message);
+    const jump = offset - (this.#next ?? 0);
+    const isFirst = this.#next === undefined;
+    this.#next = Math.max(this.#next ?? 0, offset + 1);
+    if (this.#measurement) {
+      this.#measure(session, this.#measurement, offset, message.publishTime);
+    }
+    // A consumer that gets all messages sees later jumps as gaps, and reports them with certainty.
+    if (jump <= 0 || (!isFirst && getsAll(session.options.type))) {
+      return;
+    }
+    const after = isFirst ? "start" : jump >= largeJump ? "large jump" : "small jump";
+    if (!this.#measurement || (after === "large jump" && this.#measurement.after !== after)) {
+      const at = isFirst ? this.#openedAt : Date.now();
+      this.#measurement = { after, offset, at, lastOffset: offset, lastPublishTime: message.publishTime };
+    }
+  }
+
+  onTick(session: SessionView): void {
+    const ledger = session.messages?.ledger;
+    if (this.#measurement && ledger?.open.size === 0 && ledger.quietMs() >= caughtUpMs) {
+      this.#conclude(session, this.#measurement, this.#measurement.lastOffset);
+    }
+    if (this.suspicion && now() >= this.#forgetAt) {
+      this.suspicion = undefined;
+    }
+  }
+
+  #measure(session: SessionView, measurement: LagMeasurement, offset: number, publishTime: number): void {
+    const { at, lastOffset, lastPublishTime } = measurement;
+    if (offset <= lastOffset) {
+      return;
+    }
+    if (publishTime <= at) {
+      measurement.lastOffset = offset;
+      measurement.lastPublishTime = publishTime;
+      return;
+    }
+    // The messages in between were not delivered here. Assume that they were published at an even rate.
+    const share = lastPublishTime < at ? (at - lastPublishTime) / (publishTime - lastPublishTime) : 0;
+    this.#conclude(session, measurement, lastOffset + share * (offset - lastOffset - 1));
+  }
+
+  #conclude(session: SessionView, { after, offset }: LagMeasurement, newestOffset: number): void {
+    const lag = newestOffset - offset + 1;
+    this.#measurement = undefined;
+    this.#timesPinned = lag >= keptLag.min && lag <= keptLag.max ? this.#timesPinned + 1 : 0;
+    if (this.#timesPinned >= (after === "small jump" ? pinnedTimes : 1) && !this.suspicion) {
+      session.closing.during((signal) => this.#report(session, offset, signal)).catch(() => {});
+    }
+  }
+
+  async #report({ driver, stream, options }: SessionView, offset: number, signal: AbortSignal): Promise<void> {
+    if (stream && !(await driver.knows(stream.owner, "ExtendVisibility", signal))) {
+      const problem = `the subscription ${options.subscription} may have lost messages of ${options.topicName} before offset ${offset}`;
+      const cause = "it was 256 messages behind, and Danube 0.16 and earlier keep no more";
+      const fix = "keep consumers running and fast, raise max_unacked_messages, or upgrade to Danube 0.18 or later";
+      this.suspicion = { code: "BACKLOG_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
+      this.#forgetAt = now() + lossReportedMs;
+    }
+  }
+}

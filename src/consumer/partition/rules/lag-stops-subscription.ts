@@ -1,0 +1,57 @@
+import { getsAll } from "../../../protocol/subscription-type.ts";
+import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
+import { offsetOf } from "../../delivery.ts";
+import type { SessionView, Suspicion } from "../ports.ts";
+import type { Rule } from "./rule.ts";
+
+/** Nearly the 256 offsets that a subscription gets before it stops: other consumers may have the last ones. */
+const minOffsets = 240;
+/** The first check comes after this long without a message. Each further one waits twice as long. */
+const quietMs = 15_000;
+
+/**
+ * Danube, after 0.16 and up to 0.17, delivers the next 256 messages to a subscription that is further behind, and then nothing more. A session that
+ * has become quiet after that many asks the broker whether the log goes on, and reports it.
+ */
+export class LagStopsSubscription implements Rule {
+  suspicion: Suspicion | undefined;
+  #first: number | undefined;
+  #highest = -1;
+  #checkAfterMs = quietMs;
+  /** The broker does not tell this client, or is too old to have the fault. */
+  #isUntold = false;
+
+  onMessage(_: SessionView, message: DeliveredMessage): undefined {
+    const offset = offsetOf(message);
+    this.#first ??= offset;
+    this.#highest = Math.max(this.#highest, offset);
+    this.#checkAfterMs = quietMs;
+    this.suspicion = undefined;
+  }
+
+  onTick(session: SessionView): void {
+    const ledger = session.messages?.ledger;
+    const mayHaveStopped = this.#highest - (this.#first ?? 0) >= minOffsets && ledger?.open.size === 0;
+    if (mayHaveStopped && !this.#isUntold && !this.suspicion && ledger.quietMs() >= this.#checkAfterMs) {
+      this.#checkAfterMs = 2 * ledger.quietMs();
+      session.closing.during((signal) => this.#check(session, signal)).catch(() => {});
+    }
+  }
+
+  async #check({ driver, stream, options, messages }: SessionView, signal: AbortSignal): Promise<void> {
+    const position = stream && (await driver.position(stream.owner, signal));
+    this.#isUntold = position === undefined;
+    if (!position || !messages || messages.ledger.quietMs() < quietMs) {
+      return;
+    }
+    const ahead = position.end - 1 - this.#highest;
+    const ofOthers = getsAll(options.type) ? 0 : 2 * messages.ledger.window();
+    // Later versions skip expired messages too, but report no backlog then.
+    if (ahead > ofOthers && position.backlog !== 0) {
+      const problem = `the subscription ${options.subscription} receives nothing, though ${options.topicName} has ${ahead} newer messages, and may have stopped`;
+      const cause = "Danube 0.17 stops one that is more than 256 messages behind";
+      const fix = "unload the topic (danube topics unload), or upgrade to Danube 0.18 or later";
+      this.suspicion = { code: "SUBSCRIPTION_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
+    }
+  }
+}

@@ -1,0 +1,45 @@
+import { hasSubscription } from "../../protocol/known-subscription.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
+import * as Code from "../../wire/code.ts";
+import { needsRepairs, type RepairContext } from "./context.ts";
+import { unsubscribe } from "./probe-subscription.ts";
+import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
+
+const answerMs = 3_000;
+
+/**
+ * Recreates a subscription that executes no commands, as one whose cursor is beyond the log on Danube up to 0.16. This must
+ * precede its Subscribe: the broker would never answer that, and would count it as a consumer that prevents the deletion.
+ */
+export async function unblock(context: RepairContext, signal: AbortSignal): Promise<void> {
+  const { cluster, admin } = context;
+  const { topicName: topic, subscription } = context.options;
+  // A broker that answers another call between two unanswered ones is not merely slow.
+  const isBlocked =
+    (await isUnanswered(context, signal)) &&
+    (await needsRepairs(context, signal)) &&
+    (await isUnanswered(context, signal));
+  if (isBlocked) {
+    const policy = await admin.subscriptions.failurePolicy(topic, subscription);
+    if (await unsubscribe(context, subscription, signal)) {
+      await setPolicy(context, policy);
+      cluster.events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late: 0 });
+    }
+  }
+}
+
+async function isUnanswered({ cluster, options }: RepairContext, signal: AbortSignal): Promise<boolean> {
+  const { topicName, subscription } = options;
+  try {
+    const { target } = await cluster.ownership.owner(topicName, signal);
+    await hasSubscription(cluster.brokers, target, topicName, subscription, { timeoutMs: answerMs, signal });
+    return false;
+  } catch (reason) {
+    return reason instanceof CallFailure && (reason.kind === "deadline" || isTimeoutStatus(reason));
+  }
+}
+
+/** The broker may enforce the deadline before the client does. */
+function isTimeoutStatus({ status }: CallFailure): boolean {
+  return status === Code.DeadlineExceeded || status === Code.Canceled;
+}

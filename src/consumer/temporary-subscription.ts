@@ -1,0 +1,67 @@
+import { askOwner } from "../cluster/ask-owner.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
+import { recordOf } from "../protocol/topic-admin.ts";
+import { deleteSubscription, deletion } from "./delete-subscription.ts";
+import type { ResolvedSubscribeOptions } from "./options.ts";
+
+/** Implements `SubscribeOptions.temporary`: deletes the subscription in those partitions where it did not exist before. */
+export class TemporarySubscription {
+  readonly #cluster: Cluster;
+  readonly #options: ResolvedSubscribeOptions;
+  readonly #created: { topic: string }[] = [];
+  /** Why the subscription stays in some partition. */
+  #reasonToKeep: string | undefined;
+
+  constructor(cluster: Cluster, options: ResolvedSubscribeOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  /** Call before anything creates the subscription in a partition. Never rejects. */
+  async claim(partition: string, signal: AbortSignal): Promise<void> {
+    try {
+      if (await this.#exists(partition, signal)) {
+        this.#reasonToKeep = 'it existed before, and "temporary" deletes only what it has created';
+      } else {
+        this.#created.push({ topic: partition });
+      }
+    } catch (error) {
+      if (!signal.aborted) {
+        this.#reasonToKeep = (error as Error).message;
+      }
+    }
+  }
+
+  /** Takes over a partition that was added later, if the subscription is ours in all others. */
+  claimAdded(partition: string): void {
+    if (this.#reasonToKeep === undefined) {
+      this.#created.push({ topic: partition });
+    }
+  }
+
+  async delete(): Promise<void> {
+    const { topic, subscription } = this.#options;
+    const failure =
+      this.#created.length > 0 ? await deleteSubscription(this.#cluster, this.#options, this.#created) : undefined;
+    const reason = failure?.message ?? this.#reasonToKeep;
+    if (reason !== undefined) {
+      const fix = `\`danube subscriptions unsubscribe ${topic} ${subscription}\` deletes it`;
+      this.#cluster.events.warn(
+        "SUBSCRIPTION_LEFT",
+        `a temporary subscription stays on the broker (${reason}): ${fix}`,
+      );
+    }
+  }
+
+  async #exists(partition: string, signal: AbortSignal): Promise<boolean> {
+    const { subscription, admin } = this.#options;
+    if (admin) {
+      return unlessAborted(admin.subscriptions.exists(partition, subscription), signal);
+    }
+    const { hasPolicy, isListed } = await askOwner(this.#cluster, deletion, partition, signal, (ask) =>
+      recordOf(ask, partition, subscription),
+    );
+    return hasPolicy || isListed === true;
+  }
+}

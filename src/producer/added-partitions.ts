@@ -1,0 +1,105 @@
+import {
+  getSubscriptionFailurePolicy,
+  listSubscriptions,
+  seekSubscription,
+  setSubscriptionFailurePolicy,
+} from "../../gen/danube_admin/danube_admin_wire.ts";
+import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { namesAtBrokers } from "../cluster/topic-shape.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
+import type { TopicProducers } from "./topic-producers.ts";
+
+// A partition is a topic of its own: a new one has no subscriptions, and keeps nothing until their consumers find it.
+
+const feature: NewFeature = {
+  name: "copying them",
+  instead: 'name them in "subscriptions", with "admin" to confirm the list, or restart their consumers before sending',
+};
+
+/**
+ * Extends the subscriptions of a topic to the partitions that `grow` has added to its `existing` ones. Warns where that is not
+ * possible.
+ */
+export async function extendSubscriptions(
+  cluster: Cluster,
+  options: ResolvedProducerOptions,
+  { partitions, all }: TopicProducers,
+  existing: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { topic } = options;
+  const names = namesAtBrokers(topic, partitions);
+  const warn = (who: string, why: string) =>
+    cluster.events.warn(
+      "SUBSCRIPTION_MISSING",
+      `${topic} has grown from ${existing} to ${partitions} partitions, and ${who} may miss what is sent to the new ones: ${why}`,
+      { options: ["subscriptions"] },
+    );
+  if (all[0]?.dispatch() !== "reliable") {
+    return warn("running consumers", "they find them within a minute, and a non-reliable topic keeps no messages");
+  }
+  try {
+    const doubtful = await copySubscriptions(cluster, names.slice(0, existing), names.slice(existing), signal);
+    for (const name of doubtful) {
+      warn(`subscriptions called ${name}/…`, `brokers list names only up to a slash; ${feature.instead}`);
+    }
+  } catch (error) {
+    const others = await otherSubscriptions(options, signal);
+    if (others?.length !== 0) {
+      const unknown = options.subscriptions?.length ? "any other subscription" : "its subscriptions";
+      warn(others ? `the subscriptions ${others.join(", ")}` : unknown, (error as Error).message);
+    }
+  }
+}
+
+/**
+ * Gives each subscription a cursor at the beginning of the new partitions. Unlike a consumer, a seek leaves the type of the
+ * subscription open, which brokers do not report. Returns the listed names that may be the first part of longer ones.
+ */
+async function copySubscriptions(
+  cluster: Cluster,
+  existing: readonly string[],
+  added: readonly string[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const listOf = (name: string) =>
+    askOwner(cluster, feature, name, signal, async (ask) => (await ask(listSubscriptions, { name })).subscriptions);
+  const [before, present] = await Promise.all([Promise.all(existing.map(listOf)), Promise.all(added.map(listOf))]);
+  const doubtful: string[] = [];
+
+  async function copy(subscription: string): Promise<void> {
+    const source = existing[before.findIndex((listed) => listed.includes(subscription))] as string;
+    const { failurePolicy } = await askOwner(cluster, feature, source, signal, (ask) =>
+      ask(getSubscriptionFailurePolicy, { topic: source, subscription }),
+    );
+    if (!failurePolicy) {
+      doubtful.push(subscription);
+    }
+    const missing = added.filter((_, i) => !present[i]?.includes(subscription));
+    await Promise.all(
+      missing.map((topic) =>
+        askOwner(cluster, feature, topic, signal, async (ask) => {
+          // A dead-letter topic may belong to one partition, and an intent has given the new one its own.
+          if (failurePolicy && !failurePolicy.deadLetterTopic?.startsWith(source)) {
+            await ask(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy });
+          }
+          await ask(seekSubscription, { topic, subscription, toOffset: 0n });
+        }),
+      ),
+    );
+  }
+
+  await Promise.all([...new Set(before.flat())].map(copy));
+  return doubtful;
+}
+
+/** The subscriptions that the `subscriptions` option does not create. `undefined` if they are unknown. */
+async function otherSubscriptions(
+  { topic, admin, subscriptions = [] }: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<string[] | undefined> {
+  const listed = admin && (await unlessAborted(admin.subscriptions.list(topic), signal).catch(() => undefined));
+  return listed?.filter((one) => !subscriptions.some(({ name }) => name === one));
+}

@@ -1,0 +1,147 @@
+import {
+  type ProgressSource,
+  type StallMonitor,
+  type StallReport,
+  sampleMs,
+  stalledAfterMs,
+} from "../cluster/stall-monitor.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
+import type { PartitionSender } from "./partition-sender.ts";
+import type { SendQueue } from "./send-queue.ts";
+
+/** A partition stays stalled for this long after its last message has timed out. Only new messages could prove more. */
+const forgetAfterMs = 10_000;
+/** A queue is growing if it has grown over this time, and its oldest message has waited for `longWaitMs`. */
+const growthMs = 15_000;
+const longWaitMs = 2_000;
+/** Less growth than this factor is the noise of an application that limits its own concurrency. */
+const minGrowth = 1.2;
+
+/** What the samples have shown of one partition. Times count samples, so that a suspended process does not look stalled. */
+interface PartitionProgress {
+  readonly name: string;
+  readonly sender: PartitionSender;
+  added: number;
+  answered: number;
+  /** For how long it has had messages, and no response. */
+  unansweredMs: number;
+  /** For how long it has had no message. */
+  idleMs: number;
+}
+
+/** Finds the stalls of a producer by sampling its counters, which costs nothing per message. */
+export class SendProgress implements ProgressSource {
+  readonly #monitor: StallMonitor;
+  readonly #options: Pick<ResolvedProducerOptions, "topic" | "order">;
+  readonly #queue: SendQueue;
+  readonly #partitions: PartitionProgress[];
+  #isWatched = false;
+  #isPaced = false;
+  /** The lengths of the queue in the last samples, while it was acknowledged and not paced. */
+  #lengths: number[] = [];
+  #isGrowing = false;
+
+  constructor(
+    monitor: StallMonitor,
+    options: Pick<ResolvedProducerOptions, "topic" | "order">,
+    queue: SendQueue,
+    senders: readonly { name: string; sender: PartitionSender }[],
+  ) {
+    this.#monitor = monitor;
+    this.#options = options;
+    this.#queue = queue;
+    this.#partitions = senders.map((one) => ({ ...one, added: 0, answered: 0, unansweredMs: 0, idleMs: 0 }));
+  }
+
+  onSend(): void {
+    if (!this.#isWatched) {
+      this.#isWatched = true;
+      this.#monitor.watch(this);
+    }
+  }
+
+  /** The application waits for `ready()`, so a long queue is intended. */
+  onPaced(): void {
+    this.#isPaced = true;
+  }
+
+  close(): void {
+    this.#monitor.unwatch(this);
+  }
+
+  sample(): boolean {
+    this.#partitions.forEach(samplePartition);
+    // A queue that grows behind a silent partition is not a matter of throughput.
+    const isAnswered = this.#partitions.every(({ unansweredMs }) => unansweredMs < longWaitMs);
+    const length = this.#length();
+    this.#sampleGrowth(length, isAnswered);
+    this.#isWatched = length > 0 || this.#partitions.some(({ unansweredMs }) => unansweredMs > 0);
+    return this.#isWatched;
+  }
+
+  stalls(): StallReport[] {
+    const { topic } = this.#options;
+    const stalled = this.#partitions.filter(
+      ({ sender, answered, unansweredMs }) => unansweredMs >= stalledAfterMs && sender.counts.answered === answered,
+    );
+    if (stalled.length > 0) {
+      return [{ code: "SEND_STALLED", level: "unready", topic, message: describeStalled(stalled) }];
+    }
+    return this.#isGrowing
+      ? [{ code: "SEND_QUEUE_GROWING", level: "degraded", topic, message: this.#describeGrowth() }]
+      : [];
+  }
+
+  #length(): number {
+    return this.#partitions.reduce((sum, { sender: { counts } }) => sum + counts.added - counts.settled, 0);
+  }
+
+  #sampleGrowth(length: number, isAnswered: boolean): void {
+    const isLate = this.#queue.oldestAgeMs() >= longWaitMs;
+    if (length === 0 || !isAnswered || this.#isPaced) {
+      this.#lengths = [];
+    } else {
+      this.#lengths = [...this.#lengths.slice(-growthMs / sampleMs), length];
+    }
+    // The peaks of both halves, so that bursts which drain do not count.
+    const half = Math.ceil(this.#lengths.length / 2);
+    const hasGrown =
+      this.#lengths.length > growthMs / sampleMs &&
+      Math.max(...this.#lengths.slice(half)) > minGrowth * Math.max(...this.#lengths.slice(0, half));
+    // It stays reported when timeouts stop the growth.
+    this.#isGrowing = isLate && (this.#isGrowing || hasGrown);
+    this.#isPaced = false;
+  }
+
+  #describeGrowth(): string {
+    const { topic, order } = this.#options;
+    const waitSeconds = Math.round(this.#queue.oldestAgeMs() / 1_000);
+    const fixes = {
+      partition: 'order: "partition", the default, allows one message per round trip: set order: "key" or "none"',
+      key: 'order: "key" allows one message per key and round trip: use more keys, or raise "maxInFlight"',
+      none: 'raise "maxInFlight", or add partitions',
+    };
+    return `the send queue of ${topic} keeps growing (${this.#length()} messages, the oldest ${waitSeconds} s old); ${fixes[order]}, or await ready() before send()`;
+  }
+}
+
+function samplePartition(partition: PartitionProgress): void {
+  const { added, settled, answered } = partition.sender.counts;
+  partition.idleMs = added > settled || added > partition.added ? 0 : partition.idleMs + sampleMs;
+  if (answered > partition.answered || partition.idleMs >= forgetAfterMs) {
+    partition.unansweredMs = 0;
+  } else if (partition.idleMs === 0) {
+    partition.unansweredMs += sampleMs;
+  }
+  partition.added = added;
+  partition.answered = answered;
+}
+
+function describeStalled(stalled: readonly PartitionProgress[]): string {
+  const names = stalled.map(({ name }) => name).join(", ");
+  const seconds = Math.max(...stalled.map(({ unansweredMs }) => unansweredMs)) / 1_000;
+  const trouble = stalled.map(({ sender }) => sender.trouble()).find(Boolean);
+  const fix =
+    'check its broker. If that is up, a subscription may block the topic, as on Danube 0.15 and earlier after a failover: pass "admin" to subscribe(), or delete the subscription';
+  return `no message to ${names} was acknowledged for ${seconds} s (${trouble?.message ?? "the broker does not respond"}); ${fix}`;
+}

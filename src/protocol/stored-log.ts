@@ -1,0 +1,60 @@
+// Reads of a topic's log through the admin API. Brokers abandon a read that takes more than 150 ms, as one from object
+// storage may, and respond as if there were no message. Every read here is therefore checked, and repeated.
+
+import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { DanubeError } from "../errors.ts";
+import { sleep } from "../lib/sleep.ts";
+import type { Ask } from "../wire/rpc.ts";
+
+const maxAttempts = 4;
+const retryMs = 100;
+
+/** The offsets and publish times of the oldest and newest message of a topic or partition. */
+export interface StoredRange {
+  /** The offset that the next message gets. 0 if there is no message. */
+  end: number;
+  /** 0 if the broker could not read the oldest message. */
+  first: number;
+  /** `undefined` if there is no message, or the broker could not read it. */
+  firstAt: number | undefined;
+  lastAt: number | undefined;
+}
+
+export async function storedRangeOf(ask: Ask, name: string): Promise<StoredRange> {
+  for (let attempt = 1; ; attempt++) {
+    const { hasMessages, minOffset, maxOffset, ...times } = await ask(getTopicTimeRange, { name });
+    const range: StoredRange = {
+      end: hasMessages || maxOffset > 0n ? Number(maxOffset) + 1 : 0,
+      first: Number(minOffset),
+      firstAt: Number(times.earliestPublishTime) || undefined,
+      lastAt: Number(times.latestPublishTime) || undefined,
+    };
+    // A broker that cannot read the newest message reports the oldest in its place.
+    const isConfirmed = maxOffset > minOffset || attempt > 1;
+    if (range.end === 0 || (range.firstAt !== undefined && isConfirmed) || attempt === maxAttempts) {
+      return range;
+    }
+    if (range.firstAt === undefined) {
+      await sleep(retryMs * attempt);
+    }
+  }
+}
+
+/** Reads up to `count` messages, and at least one. The log must have a message at `offset` or later. */
+export async function readStored(
+  ask: Ask,
+  topic: string,
+  offset: number,
+  count: number,
+): Promise<[PeekedMessage, ...PeekedMessage[]]> {
+  for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+    const { messages } = await ask(peekMessages, { topic, startOffset: BigInt(offset), count });
+    const [first, ...rest] = messages;
+    if (first) {
+      return [first, ...rest];
+    }
+    await sleep(retryMs * attempt);
+  }
+  const message = `the broker could not read ${topic} at offset ${offset} in time; its storage may be slow`;
+  throw new DanubeError("UNAVAILABLE", message, { retryable: false });
+}

@@ -1,0 +1,23 @@
+// The process remembers handled messages and checkpoints by topic and subscription name. A subscription that is deleted
+// or moved starts a new epoch, so that this state does not apply to its successor, and ages out.
+
+import { setNewest } from "../lib/bounded-map.ts";
+
+/** An eviction starts a new epoch too, which can only cause duplicates. */
+const maxSubscriptions = 16_384;
+/** The least recently used entry comes first. */
+const epochs = new Map<string, number>();
+let latest = 0;
+
+/** A number that identifies the subscription until {@link forgetSubscription}. `topic` has no partition suffix. */
+export function epochOf(topic: string, subscription: string): number {
+  const key = `${topic} ${subscription}`;
+  const epoch = epochs.get(key) ?? ++latest;
+  setNewest(epochs, key, epoch, maxSubscriptions);
+  return epoch;
+}
+
+/** `topic` may be a partition. */
+export function forgetSubscription(topic: string, subscription: string): void {
+  epochs.delete(`${topic.replace(/-part-\d+$/, "")} ${subscription}`);
+}

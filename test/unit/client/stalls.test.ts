@@ -1,0 +1,257 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { describe, expect, type TestContext, test, vi } from "vitest";
+import type { Danube, Subscription } from "../../../src/entries/main.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { numbered } from "../../contract/consumers/gather.ts";
+import { texts, warningsOf, world } from "../support/world.ts";
+
+// In real time, and all at once: each stall takes 15 to 25 s to be reported.
+vi.setConfig({ maxConcurrency: 40, testTimeout: 120_000 });
+
+const topic = "/default/orders";
+const billing = { topic, subscription: "billing" };
+const never = () => new Promise<never>(() => {});
+const until = (check: () => unknown, timeout = 60_000) => vi.waitFor(check, { timeout, interval: 100 });
+
+async function start({ onTestFinished }: TestContext, options: BrokerOptions = {}) {
+  const all = await world(options, onTestFinished);
+  await all.broker.createTopic(topic);
+  const publish = async (count: number, keyOf: (i: number) => string | undefined = () => undefined) => {
+    for (const [i, text] of numbered(count).entries()) {
+      await all.broker.publish(topic, text, { key: keyOf(i) });
+    }
+  };
+  return { ...all, publish };
+}
+
+/** Waits for a stall, and expects the same report in the warnings, `status()`, `health()` and `explain()`. */
+async function expectStall(danube: Danube, code: string, words: RegExp, subscription?: Subscription) {
+  await until(() => expect(warningsOf(danube)).toContain(code));
+  const message = expect.stringMatching(words);
+  expect(danube.status().stalls).toMatchObject([{ code, topic, message }]);
+  expect(danube.status().warnings).toContainEqual({ type: "warning", code, message });
+  expect(danube.health().reasons).toContainEqual(message);
+  if (subscription) {
+    expect((await subscription.explain()).reasons).toContainEqual(message);
+  }
+}
+
+/** Expects a client to be ready, without a warning, for longer than any stall takes. */
+async function expectHealthy(danube: Danube, ms = 26_000) {
+  for (const end = Date.now() + ms; Date.now() < end; await sleep(50)) {
+    expect([danube.health().ready, danube.status().stalls]).toEqual([true, undefined]);
+  }
+  expect(warningsOf(danube)).toEqual([]);
+}
+
+describe.concurrent("stalls", () => {
+  test("reports sends that time out unacknowledged, until one is acknowledged", async (context) => {
+    const { danube, broker } = await start(context);
+    const { send } = await danube.createProducer({ topic, sendTimeoutMs: 2_000 });
+    const endFault = broker.fault({ rpc: "SendMessage", delayMs: 120_000, times: 1_000 });
+    const sending = setInterval(() => send("order").catch(() => {}), 3_000);
+    context.onTestFinished(() => clearInterval(sending));
+    await expectStall(danube, "SEND_STALLED", /no message to \/default\/orders was acknowledged.*"admin"/);
+    expect(danube.health()).toMatchObject({ ready: false, live: true });
+    endFault();
+    await send("order", { timeoutMs: 30_000 });
+    expect(danube.status().stalls).toBeUndefined();
+  });
+
+  test("reports a growing send queue, and stays ready", async (context) => {
+    const { danube, broker } = await start(context);
+    const { send } = await danube.createProducer({ topic });
+    broker.fault({ rpc: "SendMessage", delayMs: 200, times: 1_000 });
+    const sending = setInterval(() => send("order", { key: crypto.randomUUID() }).catch(() => {}), 100);
+    context.onTestFinished(() => clearInterval(sending));
+    await expectStall(danube, "SEND_QUEUE_GROWING", /keeps growing.*order: "key"/);
+    expect(danube.health().ready).toBe(true);
+  });
+
+  test("reports a run that has failed, until the next one", async (context) => {
+    const { danube, publish } = await start(context);
+    const orders = await danube.subscribe(billing);
+    await publish(12);
+    await expect(orders.run(() => Promise.reject(new Error("no database")), { retries: 0 })).rejects.toThrow();
+    expect(danube.health()).toMatchObject({ ready: false, live: true });
+    await expectStall(danube, "RUN_FAILED", /no database.*call run\(\) again/, orders);
+    expect(danube.health().live).toBe(false);
+    void orders.run(() => {});
+    expect(danube.health()).toEqual({ ready: true, live: true, reasons: [] });
+  });
+
+  test.for([
+    ["hangs", never, /"customer-0".*handlerTimeoutMs/],
+    ["keeps failing", () => Promise.reject(new Error("locked")), /wait for a retry.*deadLetter/],
+  ] as const)("reports a key whose handler %s", async ([, trouble, words], context) => {
+    const { danube, publish } = await start(context);
+    const orders = await danube.subscribe(billing);
+    void orders.run(({ key }) => key === "customer-0" && trouble(), { concurrency: 8, retries: () => 5_000 });
+    await publish(200, (i) => `customer-${i % 10}`);
+    await expectStall(danube, "WINDOW_BLOCKED", words, orders);
+    expect(danube.health()).toMatchObject({ ready: false, live: true });
+  });
+
+  test("reports a window that is full of delayed nacks", async (context) => {
+    const { danube, publish } = await start(context);
+    const orders = await danube.subscribe(billing);
+    await publish(20);
+    void (async () => {
+      for await (const message of orders) {
+        message.nack({ delayMs: 600_000 });
+      }
+    })();
+    await expectStall(danube, "WINDOW_BLOCKED", /10 of them wait for a retry/, orders);
+  });
+
+  describe.concurrent("after a failover", () => {
+    /** Passes messages for longer than brokers take to store a cursor, and kills the owner of `owned`. */
+    async function failOver(
+      { broker }: Awaited<ReturnType<typeof start>>,
+      owned: string,
+      pass: () => Promise<unknown>,
+    ) {
+      for (const end = Date.now() + 11_000; Date.now() < end; await sleep(50)) {
+        await pass();
+      }
+      const ownerOf = () => broker.topics().find((one) => one.topic === owned);
+      const killed = ownerOf()?.owner as number;
+      await broker.kill(killed);
+      await until(() => expect(ownerOf()?.servedBy).toHaveLength(1));
+    }
+
+    test.for([
+      ["0.15", "0.15.1"],
+      ["0.17", "0.17"],
+    ] as const)("reports a subscription that may be dead on %s", async ([generation, faults], context) => {
+      const all = await start(context, { generation, faults, brokers: 3 });
+      const orders = await all.danube.subscribe(billing);
+      void orders.run(() => {});
+      await failOver(all, topic, () => all.publish(1));
+      await expectStall(all.danube, "SUBSCRIPTION_SUSPECT", /may be dead.*"admin"/, orders);
+      expect(all.danube.health().ready).toBe(true);
+    });
+
+    test("reports messages that were skipped in a new log", async (context) => {
+      const all = await start(context, { generation: "0.17", faults: "0.17", brokers: 3 });
+      const orders = await all.danube.subscribe(billing);
+      void orders.run(() => {});
+      await failOver(all, topic, () => all.publish(1));
+      const before = all.broker.messages(topic).length;
+      await until(() => expect(orders.status().ready).toBe(true));
+      await all.publish(before + 1);
+      await expectStall(all.danube, "BACKLOG_SUSPECT", /may have lost its backlog and the next \d+ messages/, orders);
+    });
+
+    test("reports nothing on 0.19, whose log survives", async (context) => {
+      const all = await start(context, { faults: "0.19", brokers: 3 });
+      const orders = await all.danube.subscribe(billing);
+      void orders.run(() => {});
+      await failOver(all, topic, () => all.publish(1));
+      await sleep(22_000);
+      expect([orders.status().ready, all.danube.status().stalls]).toEqual([true, undefined]);
+      expect(warningsOf(all.danube)).not.toContain("SUBSCRIPTION_SUSPECT");
+    });
+
+    test.for([
+      ["0.15", "0.15.1", 2],
+      ["0.17", "0.17", 2],
+      ["0.19", "0.19", 1],
+    ] as const)("a requester continues on %s", async ([generation, faults, names], context) => {
+      const all = await start(context, { generation, faults, brokers: 3 });
+      const service = await all.client().subscribe(billing);
+      void service.run(({ reply, text }) => reply(text()));
+      const { request } = await all.danube.createRequester({ topic });
+      const seen = new Set<string | undefined>();
+      const ask = async () => {
+        expect((await request("price", { timeoutMs: 2_000 })).text()).toBe("price");
+        seen.add(all.danube.status().subscriptions[0]?.subscription);
+      };
+      await failOver(all, "/default/_replies", ask);
+      await until(ask);
+      for (let i = 0; i < 50; i++) {
+        await ask();
+      }
+      expect(seen.size).toBe(names);
+    });
+  });
+
+  test.for(["exclusive", "shared"] as const)(
+    "reports a backlog that a %s consumer may have lost",
+    async (type, context) => {
+      const { danube, publish } = await start(context, { generation: "0.15", faults: "0.15.1" });
+      let orders = await danube.subscribe({ ...billing, type });
+      if (type === "exclusive") {
+        await orders.close();
+        await sleep(200);
+        await publish(1_000);
+        orders = await danube.subscribe({ ...billing, type });
+      } else {
+        await publish(1_000);
+      }
+      void orders.run(() => {});
+      await expectStall(danube, "BACKLOG_SUSPECT", /may have lost messages.*256/, orders);
+    },
+  );
+
+  test("reports a subscription that 0.17 has stopped for its lag", async (context) => {
+    const { danube, publish } = await start(context, { generation: "0.17", faults: "0.17" });
+    const orders = await danube.subscribe(billing);
+    await publish(1_000);
+    void orders.run(() => {});
+    await expectStall(danube, "SUBSCRIPTION_SUSPECT", /may have stopped.*unload/, orders);
+  });
+});
+
+describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy application on %s", (generation) => {
+  test("has an idle topic, a drained backlog, a standby and long jobs", async (context) => {
+    const { danube, client, publish } = await start(context, { generation });
+    const subscribe = (subscription: string) => danube.subscribe({ topic, subscription, type: "exclusive" });
+    const [drained, serial, parallel, standby] = await Promise.all(["a", "b", "c", "d"].map(subscribe));
+    await client().subscribe({ topic, subscription: "d", type: "exclusive" });
+    await until(() => expect(standby?.status().partitions[0]?.state).toBe("standby"));
+    await publish(1_000, (i) => `customer-${i}`);
+    expect(await texts(drained as Subscription, 1_000, 60_000)).toHaveLength(1_000);
+    void drained?.run(() => {});
+    void serial?.run(never);
+    void parallel?.run(never, { concurrency: 16 });
+    await expectHealthy(danube);
+  });
+
+  test("has replicas and temporary subscriptions that come and go", async (context) => {
+    const { danube, client, admin, publish } = await start(context, { generation });
+    void (await danube.subscribe(billing)).run(() => {});
+    const healthy = expectHealthy(danube, 10_000);
+    for (let i = 0; i < 5; i++) {
+      const replica = client();
+      const page = await danube.subscribe({ topic, subscription: `page-${i}`, temporary: true, admin });
+      void (await replica.subscribe(billing)).run(() => {});
+      await publish(400);
+      await Promise.all([replica.close(), page.close()]);
+      expect(warningsOf(replica)).toEqual([]);
+    }
+    await healthy;
+  });
+});
+
+test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
+  "a bulk load with %s is healthy",
+  async (how, context) => {
+    const { danube, broker } = await start(context);
+    const { send, ready } = await danube.createProducer({ topic, sendTimeoutMs: 120_000 });
+    broker.fault({ rpc: "SendMessage", delayMs: 100, times: 10_000 });
+    const load = async (pace: (sending: Promise<unknown>) => unknown) => {
+      while (danube.status().state === "open") {
+        await pace(send("row").catch(() => {}));
+      }
+    };
+    if (how === "ready()") {
+      void load(ready);
+    } else {
+      for (let i = 0; i < 300; i++) {
+        void (how === "one burst" ? send("row").catch(() => {}) : load((sending) => sending));
+      }
+    }
+    await expectHealthy(danube);
+  },
+);

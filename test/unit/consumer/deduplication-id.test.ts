@@ -1,0 +1,83 @@
+import { expect, test } from "vitest";
+import type { Message } from "../../../src/entries/main.ts";
+import { texts, world } from "../support/world.ts";
+
+const topic = "/default/orders";
+const billing = { topic, subscription: "billing" };
+const reliable = { topic, dispatch: "reliable" } as const;
+
+test("a row that two producers send is handled once by each subscription, in whichever partition", async () => {
+  const { danube, client } = await world();
+  const producers = await Promise.all(
+    [0, 1].map((partition) =>
+      client().createProducer({ ...reliable, partitions: 2, route: () => partition, deduplicate: true }),
+    ),
+  );
+  const subscriptions = await Promise.all(
+    ["billing", "audit"].map((subscription) => danube.subscribe({ topic, subscription })),
+  );
+  for (const { send } of producers) {
+    await send("order", { deduplicationId: "row 1" });
+  }
+  await producers[1]?.send("next", { deduplicationId: "row 2" });
+  for (const { run, status } of subscriptions) {
+    const got: Message[] = [];
+    await run((message) => got.push(message), { limit: 2, forMs: 10_000 });
+    expect(got.map(({ id, attributes }) => [id, attributes]).sort()).toEqual([
+      ["row 1", {}],
+      ["row 2", {}],
+    ]);
+    await expect.poll(() => status().duplicates).toBe(1);
+  }
+});
+
+test("the same ID is not a duplicate in another cluster", async () => {
+  for (const { danube } of [await world(), await world()]) {
+    const { send } = await danube.createProducer(reliable);
+    const orders = await danube.subscribe(billing);
+    await send("order", { deduplicationId: "row 1" });
+    expect(await texts(orders, 1)).toEqual(["order"]);
+  }
+});
+
+test("attributes that an older consumer forwards do not make a duplicate", async () => {
+  const { danube, broker } = await world();
+  await (await danube.createProducer({ topic: "/default/in" })).send("order", { deduplicationId: "row 1" });
+  const attributes = broker.messages("/default/in")[0]?.attributes;
+  const { send } = await danube.createProducer(reliable);
+  const orders = await danube.subscribe(billing);
+  await Promise.all(["a", "b"].map((text) => send(text, { attributes })));
+  expect(await texts(orders, 2)).toEqual(["a", "b"]);
+});
+
+test("a replayed dead letter is not a duplicate of itself", async () => {
+  const { danube, admin } = await world();
+  const { send } = await danube.createProducer(reliable);
+  const orders = await danube.subscribe({ ...billing, deadLetter: "/default/failed" });
+  await send("order", { deduplicationId: "row 1" });
+  await orders.run(() => Promise.reject(new Error("no")), { retries: 0, limit: 1 });
+  await admin.subscriptions.replayDeadLetters(topic, "billing", { deadLetterTopic: "/default/failed" });
+  expect(await texts(orders, 1)).toEqual(["order"]);
+});
+
+test.each(["temporary", "unsubscribe", "seek"])("handled IDs end with their subscription: %s", async (how) => {
+  const { danube, admin } = await world();
+  const { send } = await danube.createProducer({ ...reliable, deduplicate: true });
+  await send("counted");
+  await send("named", { deduplicationId: "row 1" });
+  for (let round = 0; round < 2; round++) {
+    const orders = await danube.subscribe({ ...billing, from: "beginning", temporary: how === "temporary" });
+    expect(await texts(orders, 2)).toEqual(["counted", "named"]);
+    await orders.close();
+    await expect.poll(async () => (await admin.subscriptions.explain(topic, "billing"))[0]?.consumers).toBe(0);
+    if (how !== "temporary") {
+      await admin.subscriptions[how as "seek"](topic, "billing", 0);
+    }
+  }
+});
+
+test.each(["", "x".repeat(257), 7])("rejects the ID %#", async (deduplicationId) => {
+  const { danube } = await world();
+  const { send } = await danube.createProducer({ topic });
+  await expect(send("order", { deduplicationId } as never)).rejects.toThrow(/^"deduplicationId" must/);
+});

@@ -1,0 +1,88 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import * as api from "@opentelemetry/api";
+import { expect, test } from "vitest";
+import type { HandlerContext, Message } from "../../../src/entries/main.ts";
+import { openTelemetry } from "../../../src/entries/otel.ts";
+import { failure, world } from "../support/world.ts";
+
+const topic = "/default/orders";
+const dead = "/default/failed";
+const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;
+
+function throwing(): never {
+  throw new Error("trap");
+}
+const revoked = Proxy.revocable({}, {});
+revoked.revoke();
+const thrown: Record<string, unknown> = {
+  undefined,
+  symbol: Symbol("s"),
+  "no prototype": Object.create(null),
+  "a proxy that throws": new Proxy({}, { get: throwing, getPrototypeOf: throwing, has: throwing }),
+  "a revoked proxy": revoked.proxy,
+  "throwing getters": Object.defineProperties(new Error("x"), { message: { get: throwing }, name: { get: throwing } }),
+  "a symbol as message": Object.assign(new Error("x"), { message: Symbol("m") }),
+};
+const names = Object.keys(thrown);
+
+test.each([false, true])(
+  "anything that a handler throws is dead-lettered and answered (telemetry: %s)",
+  async (traced) => {
+    const { danube, client, broker } = await world();
+    const service = client(traced ? { telemetry: openTelemetry(api) } : {});
+    const orders = await service.subscribe({ ...billing, deadLetter: dead });
+    const handler = ({ text }: Message) => {
+      throw thrown[text()];
+    };
+    const running = orders.run(handler, {
+      retries: 1,
+      limit: names.length,
+      handlerTimeoutMs: traced ? 60_000 : undefined,
+    });
+    const { request } = await danube.createRequester({ topic });
+    for (const name of names) {
+      await expect(request(name)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    }
+    expect(await running).toMatchObject({ handled: 0, failed: names.length });
+    expect(broker.messages(dead).map(({ text }) => text)).toEqual(names);
+    expect(JSON.stringify(service.status().events)).toContain("handler-failed");
+  },
+);
+
+test("handlerTimeoutMs aborts the signal, retries, and then dead-letters", async () => {
+  const { danube, broker } = await world();
+  const orders = await danube.subscribe({ ...billing, deadLetter: dead });
+  await broker.publish(topic, "hangs");
+  await broker.publish(topic, "fine");
+  const signals: AbortSignal[] = [];
+  const handler = async ({ text }: Message, { signal }: HandlerContext) => {
+    signals.push(signal);
+    await sleep(text() === "hangs" ? 60_000 : 0, undefined, { signal });
+  };
+  expect(await orders.run(handler, { handlerTimeoutMs: 300, retries: 1, limit: 2 })).toMatchObject({
+    handled: 1,
+    failed: 1,
+  });
+  const timeout = failure("TIMEOUT", /"handlerTimeoutMs" \(300 ms\)/);
+  expect(signals.map(({ reason }) => reason)).toMatchObject([timeout, timeout, undefined]);
+  expect(broker.messages(dead)).toMatchObject([{ text: "hangs", attributes: { "x-delivery-attempt": "2" } }]);
+});
+
+test("a handler that ignores its timeout is overtaken, and can no longer settle or checkpoint", async () => {
+  const { danube, broker } = await world();
+  const orders = await danube.subscribe(billing);
+  await broker.publish(topic, "first", { key: "k" });
+  await broker.publish(topic, "second", { key: "k" });
+  const attempts: [Message, HandlerContext][] = [];
+  const handler = (message: Message, context: HandlerContext) =>
+    attempts.push([message, context]) === 1 && new Promise(() => {});
+  expect(await orders.run(handler, { handlerTimeoutMs: 100, retries: 0, limit: 2 })).toMatchObject({
+    handled: 1,
+    failed: 1,
+  });
+  const [[late, context]] = attempts as [[Message, HandlerContext]];
+  late.ack();
+  await expect(context.checkpoint("stale")).rejects.toMatchObject({ code: "CANCELED" });
+  expect(orders.status()).toMatchObject({ handled: 1, setAside: 1 });
+  await expect(orders.run(() => {}, { handlerTimeoutMs: 0 })).rejects.toThrow(TypeError);
+});

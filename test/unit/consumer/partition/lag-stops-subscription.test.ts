@@ -1,0 +1,31 @@
+import { afterEach, expect, test, vi } from "vitest";
+import type { SessionView } from "../../../../src/consumer/partition/ports.ts";
+import { LagStopsSubscription } from "../../../../src/consumer/partition/rules/lag-stops-subscription.ts";
+import { EndSignal } from "../../../../src/lib/end-signal.ts";
+import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
+
+afterEach(() => void vi.useRealTimers());
+
+test.each([
+  ["a log that goes on", "exclusive", { end: 258, backlog: 258 }, "SUBSCRIPTION_SUSPECT"],
+  ["a stale backlog at the end of the log", "exclusive", { end: 257, backlog: 257 }, undefined],
+  ["expired messages that were skipped", "exclusive", { end: 400, backlog: 0 }, undefined],
+  ["the last messages at other consumers", "shared", { end: 270, backlog: 270 }, undefined],
+  ["a broker that does not tell", "exclusive", undefined, undefined],
+])("lag-stops-subscription: %s", async (_, type, position, code) => {
+  vi.useFakeTimers();
+  const rule = new LagStopsSubscription();
+  const session = {
+    options: { type },
+    stream: {},
+    closing: new EndSignal(),
+    driver: { position: async () => position },
+    messages: { ledger: { open: new Map(), quietMs: () => 15_000, window: () => 10 } },
+  } as unknown as SessionView;
+  for (const topicOffset of [0n, 256n]) {
+    rule.onMessage(session, { msgId: { topicOffset } } as DeliveredMessage);
+  }
+  rule.onTick(session);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(rule.suspicion?.code).toBe(code);
+});

@@ -1,0 +1,129 @@
+import { expect, test } from "vitest";
+import type { Delivery } from "../../src/consumer/delivery.ts";
+import { HandledIds } from "../../src/consumer/handled-ids.ts";
+import type { Message } from "../../src/entries/main.ts";
+import { createKnownProducers } from "../../src/producer/known-producers.ts";
+import type { ResolvedProducerOptions } from "../../src/producer/options.ts";
+import { epochOf } from "../../src/protocol/subscription-epochs.ts";
+import { numbered } from "../contract/consumers/gather.ts";
+import { texts, warningsOf, world } from "./support/world.ts";
+
+// Each internal cap just past its limit. An eviction may cost time or a duplicate, never a message or its order.
+// docs/contributing/architecture.md lists the caps, and those that are tested elsewhere.
+
+const topic = "/default/orders";
+const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;
+const range = (length: number) => Array.from({ length }, (_, i) => i);
+
+test("replies to 101 reply topics at once all arrive", async () => {
+  const { danube, broker } = await world({ maxUnackedMessages: 300 });
+  const orders = await danube.subscribe(billing);
+  const replyTopics = range(101).map((i) => `/default/to-${i}-replies`);
+  await Promise.all(replyTopics.map((name) => broker.createTopic(name)));
+  for (const name of [...replyTopics, ...replyTopics]) {
+    await broker.publish(topic, "request", { attributes: { "x-danube-reply-to": name } });
+  }
+  const options = { concurrency: 300, order: "none", retries: 0, limit: 202 } as const;
+  expect(await orders.run(({ reply }) => reply("done"), options)).toMatchObject({ handled: 202 });
+  expect(replyTopics.map((name) => broker.messages(name).length)).toEqual(replyTopics.map(() => 2));
+});
+
+test("201 requests at once are all answered", async () => {
+  const { danube } = await world();
+  void (await danube.subscribe(billing)).run(({ reply, text }) => reply(text()));
+  const { request } = await danube.createRequester({ topic });
+  const replies = await Promise.all(numbered(201).map((text) => request(text)));
+  expect(replies.map(({ text }) => text())).toEqual(numbered(201));
+});
+
+test("more than 1,000 messages that wait for their key keep their order, and other keys follow", async () => {
+  const { danube, broker } = await world({ maxUnackedMessages: 2_000 });
+  const orders = await danube.subscribe(billing);
+  for (const text of numbered(1_002)) {
+    await broker.publish(topic, text, { key: "busy" });
+  }
+  await broker.publish(topic, "other", { key: "other" });
+  await expect.poll(() => orders.status().received).toBe(1_003);
+  const handled: string[] = [];
+  const handler = async ({ text }: Message) => {
+    await new Promise((resolve) => setTimeout(resolve, handled.length === 0 ? 200 : 0));
+    handled.push(text());
+  };
+  await orders.run(handler, { concurrency: 2, limit: 1_003 });
+  expect(handled.filter((text) => text !== "other")).toEqual(numbered(1_002));
+  expect(handled).toContain("other");
+});
+
+test("the 1,001st checkpoint in a process costs the oldest its progress, and no message", async () => {
+  const { danube, broker } = await world({ generation: "0.15", maxUnackedMessages: 2_000 });
+  const options = { ...billing, type: "exclusive", ack: "manual" } as const;
+  const first = await danube.subscribe(options);
+  for (const text of numbered(1_001)) {
+    await broker.publish(topic, text);
+  }
+  await first.run(({ text }, { checkpoint }) => checkpoint(text()), { limit: 1_001 });
+  await first.close({ timeoutMs: 0 });
+  const again: (string | undefined)[] = [];
+  const second = await danube.subscribe({ ...options, ack: "auto" });
+  await second.run(({ checkpoint }) => again.push(checkpoint?.text()), { limit: 1_001 });
+  expect(again).toEqual([undefined, ...numbered(1_000, 1)]);
+});
+
+test("a redelivery of more messages than the ledger remembers repeats some, and loses none", async () => {
+  const { danube, broker } = await world({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
+  const orders = await danube.subscribe({ ...billing, type: "exclusive" });
+  await broker.moveTopic(topic, 0);
+  await expect.poll(() => broker.calls("Subscribe"), { timeout: 10_000 }).toBe(2);
+  const handled: string[] = [];
+  void orders.run(({ text }) => handled.push(text()));
+  for (const text of numbered(2_001)) {
+    await broker.publish(topic, text);
+  }
+  await broker.acknowledged(topic, "billing", 30_000);
+  await broker.restart(0);
+  await broker.publish(topic, "last");
+  await expect.poll(() => handled.at(-1), { timeout: 30_000 }).toBe("last");
+  expect([...new Set(handled)]).toEqual([...numbered(2_001), "last"]);
+});
+
+test("messages of more than 100 producers are all acknowledged", async () => {
+  const { danube, broker } = await world();
+  const orders = await danube.subscribe(billing);
+  for (const name of numbered(101)) {
+    await (await danube.createProducer({ topic, name })).send(name);
+  }
+  expect(await texts(orders, 101)).toEqual(numbered(101));
+  await broker.acknowledged(topic, "billing");
+  expect(warningsOf(danube)).toEqual([]);
+});
+
+test("the last 50,000 deduplication IDs are remembered, and no more than twice as many", () => {
+  const handled = new HandledIds(topic, "limits", "cluster");
+  const deliveries = range(100_001).map((i) => ({ givenId: `row ${i}` }) as Delivery);
+  const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
+  for (const delivery of deliveries) {
+    handled.add(delivery, keyOf(delivery));
+  }
+  const remembered = deliveries.map((delivery) => handled.has(delivery, keyOf(delivery)));
+  expect([remembered[0], remembered.slice(-50_000).every(Boolean)]).toEqual([false, true]);
+});
+
+test("a subscription whose epoch is evicted never gets that of another one", () => {
+  const epochs = range(16_385).map((i) => epochOf(topic, `page ${i}`));
+  expect(epochs).not.toContain(epochOf(topic, "page 0"));
+  expect(epochOf(topic, "page 16384")).toBe(epochs.at(-1));
+});
+
+test("a Worker that forgets a producer and a route keeps the partition of each key", () => {
+  const known = createKnownProducers();
+  const schema = {};
+  const optionsOf = (i: number) => ({ topic: `/default/t${i}`, schema }) as ResolvedProducerOptions;
+  const partitionOfKey = () => known.routeFor("/default/t0")({ key: "customer", attributes: {} }, 64);
+  const before = partitionOfKey();
+  for (const i of range(1_001)) {
+    known.add(optionsOf(i), { partitions: 0, producers: [] });
+    known.routeFor(optionsOf(i).topic);
+  }
+  expect([0, 1, 1_000].map((i) => known.find(optionsOf(i)) !== undefined)).toEqual([false, true, true]);
+  expect(partitionOfKey()).toBe(before);
+});
