@@ -16,6 +16,7 @@ export interface Parameters {
   proxy?: "envoy" | "envoy-grpc-web" | "nghttpx";
   host?: HostName;
   entry?: Entry;
+  scenario?: "bugs" | "failover";
 }
 
 declare module "vitest" {
@@ -47,7 +48,7 @@ export interface Suite {
 const cores = Math.min(availableParallelism(), 6);
 
 /** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores + 1, 3 * cores, cores + 1, 1, 4 * cores, 4];
+export const workersByStage: readonly number[] = [3 * cores, cores + 1, 3 * cores, cores + 1, 1, 4 * cores, 6];
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
@@ -188,6 +189,11 @@ export const suites: Readonly<Record<string, Suite>> = {
   soak: {
     stage: 6,
     test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 },
-    runs: [...onEachRuntime({ transport: "socket" }), { run: { runtime: "node", transport: "node" } }],
+    runs: [
+      ...onEachRuntime({ transport: "socket" }),
+      { run: { runtime: "node", transport: "node", generation: "0.19" } },
+      { run: { runtime: "node", scenario: "bugs" } },
+      { run: { runtime: "node", scenario: "failover" } },
+    ],
   },
 };

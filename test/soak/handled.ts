@@ -1,4 +1,6 @@
 import type { Message } from "@danube-messaging/client";
+import type { BugWindows } from "./bug-windows.ts";
+import type { Accepted } from "./ledger.ts";
 
 /** What was done with a message, and when. */
 interface Handling {
@@ -23,6 +25,7 @@ export interface Consumer {
 interface Logged {
   readonly topic: string;
   readonly offset: number;
+  readonly publishedAt: number;
   readonly key: string | undefined;
   readonly text: string;
   readonly handlings: Handling[];
@@ -37,8 +40,8 @@ export interface HandledAccount {
   accepted: number;
   /** Of messages that say which they are, how many the broker has accepted again. */
   copies: number;
-  /** Messages that the broker has accepted, and that never came; always 0 where its log is known. */
-  missed: number;
+  /** Messages that were lost inside the window of a broker bug, by the name of that bug. */
+  excused: Record<string, number>;
   /** Messages that were handled more than once, once for each time too many. */
   repeats: number;
   /** Handlers that have failed, or were given up. */
@@ -54,14 +57,16 @@ export class HandledLedger {
   readonly #strand: Strand;
   readonly #elapsed: () => number;
   readonly #isMarked: boolean;
-  readonly #beforeRenewal = new Set<Logged>();
+  readonly #bugs: BugWindows | undefined;
   readonly #messages = new Map<string, Logged>();
   readonly #newest = new Map<string, Logged>();
   readonly #wrong: string[] = [];
   #handled = 0;
   #failures = 0;
 
-  constructor(strand: Strand, elapsed: () => number, isMarked = false) {
+  /** `bugs`: only for brokers that have any. */
+  constructor(strand: Strand, elapsed: () => number, isMarked = false, bugs?: BugWindows) {
+    this.#bugs = bugs;
     this.#strand = strand;
     this.#elapsed = elapsed;
     this.#isMarked = isMarked;
@@ -102,57 +107,52 @@ export class HandledLedger {
     const name = this.#nameOf(topic, offset, text);
     let known = this.#messages.get(name);
     if (!known) {
-      known = { topic, offset, key: message.key, text, handlings: [] };
+      known = { topic, offset, publishedAt: message.publishedAt.getTime(), key: message.key, text, handlings: [] };
       this.#messages.set(name, known);
     }
     return known;
   }
 
   #nameOf(topic: string, offset: number, text: string): string {
-    return this.#isMarked ? `${topic} #${text}` : `${topic} ${offset}`;
+    if (this.#isMarked) {
+      return `${topic} #${text}`;
+    }
+    // A log that is lost begins at 0 again.
+    return this.#bugs ? `${topic} ${offset} #${text}` : `${topic} ${offset}`;
   }
 
-  /** Which of these texts were not handled. */
-  missing(texts: readonly string[]): string[] {
+  /** Those of these messages that were not handled. */
+  missing(accepted: readonly Accepted[]): Accepted[] {
     const handled = new Set(
       [...this.#messages.values()]
         .filter(({ handlings }) => handlings.some(({ isHandled }) => isHandled))
         .map(({ text }) => text),
     );
-    return texts.filter((text) => !handled.has(text));
+    return accepted.filter(({ text }) => !handled.has(text));
   }
 
-  /** The subscription of this topic or partition was deleted and made anew: the messages that it had open do not come again. */
-  renewed(topic: string): void {
-    for (const message of this.#messages.values()) {
-      if (message.topic === topic) {
-        this.#beforeRenewal.add(message);
-      }
-    }
-  }
-
-  /** The account where the broker's log is not known: what has come must have been handled. */
-  accountOf(accepted: readonly string[]): HandledAccount {
+  /** The account of brokers with bugs: every acknowledged message was handled, unless a bug excuses its loss. */
+  accountOf(accepted: readonly Accepted[]): HandledAccount {
     const wrong = [...this.#wrong];
     const messages = [...this.#messages.values()];
     const known = new Map(messages.map((message) => [message.text, message]));
-    let missed = 0;
-    for (const text of this.missing(accepted)) {
+    const excused: Record<string, number> = {};
+    for (const { text, topic, at } of this.missing(accepted)) {
+      const bug = this.#bugs?.bugAt(topic, at);
       const message = known.get(text);
-      const last = message?.handlings.at(-1);
-      // Brokers give it to nobody else, which the client tells.
-      const isLeft = last?.consumer.isKeyShared && last.consumer.closedAt !== undefined;
-      if (message && !isLeft && !this.#beforeRenewal.has(message)) {
-        wrong.push(`${nameOf(message)} came, and was not handled: ${historyOf(message)}`);
+      if (bug) {
+        excused[bug] = (excused[bug] ?? 0) + 1;
       } else {
-        missed++;
+        wrong.push(
+          `#${text} (${topic}) was accepted, and not handled: ${message ? historyOf(message) : "it never came"}`,
+        );
       }
     }
     const repeats = messages.reduce(
       (sum, { handlings }) => sum + Math.max(0, handlings.filter(({ isHandled }) => isHandled).length - 1),
       0,
     );
-    return { accepted: accepted.length, copies: 0, missed, repeats, failures: this.#failures, wrong };
+    return { accepted: accepted.length, copies: 0, excused, repeats, failures: this.#failures, wrong };
   }
 
   #inOrder(message: Logged): void {
@@ -161,10 +161,11 @@ export class HandledLedger {
     }
     const strand = this.#strand === "key" ? `${message.topic} ${message.key ?? ""}` : message.topic;
     const newest = this.#newest.get(strand);
-    if (newest && newest.offset > message.offset) {
-      this.#note(message, `was handled behind offset ${newest.offset}`);
-    } else {
+    const isOfNewLog = this.#bugs && newest && message.publishedAt > newest.publishedAt;
+    if (!newest || newest.offset <= message.offset || isOfNewLog) {
       this.#newest.set(strand, message);
+    } else if (!this.#bugs?.bugAt(message.topic, Date.now())) {
+      this.#note(message, `was handled behind offset ${newest.offset}`);
     }
   }
 
@@ -224,7 +225,7 @@ export class HandledLedger {
         }
       }
     }
-    return { accepted, copies, missed: 0, repeats, failures: this.#failures, wrong };
+    return { accepted, copies, excused: {}, repeats, failures: this.#failures, wrong };
   }
 }
 

@@ -1,6 +1,8 @@
 import type { EmbeddedBroker } from "@danube-messaging/client/testing";
 import { sleep } from "../../src/lib/sleep.ts";
+import type { BugWindows } from "./bug-windows.ts";
 import type { HandledAccount, HandledLedger } from "./handled.ts";
+import type { Publisher } from "./publisher.ts";
 
 /** What a subscription's messages are held against. */
 export interface HeldAgainst {
@@ -46,36 +48,43 @@ export function logOf(
   };
 }
 
-/** After so long without a message, a real broker is taken to have left out what has not come. */
-const silentMs = 15_000;
-const nudgeMs = 2_000;
+const nudgeMs = 250;
 
 /**
- * What brokers have acknowledged to the producer, where nobody knows their log. `nudge` publishes one more message: without it, the last ones may
+ * What brokers with bugs have acknowledged to the producer. `nudge` publishes one more message: without it, the last ones may
  * not come.
  */
-export function acceptedBy(accepted: () => readonly string[], nudge: () => void, ledger: HandledLedger): HeldAgainst {
-  const missing = () => ledger.missing(accepted()).length;
+export function acceptedBy(
+  { topics, accepted, nudge }: Pick<Publisher, "topics" | "accepted" | "nudge">,
+  ledger: HandledLedger,
+  bugs: BugWindows,
+): HeldAgainst {
+  /** Those of the topics from which nothing was handled that was sent after `since`. */
+  function notResumed(since: number): string[] {
+    const later = accepted().filter(({ sentAt }) => sentAt > since);
+    const missing = new Set(ledger.missing(later));
+    return topics.filter((topic) => !later.some((one) => one.topic === topic && !missing.has(one)));
+  }
+
+  /** Later messages are nudges, also those of other subscriptions, which may be on their way. */
+  let until = 0;
+  const due = () => accepted().filter(({ at }) => at <= until);
+  const owed = () => ledger.missing(due()).filter(({ topic, at }) => !bugs.bugAt(topic, at));
+
   return {
     async settled(limitMs, isOver) {
-      const limit = Date.now() + limitMs;
-      let [left, cameAt, nudgedAt] = [missing(), Date.now(), Date.now()];
-      while (!isOver() && left > 0 && Date.now() < Math.min(limit, cameAt + silentMs)) {
-        await sleep(100);
-        const now = Date.now();
-        const before = left;
-        left = missing();
-        if (left < before) {
-          cameAt = now;
+      until = Date.now();
+      while (!isOver() && Date.now() < until + limitMs) {
+        if (notResumed(until).length === 0 && owed().length === 0) {
+          bugs.resumed();
+          return [];
         }
-        if (now - nudgedAt > nudgeMs) {
-          nudgedAt = now;
-          nudge();
-        }
+        nudge();
+        await sleep(nudgeMs);
       }
-      return [];
+      return isOver() ? [] : notResumed(until).map((topic) => `did not resume on ${topic} within ${limitMs} ms`);
     },
     calm() {},
-    account: () => ledger.accountOf(accepted()),
+    account: () => ledger.accountOf(due()),
   };
 }

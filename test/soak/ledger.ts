@@ -1,5 +1,15 @@
 import type { DanubeError, DanubeEvent, MessageId, Order, Resend } from "@danube-messaging/client";
 
+/** A message that a broker has acknowledged. */
+export interface Accepted {
+  readonly text: string;
+  /** The topic, or the partition. */
+  readonly topic: string;
+  /** When it was handed to `send`, and acknowledged, by `Date.now()`. */
+  readonly sentAt: number;
+  readonly at: number;
+}
+
 /** A message that was handed to `send`. */
 interface Sent {
   readonly n: number;
@@ -36,6 +46,7 @@ export interface Account {
  * payload is the number.
  */
 export class Ledger {
+  readonly #accepted: Accepted[] = [];
   readonly #sent: Sent[] = [];
   readonly #order: Order;
   readonly #resend: Resend;
@@ -57,9 +68,12 @@ export class Ledger {
     const message: Sent = { n: this.#sent.length, key, state: "pending" };
     this.#sent.push(message);
     this.#pending++;
+    const sentAt = Date.now();
     try {
-      await sending;
+      const { topic, partition } = await sending;
       message.state = "acknowledged";
+      const name = partition === undefined ? topic : `${topic}-part-${partition}`;
+      this.#accepted.push({ text: String(message.n), topic: name, sentAt, at: Date.now() });
     } catch (error) {
       message.state = error as DanubeError;
     }
@@ -83,8 +97,8 @@ export class Ledger {
   }
 
   /** The payloads of those that were acknowledged. */
-  accepted(): string[] {
-    return this.#sent.filter(({ state }) => state === "acknowledged").map(({ n }) => String(n));
+  accepted(): readonly Accepted[] {
+    return this.#accepted;
   }
 
   /** `received`: by the consumers, in the order of arrival. */

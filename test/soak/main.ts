@@ -8,20 +8,22 @@
 //   --seconds N        how long (30); the round that is under way is finished
 //   --seed N           the first round's; the others count on. Default: any. A round that fails tells its own
 //   --transport NAME   node or socket (the client's own choice)
+//   --generation V     the version of the embedded brokers (0.15)
+//   --bugs             gives them the bugs of Danube 0.15.1
 //   --log              tells what was done, which is otherwise told of a round that fails
 //
-// Without more, against three embedded brokers in this process. Against a real cluster on this machine, whose log nobody knows, messages that never came
-// to a subscription are counted as missed:
+// Without more, against three embedded brokers in this process. Where brokers have bugs, a loss or a change of order is excused only
+// inside the window of one (bug-windows.ts). Against a real cluster on this machine:
 //
 //   DANUBE_TEST_URL=http://127.0.0.1:7761,…  every broker
 //   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051  the administration: topics are unloaded, and subscriptions repaired. The brokers share their storage
 //   --pids N,N,N       the brokers' processes, in the order of DANUBE_TEST_URL: each is stopped for a time now and then
-//   --may-lose         counts messages that were acknowledged and not received, and finds nothing wrong with them: for
-//                      runs in which somebody kills a broker, which takes with it up to five seconds of its log
+
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
 import { sleep } from "../../src/lib/sleep.ts";
+import type { BrokerGeneration } from "../../src/testing/generations.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { seeded } from "../unit/support/random.ts";
 import { manners } from "./publisher.ts";
@@ -29,7 +31,7 @@ import { realWorld } from "./real.ts";
 import { runRound } from "./round.ts";
 import { randomTroubles } from "./troubles.ts";
 import { ways } from "./ways-to-read.ts";
-import { embeddedWorld } from "./world.ts";
+import { embeddedWorld, faultyWorld, type World } from "./world.ts";
 
 const { values } = parseArgs({
   options: {
@@ -37,7 +39,8 @@ const { values } = parseArgs({
     seed: { type: "string", default: String(Math.floor(Math.random() * 1e9)) },
     transport: { type: "string" },
     pids: { type: "string" },
-    "may-lose": { type: "boolean", default: false },
+    generation: { type: "string", default: "0.15" },
+    bugs: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
   },
 });
@@ -53,7 +56,9 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 }
 
 const pids = values.pids?.split(",").map(Number);
-const world = await (realBrokers ? realWorld({ ...realBrokers, pids }) : embeddedWorld());
+const world = await createWorld();
+// Where a broker can die, only the subscriptions that `admin` repairs can resume: those with a single consumer.
+const soakedWays = world.triggers && world.kill ? ways.filter(({ consumers }) => consumers === 1) : ways;
 let listener = (_: DanubeEvent) => {};
 const danube = connect({
   brokers: world.urls,
@@ -78,7 +83,7 @@ const sums = {
   // Of messages, once for each subscription.
   toHandle: 0,
   copies: 0,
-  missed: 0,
+  excused: 0,
   repeats: 0,
   failures: 0,
 };
@@ -90,7 +95,7 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     listener = to;
   };
   const { accounts, handled, acknowledged, log } = await runRound(
-    { danube, world, random, name, manners, ways, settleMs: realBrokers ? 30_000 : 100_000, listen },
+    { danube, world, random, name, manners, ways: soakedWays, settleMs: 100_000, listen },
     randomTroubles(world, random, realBrokers ? 20_000 : 6_000),
   );
   sums.rounds++;
@@ -106,20 +111,20 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     sums.resent += resent;
     sums.lost += lost.length - undelivered;
     sums.undelivered += undelivered;
-    const missing = values["may-lose"] || undelivered === lost.length ? [] : lost;
+    const missing = undelivered === lost.length ? [] : lost;
     for (const what of [...missing.map((n) => `#${n} was acknowledged, and not received`), ...wrong]) {
       findings.push(`seed ${seed}, ${manner}: ${what}`);
     }
   }
-  for (const [subscription, { accepted, copies, missed, repeats, failures, wrong }] of Object.entries(handled)) {
+  for (const [subscription, { accepted, copies, excused, repeats, failures, wrong }] of Object.entries(handled)) {
     sums.toHandle += accepted;
     sums.copies += copies;
-    sums.missed += missed;
     sums.repeats += repeats;
     sums.failures += failures;
     findings.push(...wrong.map((what) => `seed ${seed}, ${subscription}: ${what}`));
-    if (missed > 0) {
-      console.log(`${subscription}: ${missed} of ${accepted} messages never came`);
+    for (const [bug, count] of Object.entries(excused)) {
+      sums.excused += count;
+      console.log(`${subscription}: ${count} of ${accepted} messages were lost to ${bug}`);
     }
   }
   if (findings.length > 0 || values.log) {
@@ -149,3 +154,10 @@ for (const finding of findings.slice(0, 50)) {
 }
 console.log(`${sums.rounds} passed, ${findings.length} failed`);
 process.exitCode = findings.length > 0 ? 1 : 0;
+
+function createWorld(): Promise<World> {
+  if (realBrokers) {
+    return realWorld({ ...realBrokers, pids });
+  }
+  return values.bugs ? faultyWorld() : embeddedWorld({ generation: values.generation as BrokerGeneration });
+}

@@ -1,7 +1,7 @@
 import type { Danube, DanubeError, DanubeEvent, Producer, ProducerOptions } from "@danube-messaging/client";
 import { sleep } from "../../src/lib/sleep.ts";
 import type { Random } from "../unit/support/random.ts";
-import { type Account, Ledger } from "./ledger.ts";
+import { type Accepted, type Account, Ledger } from "./ledger.ts";
 import type { Watch, World } from "./world.ts";
 
 /** A way to publish, and how its sends may fail while brokers have troubles. */
@@ -52,8 +52,8 @@ export interface Publisher {
   watch(): Promise<void>;
   /** Publishes until `over`, and {@link fewest} messages at the least; with pauses while `isFull` says so of the number that was sent. */
   run(over: AbortSignal, isFull: (sent: number) => boolean): Promise<void>;
-  /** The texts that brokers have acknowledged. */
-  accepted(): string[];
+  sent(): number;
+  accepted(): readonly Accepted[];
   /** Publishes one more message. */
   nudge(): void;
   flush(): Promise<void>;
@@ -119,6 +119,7 @@ export async function startPublisher(
         }
       }
     },
+    sent: () => ledger.count(),
     accepted: () => ledger.accepted(),
     nudge: () => void send(),
     flush: () => producer.flush(),

@@ -2,8 +2,9 @@ import process from "node:process";
 import { connectAdmin } from "@danube-messaging/client/admin";
 import { openReader, type Reader } from "@danube-messaging/client/testing";
 import { sleep } from "../../src/lib/sleep.ts";
+import type { BugTrigger } from "./bug-windows.ts";
 import type { Received } from "./ledger.ts";
-import { relaysTo, type Watch, type World } from "./world.ts";
+import { isBlockedTopic, relaysTo, type Watch, type World } from "./world.ts";
 
 export interface RealOptions {
   /** Every broker of the cluster, at the address that it advertises. */
@@ -18,10 +19,12 @@ export interface RealOptions {
 export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<World> {
   const way = await relaysTo(urls);
   const admin = adminUrl === undefined ? undefined : connectAdmin({ url: adminUrl });
+  const triggers: BugTrigger[] = [];
   const stopped = new Map<number, number>();
   const stopping = pids && {
     stop(i: number) {
       stopped.set(i, Number.POSITIVE_INFINITY);
+      triggers.push({ bug: "stopped-broker-skips-messages", topic: undefined, at: Date.now() });
       process.kill(pids[i] as number, "SIGSTOP");
     },
     resume(i: number) {
@@ -42,6 +45,7 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
   return {
     ...way,
     ...stopping,
+    triggers,
     // A new subscription reads from a buffer of 256 messages, and the broker drops what that has no room for. A process that
     // goes on after it was stopped takes all attempts of a message at once.
     maxAhead: 50,
@@ -50,14 +54,17 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
     stalls: true,
     unloadsAlone: true,
     // A Subscribe may block its topic for good, also without any trouble: the broker answers no other one then, nor SendMessage.
-    isTheirs: ({ code, message }) => code === "TIMEOUT" && blocked.test(message),
+    isTheirs: isBlockedTopic,
     async unload(topic) {
       // A subscription that moves without its consumer forgets where it was.
       if (away.has(topic)) {
         throw new Error("its consumer has not come again since it moved");
       }
       away.set(topic, Date.now());
-      await admin?.topics.unload(topic);
+      if (admin) {
+        triggers.push({ bug: "resumed-subscription-stops", topic, at: Date.now() });
+        await admin.topics.unload(topic);
+      }
       // Until its consumers are back.
       await sleep(2_000);
     },
@@ -83,9 +90,6 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
   };
 }
 
-/** What is told of calls to a topic that is blocked, or that its broker never finishes unloading. */
-const blocked =
-  /no broker serves|the broker gave the call up|did not answer in time|the broker has not answered|others are before it|is draining or closed/;
 /** Each Subscribe may be the one that blocks a topic. */
 const silenceMs = 10_000;
 

@@ -1,5 +1,7 @@
 import type { Danube, DanubeEvent } from "@danube-messaging/client";
+import type { EmbeddedBroker } from "../../src/testing/types.ts";
 import type { Random } from "../unit/support/random.ts";
+import type { BugWindows } from "./bug-windows.ts";
 import type { HandledAccount, HandledLedger } from "./handled.ts";
 import { acceptedBy, logOf } from "./held-against.ts";
 import type { Account } from "./ledger.ts";
@@ -40,6 +42,8 @@ export type Troubles = (topics: readonly string[], note: (line: string) => void)
 
 /** Publishers wait for subscriptions that have so many messages before them. */
 const maxBehind = 300;
+/** Brokers with bugs lose what is more than 256 behind. What they have lost before does not count. */
+const maxBehindWithBugs = 100;
 /** How long it is published when all is well again. */
 const calmMs = 1_500;
 
@@ -65,19 +69,19 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
 
   async function subscribe(ways: readonly Way[]): Promise<void> {
     const { danube, random, world } = options;
-    const broker = world.embedded;
     const first = random.below(manners.length);
     await Promise.all(
       ways.map(async (way, i) => {
         const manner = manners[(first + i) % manners.length] as Manner;
-        const { topic, topics, accepted, nudge } = publishers.get(manner.name) as Publisher;
+        const publisher = publishers.get(manner.name) as Publisher;
+        const { topic, topics } = publisher;
         const isMarked = manner.options.deduplicate === true;
-        // Real brokers may give a consumer that comes again the newest message first.
-        const strand = broker ? way.strand : undefined;
-        const heldAgainst = (ledger: HandledLedger) =>
-          broker ? logOf(broker, { topic, topics, isMarked }, way.name, ledger) : acceptedBy(accepted, nudge, ledger);
+        const heldAgainst = (ledger: HandledLedger, bugs: BugWindows | undefined) =>
+          bugs
+            ? acceptedBy(publisher, ledger, bugs)
+            : logOf(world.embedded as EmbeddedBroker, { topic, topics, isMarked }, way.name, ledger);
         const subscriber = await startSubscriber(
-          { danube, random, topic, heldAgainst, strand, world, isMarked, elapsed, note },
+          { danube, random, topic, heldAgainst, world, isMarked, elapsed, note },
           way,
         );
         subscribers.set(`${manner.name}, ${way.name}`, subscriber);
@@ -89,7 +93,9 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
   const publish = (over: AbortSignal) =>
     all((publisher) => {
       const own = [...subscribers.values()].filter(({ topic }) => topic === publisher.topic);
-      return publisher.run(over, (sent) => own.some(({ handled }) => sent - handled() > maxBehind));
+      const limit = options.world.triggers ? maxBehindWithBugs : maxBehind;
+      const before = own.map(({ handled }) => (options.world.triggers ? publisher.sent() - handled() : 0));
+      return publisher.run(over, (sent) => own.some(({ handled }, i) => sent - handled() - (before[i] ?? 0) > limit));
     });
 
   async function goOn(): Promise<void> {

@@ -1,11 +1,24 @@
 import { expect, inject, test } from "vitest";
 import { runOn } from "../../scripts/runtimes.ts";
 
-const { runtime = "node", transport = "socket" } = inject("run");
+const { runtime = "node", transport = "socket", generation = "0.15", scenario } = inject("run");
 
+const random = ["test/soak/main.ts", "--transport", transport];
 // For a longer run: npm run soak -- --seconds 1800
-test("accounts for every message during 30 s of random failures", async () => {
-  const args = ["test/soak/main.ts", "--seconds", "30", "--transport", transport];
+const { title, args } = {
+  faultless: {
+    title: "accounts for every message during 30 s of random failures",
+    args: [...random, "--seconds", "30", "--generation", generation],
+  },
+  bugs: {
+    title: "loses messages only to named broker bugs, and resumes every subscription",
+    // Seeded, because some coincidences of failures block such a broker beyond any client's repair.
+    args: [...random, "--bugs", "--seconds", "1", "--seed", "519211451"],
+  },
+  failover: { title: "completes orders after a kill and a restart of a broker", args: ["test/soak/failover.ts"] },
+}[scenario ?? "faultless"];
+
+test(title, async () => {
   const { code, output } = await runOn(runtime, args, { timeoutMs: 300_000 });
   expect(code, output).toBe(0);
   expect(output).toMatch(/^[1-9]\d* passed, 0 failed$/m);

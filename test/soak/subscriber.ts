@@ -1,7 +1,8 @@
 import type { Danube, DanubeError, DanubeEvent, Message, Subscription } from "@danube-messaging/client";
 import { sleep } from "../../src/lib/sleep.ts";
 import { type Random, seeded } from "../unit/support/random.ts";
-import { type Consumer, type HandledAccount, HandledLedger, type Strand } from "./handled.ts";
+import { BugWindows } from "./bug-windows.ts";
+import { type Consumer, type HandledAccount, HandledLedger } from "./handled.ts";
 import type { HeldAgainst } from "./held-against.ts";
 import { type Way, workMs } from "./ways-to-read.ts";
 import type { World } from "./world.ts";
@@ -10,9 +11,7 @@ export interface SubscriberOptions {
   danube: Danube;
   random: Random;
   topic: string;
-  heldAgainst(ledger: HandledLedger): HeldAgainst;
-  /** What arrives in order, and is to be handled so. */
-  strand: Strand;
+  heldAgainst(ledger: HandledLedger, bugs: BugWindows | undefined): HeldAgainst;
   world: World;
   /** Whether its producer has `deduplicate`. */
   isMarked: boolean;
@@ -42,10 +41,11 @@ const endMs = 5_000;
 
 /** Resolves when the subscription exists: it gets all that is published from then on. */
 export async function startSubscriber(options: SubscriberOptions, way: Way): Promise<Subscriber> {
-  const { danube, world, topic, strand, isMarked, elapsed, note } = options;
-  const ledger = new HandledLedger(strand, elapsed, isMarked);
+  const { danube, world, topic, isMarked, elapsed, note } = options;
+  const bugs = world.triggers && new BugWindows(world.triggers);
+  const ledger = new HandledLedger(way.strand, elapsed, isMarked, bugs);
   const wrong: string[] = [];
-  const truth = options.heldAgainst(ledger);
+  const truth = options.heldAgainst(ledger, bugs);
   const ending = new AbortController();
   let stage: "troubled" | "calm" | "staying" = "troubled";
   let opened = 0;
@@ -102,6 +102,9 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
       const timeoutMs = stage === "troubled" ? random.pick([0, 300, undefined]) : undefined;
       consumer.isClosedWell = timeoutMs === undefined;
       consumer.closedAt = elapsed();
+      if (isKeyShared) {
+        bugs?.trigger("key-shared-loses-messages");
+      }
       note(`${topic}: ${consumer.name} is closed within ${timeoutMs ?? "its"} ms`);
       await subscription.close({ timeoutMs });
       const ended = new AbortController();
@@ -141,22 +144,20 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
   const first = await Promise.all(randoms.map(consume));
   const lives = first.map((close, i) =>
     succeed(close, randoms[i] as Random).catch((error) => {
-      const what = `consumers came to an end: ${String(error)}`;
-      if (world.isTheirs?.(error)) {
-        note(`${topic}: ${what}`);
-      } else {
-        wrong.push(what);
-      }
+      wrong.push(`consumers came to an end: ${String(error)}`);
     }),
   );
 
   return {
     topic,
     note(event) {
+      if (event.type === "warning" && event.code === "ADMIN_FAILED" && event.message.includes(topic)) {
+        note(event.message);
+      }
       if (event.type === "subscription-repaired" && event.subscription === way.name) {
         note(`${event.topic}: ${way.name} is repaired (${event.how})`);
         if (event.how === "renewed") {
-          ledger.renewed(event.topic);
+          bugs?.renewed(event.topic);
         }
       }
     },

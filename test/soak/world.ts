@@ -1,5 +1,7 @@
 import type { DanubeError, SubscribeOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
+import { connectAdmin } from "../../src/entries/admin.ts";
+import type { BugTrigger } from "./bug-windows.ts";
 import type { Received } from "./ledger.ts";
 import { type Relay, startRelay } from "./relay.ts";
 
@@ -27,6 +29,8 @@ export interface World {
   readonly stalls?: boolean | undefined;
   /** Whether a call failed by what these brokers do to a topic by themselves, and the error says so. */
   isTheirs?(error: DanubeError): boolean;
+  /** What was done so far that triggers a known bug; left out where brokers have none. */
+  readonly triggers?: readonly BugTrigger[];
   /** What subscriptions are repaired with, where brokers break them. */
   readonly repair?: Pick<SubscribeOptions, "admin" | "sharedStorage"> | undefined;
   /** What goes wrong at the brokers on demand; left out where they cannot be told to. */
@@ -76,6 +80,45 @@ export async function embeddedWorld(options: BrokerOptions = {}): Promise<World>
     async close() {
       await broker.close();
       await Promise.all(way.relays.map((relay) => relay.close()));
+    },
+  };
+}
+
+/** What is told of calls to a topic that is blocked, or that its broker never finishes unloading. */
+const blocked =
+  /no broker serves|the broker gave the call up|did not answer in time|the broker has not answered|others are before it|is draining or closed/;
+
+export const isBlockedTopic = ({ code, message }: DanubeError): boolean => code === "TIMEOUT" && blocked.test(message);
+
+/** Three embedded brokers with the bugs of Danube 0.15.1, and their admin API to repair subscriptions. */
+export async function faultyWorld(): Promise<World> {
+  const world = await embeddedWorld({ faults: "0.15.1" });
+  const broker = world.embedded as EmbeddedBroker;
+  const admin = connectAdmin(broker.adminUrl);
+  const triggers: BugTrigger[] = [];
+
+  function noteDeath(i: number): void {
+    const owned = broker.topics().filter(({ owner, servedBy }) => owner === i || servedBy.includes(i));
+    triggers.push(...owned.map(({ topic }): BugTrigger => ({ bug: "killed-broker-loses-log", topic, at: Date.now() })));
+  }
+
+  return {
+    ...world,
+    triggers,
+    repair: { admin, sharedStorage: true },
+    stalls: true,
+    isTheirs: isBlockedTopic,
+    kill(i) {
+      noteDeath(i);
+      return broker.kill(i);
+    },
+    unload(topic) {
+      triggers.push({ bug: "resumed-subscription-stops", topic, at: Date.now() });
+      return world.unload(topic);
+    },
+    async close() {
+      await admin.close();
+      await world.close();
     },
   };
 }

@@ -1,0 +1,54 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Message } from "../../src/entries/main.ts";
+import { type BugTrigger, BugWindows } from "../soak/bug-windows.ts";
+import { HandledLedger } from "../soak/handled.ts";
+import { acceptedBy } from "../soak/held-against.ts";
+
+// The soak must be able to fail on brokers with bugs.
+
+const topic = "/default/orders";
+
+function account(triggers: BugTrigger[] = []) {
+  const bugs = new BugWindows(triggers);
+  const ledger = new HandledLedger("partition", () => 0, false, bugs);
+  const handle = (offset: number) =>
+    ledger.begin({ name: "c" }, {
+      topic,
+      offset,
+      publishedAt: new Date(offset),
+      text: () => String(offset),
+    } as Message)(true);
+  return { bugs, ledger, handle };
+}
+
+test("a subscription that receives nothing is wrong, even inside the window of a bug", async () => {
+  const { bugs, ledger } = account([{ bug: "killed-broker-loses-log", topic, at: Date.now() }]);
+  const accepted = Array.from({ length: 1_000 }, (_, i) => ({ text: String(i), topic, sentAt: 0, at: Date.now() }));
+  const truth = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
+  expect(await truth.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
+});
+
+test("a loss is excused only on the bug's topic, and until the subscription has resumed", () => {
+  const at = Date.now();
+  const { bugs, ledger } = account([{ bug: "resumed-subscription-stops", topic, at }]);
+  bugs.resumed();
+  const { excused, wrong } = ledger.accountOf([
+    { text: "before", topic, sentAt: 0, at: at - 11_000 },
+    { text: "inside", topic, sentAt: 0, at },
+    { text: "elsewhere", topic: "/default/other", sentAt: 0, at },
+    { text: "after", topic, sentAt: 0, at: at + 60_000 },
+  ]);
+  expect(excused).toEqual({ "resumed-subscription-stops": 1 });
+  expect(wrong.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
+});
+
+test("order is checked outside the windows", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { bugs, ledger, handle } = account([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);
+  [2, 1].forEach(handle);
+  bugs.resumed();
+  vi.advanceTimersByTime(1);
+  [4, 3].forEach(handle);
+  expect(ledger.accountOf([]).wrong).toEqual([expect.stringMatching(/^#3 .* behind offset 4/)]);
+});
