@@ -33,6 +33,9 @@ test("10,000 that have sent make no calls in an hour, have no timers, and hold n
   const time = virtualTime();
   const { danube, broker, bytesEach } = await idleProducers(10_000, 1_000, 1);
   const before = broker.calls();
+  // A third one watches for stalls, and ends two samples after the last message.
+  expect(time.timers()).toBeLessThanOrEqual(3);
+  await time.advance(2_000);
   // Two for the client: it looks for connections that are not used, and for messages whose time is over.
   expect(time.timers()).toBeLessThanOrEqual(2);
   await time.advance(3_600_000);

@@ -19,6 +19,9 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     // A seed, and the owner that it names; and each broker once, which producers it takes.
     expect(cluster.calls()).toBeLessThanOrEqual(4 * topics + brokers);
     expect(cluster.open()).toEqual(cluster.alive());
+    // A third one watches for stalls, and ends two samples after the last message.
+    expect(time.timers()).toBeLessThanOrEqual(3);
+    await time.advance(2_000);
     expect(time.timers()).toBeLessThanOrEqual(2);
     await danube.close();
     expect(cluster.open()).toEqual([]);
