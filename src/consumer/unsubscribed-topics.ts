@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { nameAtBroker } from "../cluster/topic-shape.ts";
 import { setNewest } from "../lib/bounded-map.ts";
-import { subscriptionsOf } from "../protocol/known-subscription.ts";
+import { subscriptionsOf } from "../protocol/subscription-queries.ts";
 
 /**
  * Reliable topics that this client has created, and that have no subscription yet. Brokers acknowledge messages to them,

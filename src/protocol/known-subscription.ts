@@ -1,5 +1,4 @@
 import { nack } from "../../gen/danube/danube_api_wire.ts";
-import { listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
@@ -33,29 +32,6 @@ export async function hasSubscription(
       if (/(subscription|topic \S+) not found/i.test(reason.message)) {
         return false;
       }
-    }
-    throw reason;
-  }
-}
-
-/** What a broker answers that has its administration elsewhere, or not for this client: it wants the right ManageTopic. */
-const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
-
-/**
- * The subscriptions of a topic or partition, as the cluster has them. From 0.17 on any broker tells; `undefined` where it does not. Rejects with
- * `CallFailure` where no broker has answered.
- */
-export async function subscriptionsOf(
-  brokers: BrokerClient,
-  target: Target,
-  name: string,
-  options: CallOptions,
-): Promise<string[] | undefined> {
-  try {
-    return (await brokers.unary(target, listSubscriptions, { name }, options)).subscriptions;
-  } catch (reason) {
-    if (isAnswer(reason) && untold.includes(reason.status)) {
-      return undefined;
     }
     throw reason;
   }

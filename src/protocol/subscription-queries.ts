@@ -1,4 +1,4 @@
-import { explainConsumerStall } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { explainConsumerStall, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
@@ -46,6 +46,19 @@ export async function positionOf(
   const [{ end }, response] = responses;
   const { status, backlog } = toDiagnosis(response, subscription);
   return { end, backlog: status === "unknown" ? undefined : backlog };
+}
+
+/**
+ * The subscriptions of a topic or partition, from any broker of 0.17 or later. `undefined` where the broker does not tell.
+ * Rejects with `CallFailure` where no broker has answered.
+ */
+export async function subscriptionsOf(
+  brokers: BrokerClient,
+  target: Target,
+  name: string,
+  options: CallOptions,
+): Promise<string[] | undefined> {
+  return (await unlessUntold(brokers.unary(target, listSubscriptions, { name }, options)))?.subscriptions;
 }
 
 function unlessUntold<T>(call: Promise<T>): Promise<T | undefined> {

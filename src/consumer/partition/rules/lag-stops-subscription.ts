@@ -11,7 +11,7 @@ const quietMs = 15_000;
 
 /**
  * Danube, after 0.16 and up to 0.17, delivers the next 256 messages to a subscription that is further behind, and then nothing more. A session that
- * has become quiet after that many asks the broker whether the log goes on, and reports it.
+ * has become quiet after that many asks the broker whether the log has newer messages, and reports it.
  */
 export class LagStopsSubscription implements Rule {
   suspicion: Suspicion | undefined;
