@@ -10,6 +10,7 @@ export interface Gathering {
   texts(): string[][];
 }
 
+/** The longest wait for the next message. A total would fail on a busy machine, where messages come slowly but steadily. */
 const timeoutMs = 20_000;
 
 export function gather(subscriptions: readonly Subscription[]): Gathering {
@@ -34,23 +35,20 @@ export function gather(subscriptions: readonly Subscription[]): Gathering {
   return {
     add,
     async until(count) {
-      let isLate = false;
-      const timer = setTimeout(() => {
-        isLate = true;
-        changed();
-      }, timeoutMs);
-      try {
-        while (texts.flat().length < count) {
-          if (failure) {
-            throw failure;
-          }
-          if (isLate) {
-            throw new Error(`${texts.flat().length} of ${count} messages came in time: ${JSON.stringify(texts)}`);
-          }
-          await new Promise<void>((resolve) => (changed = resolve));
+      while (texts.flat().length < count) {
+        if (failure) {
+          throw failure;
         }
-      } finally {
-        clearTimeout(timer);
+        const hasChanged = await new Promise<boolean>((resolve) => {
+          const timer = setTimeout(() => resolve(false), timeoutMs);
+          changed = () => {
+            clearTimeout(timer);
+            resolve(true);
+          };
+        });
+        if (!hasChanged) {
+          throw new Error(`${texts.flat().length} of ${count} messages came in time: ${JSON.stringify(texts)}`);
+        }
       }
     },
     texts: () => texts,
@@ -60,8 +58,16 @@ export function gather(subscriptions: readonly Subscription[]): Gathering {
 /** The next `count` messages, each acknowledged when the next one is asked for, and the last one, too. */
 export async function take<T>(subscription: Subscription<T>, count: number): Promise<Message<T>[]> {
   const messages: Message<T>[] = [];
-  for await (const message of subscription.messages({ limit: count, forMs: timeoutMs })) {
-    messages.push(message);
+  const late = new AbortController();
+  let timer = setTimeout(() => late.abort(), timeoutMs);
+  try {
+    for await (const message of subscription.messages({ limit: count, signal: late.signal })) {
+      messages.push(message);
+      clearTimeout(timer);
+      timer = setTimeout(() => late.abort(), timeoutMs);
+    }
+  } finally {
+    clearTimeout(timer);
   }
   if (messages.length < count) {
     const texts = messages.map(({ text }) => text());
