@@ -28,7 +28,9 @@ export async function inTurn<F = Figures>(
   await oneRound(rows, Math.min(0.5, seconds));
   const figures: F[][] = [];
   for (let round = 0; round < rounds; round++) {
-    const one = await oneRound(rows, seconds);
+    // In both directions, so that no row always pays for the garbage of the same neighbour.
+    const one =
+      round % 2 === 0 ? await oneRound(rows, seconds) : (await oneRound(rows.toReversed(), seconds)).toReversed();
     figures.push(one);
     onRound(one);
   }
