@@ -1,4 +1,5 @@
 import type { TopicLookupResponse } from "../../gen/danube/danube_api_wire.ts";
+import { setNewest } from "../lib/bounded-map.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { printable } from "../lib/printable.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
@@ -43,12 +44,7 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
   function shared(target: Target): Target {
     const key = targetKey(target);
     const known = learned.get(key) ?? target;
-    learned.delete(key);
-    learned.set(key, known);
-    const [oldest] = learned.keys();
-    if (learned.size > maxLearned && oldest !== undefined) {
-      learned.delete(oldest);
-    }
+    setNewest(learned, key, known, maxLearned);
     return known;
   }
 

@@ -1,3 +1,5 @@
+import { setNewest } from "../lib/bounded-map.ts";
+
 /** Numbers of messages, by the session that counted them. */
 export interface SequenceSet {
   has(session: string, sequence: number): boolean;
@@ -26,11 +28,7 @@ export function createSequenceSet(maxBlocks: number): SequenceSet {
 
   function create(session: string, sequence: number): Uint32Array {
     const block = new Uint32Array(blockLength / wordBits);
-    blocks.set(`${session} ${Math.floor(sequence / blockLength)}`, block);
-    if (blocks.size > maxBlocks) {
-      const [oldest] = blocks.keys();
-      blocks.delete(oldest as string);
-    }
+    setNewest(blocks, `${session} ${Math.floor(sequence / blockLength)}`, block, maxBlocks);
     return block;
   }
 

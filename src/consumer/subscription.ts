@@ -26,7 +26,10 @@ export interface BatchOptions {
 
 /** What a handler has beside its message. */
 export interface HandlerContext {
-  /** Aborted when it is no use to go on: `handlerTimeoutMs` or the time of `stop` is over, or nearly that of `close`; another process has the message; its task was cancelled. */
+  /**
+   * Aborts when `handlerTimeoutMs` or the timeout of `stop()` expires, shortly before that of `close()`, when another
+   * consumer takes over the message, or when its task is cancelled.
+   */
   readonly signal: AbortSignal;
   /** Keeps up to 64 KiB of bytes, text or JSON for `message.checkpoint` of the next attempt. Rejects with `CANCELED` if the message is no longer this consumer's. */
   readonly checkpoint: (value: unknown) => Promise<void>;

@@ -112,12 +112,12 @@ export function instrumentSubscription<T, Context>(
   };
 }
 
-/** What the SDK for Node keeps its contexts in. */
+/** The part of the Node SDK's context manager that stores the active context. */
 interface ContextManager {
   _asyncLocalStorage?: { enterWith?(context: unknown): void };
 }
 
-/** Has the function that calls this go on in a context, and whatever it awaits. It needs the SDK's way to keep contexts on Node, Deno and Bun. */
+/** Makes `context` active for the rest of the calling async function. Requires the SDK's `AsyncLocalStorage` context manager. */
 function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>, context: Context): void {
   if (!canEnterContexts || contexts.active() === context) {
     return;

@@ -1,32 +1,28 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { type DanubeError, isDanubeError } from "../../errors.ts";
+import type { DanubeError } from "../../errors.ts";
 import { untilAborted } from "../../lib/on-abort.ts";
 import { RecentSet } from "../../lib/recent-set.ts";
 import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
-import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { Delivery } from "../delivery.ts";
 import { Ledger } from "../partition/ledger.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
-import type { PartitionConsumer, PartitionEvent, PartitionOptions, Suspicion } from "../partition/ports.ts";
+import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
 import { unblock } from "./blocked-subscription.ts";
-import { needsRepairs, type RepairContext } from "./context.ts";
-import { probe, unsubscribe } from "./probe-subscription.ts";
+import type { RepairContext } from "./context.ts";
+import { unsubscribe } from "./probe-subscription.ts";
 import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
+import { createSubscriptionWatcher } from "./subscription-watcher.ts";
 import { topicMover } from "./topic-mover.ts";
 
 const remembered = 10_000;
 /** The messages that the probe has seen arrive in one turn of the broker's. */
 const settleMs = 100;
-/** A subscription that others consume is not given up more often than this, to see whether it can be deleted. */
-const tryAgainMs = 60_000;
 /** How long a subscription that was deleted may take to be there again when the program is about to go. */
 const lastMs = 5_000;
-/** What is published between a stop and the next probe is lost, and each probe costs the brokers two writes. */
-const probeAgainMs = 2_000;
 
 /**
  * A partition's consumer with the means of an administrator, for Danube up to 0.16. Against `resumed-subscription-stops`, it deletes a subscription
@@ -45,33 +41,22 @@ export function createRepairedConsumer(
   const context: RepairContext = { cluster, options, admin, failed };
   const closing = new AbortController();
   const move = topicMover(context, closing.signal);
-  const come = new RecentSet<string>(remembered);
   const backfilled = new RecentSet<string>(remembered);
   /** Messages that the program gets from the probe. No broker waits for their acknowledgement. */
   const backfill = new Ledger(options, listener);
   /** Messages of the new subscription, which wait for the backfill. */
   let early: Delivery[] | undefined;
-  let lastAt = now();
-  let refusedAt = Number.NEGATIVE_INFINITY;
-  /** A consumer that has given its messages back gets none, which is no reason for a repair. */
-  let pause: AbortSignal | undefined;
-  /** The latest repair has failed, and no message has come since. */
-  let isRefused = false;
-  /** The subscription may have existed before its topic was loaded. */
-  let mayBeResumed = false;
-  let hasAttached = false;
-  let isPrepared = false;
-  let isProbing = false;
-  let watching = new AbortController();
-  let watched: Promise<unknown> = Promise.resolve();
   const onSettled = (delivery: Delivery) => backfilled.has(delivery.id) || listener.onSettled?.(delivery);
   const own: PartitionOptions = { ...options, listener: { onDelivery, onSettled, onEvent } };
   let consumer = createPartitionConsumer(cluster, own);
+  const watcher = createSubscriptionWatcher(context, {
+    consumer: () => consumer,
+    consumerOptions: own,
+    onStalled: renew,
+  });
 
   function onDelivery(delivery: Delivery): void {
-    lastAt = now();
-    isRefused = false;
-    come.add(delivery.id);
+    watcher.onDelivery(delivery);
     if (backfilled.has(delivery.id)) {
       delivery.source.handled(delivery);
     } else if (early) {
@@ -83,78 +68,15 @@ export function createRepairedConsumer(
 
   function onEvent(event: PartitionEvent): void {
     if (event.type === "attached" || event.type === "standby") {
-      watching.abort();
+      void watcher.stop();
     } else if (event.type === "missed" && sharedStorage) {
       move().catch((error) => failed("move it, so that missed messages come", error));
     }
     // A key-shared consumer gets nothing for as long as no message has its keys.
     if (event.type === "attached" && !closing.signal.aborted && options.type !== "key-shared") {
-      watching = new AbortController();
-      lastAt = now();
-      const { signal } = watching;
-      mayBeResumed ||= hasAttached;
-      hasAttached = true;
-      watched = watched.then(() => keepWatching(signal));
+      watcher.start();
     }
     listener.onEvent?.(event);
-  }
-
-  /** The admin API may be down just when it is needed: with the broker whose death has stopped the subscription. */
-  async function keepWatching(signal: AbortSignal): Promise<void> {
-    for (let failures = 1; !signal.aborted; failures++) {
-      try {
-        return await watch(signal);
-      } catch (error) {
-        if (!signal.aborted) {
-          failed(`see whether the subscription ${subscription} works`, error);
-        }
-        if (isDanubeError(error) && !error.retryable) {
-          return;
-        }
-        await sleep(Math.min(failures * probeAgainMs, tryAgainMs), signal);
-      }
-    }
-  }
-
-  /** A subscription that was resumed after a move can stop at any time, so it is probed again whenever it falls quiet. */
-  async function watch(signal: AbortSignal): Promise<void> {
-    if (!isPrepared) {
-      await unlessAborted(prepare(signal), signal);
-    }
-    if (!own.ackTimeoutMs || !(await needsRepairs(context, signal))) {
-      return;
-    }
-    const sync = () => consumer.flush().then(() => needsRepairs(context, signal));
-    const probed = { hasCome: (id: string) => come.has(id), quietMs, sync, onStalled: renew };
-    while (!signal.aborted) {
-      isProbing = true;
-      await probe(context, probed, signal).finally(() => (isProbing = false));
-      if (!mayBeResumed) {
-        return;
-      }
-      while (!signal.aborted && quietMs() < probeAgainMs) {
-        await sleep(probeAgainMs / 4, signal);
-      }
-    }
-  }
-
-  function quietMs(): number {
-    const { state, unacknowledged } = consumer.status();
-    if (pause?.aborted === false) {
-      lastAt = now();
-    }
-    return state === "attached" && unacknowledged === 0 && now() - refusedAt >= tryAgainMs ? now() - lastAt : 0;
-  }
-
-  /** While the probe watches, it knows better than the session whether the subscription is dead. */
-  function suspicions(): Suspicion[] {
-    const all = consumer.suspicions();
-    if (isRefused) {
-      const problem = `the subscription ${subscription} receives nothing from ${topic}, though messages are published`;
-      const fix = "it could not be recreated: stop all of its consumers, and start one";
-      return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
-    }
-    return isProbing ? all.filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT") : all;
   }
 
   async function renew(missing: () => Delivery[]): Promise<void> {
@@ -173,12 +95,7 @@ export function createRepairedConsumer(
     } catch (error) {
       failed(`make the subscription ${subscription} anew`, error);
     }
-    isRefused = !isRenewed;
-    hasAttached = false;
-    mayBeResumed = isRefused;
-    if (isRefused) {
-      refusedAt = now();
-    }
+    watcher.onRepair(isRenewed);
     early = [];
     if ((await reopen(isGone)) && isGone) {
       await sleep(settleMs, closing.signal);
@@ -216,19 +133,13 @@ export function createRepairedConsumer(
     }
   }
 
-  async function prepare(signal: AbortSignal): Promise<void> {
-    const known = await admin.subscriptions.failurePolicy(topic, subscription);
-    mayBeResumed = known !== undefined;
-    own.ackTimeoutMs = !known && (await needsRepairs(context, signal)) ? await setPolicy(context) : known?.ackTimeoutMs;
-    isPrepared = true;
-  }
-
   return {
     async open(signal) {
       const what = `set the failure policy of the subscription ${subscription}`;
       // An administration that does not answer may take longer than the caller waits.
-      await Promise.race([prepare(signal).catch((error) => failed(what, error)), untilAborted(signal)]);
-      if (mayBeResumed && options.type !== "key-shared") {
+      const preparing = watcher.prepare(signal).catch((error) => failed(what, error));
+      const hasExisted = await Promise.race([preparing, untilAborted(signal)]);
+      if (hasExisted === true && options.type !== "key-shared") {
         await unlessAborted(unblock(context, signal), signal).catch(
           (error) => signal.aborted || failed(`unblock the subscription ${subscription}`, error),
         );
@@ -238,16 +149,15 @@ export function createRepairedConsumer(
     status: () => consumer.status(),
     isFull: () => consumer.isFull(),
     blockingFor: (ms) => consumer.blockingFor(ms),
-    suspicions,
+    suspicions: watcher.suspicions,
     flush: () => consumer.flush(),
     leave(resumed, isBusy) {
-      pause = resumed;
+      watcher.pauseUntil(resumed);
       return consumer.leave(resumed, isBusy);
     },
     async close() {
       closing.abort();
-      watching.abort();
-      await Promise.all([consumer.close(), watched]);
+      await Promise.all([watcher.stop(), consumer.close()]);
       // A repair may have made another one.
       await consumer.close();
       if (backfill.unhandled() > 0) {

@@ -1,0 +1,163 @@
+import { isDanubeError } from "../../errors.ts";
+import { RecentSet } from "../../lib/recent-set.ts";
+import { unlessAborted } from "../../lib/single-flight.ts";
+import { sleep } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
+import type { Delivery } from "../delivery.ts";
+import type { PartitionConsumer, Suspicion } from "../partition/ports.ts";
+import { needsRepairs, type RepairContext } from "./context.ts";
+import { probe } from "./probe-subscription.ts";
+import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
+
+const rememberedIds = 10_000;
+/** A subscription that others consume is not given up more often than this, to see whether it can be deleted. */
+const tryAgainMs = 60_000;
+/** What is published between a stop and the next probe is lost, and each probe costs the brokers two writes. */
+const probeAgainMs = 2_000;
+
+/** The subscription that is watched. */
+interface WatchedSubscription {
+  /** Its current consumer. A repair replaces it. */
+  consumer(): PartitionConsumer;
+  /** The options of its consumers. The watcher sets the ack timeout of the failure policy. */
+  readonly consumerOptions: { ackTimeoutMs?: number | undefined };
+  /** It receives nothing. `missing`: the messages that only the probe has received. */
+  onStalled(missing: () => Delivery[]): Promise<void>;
+}
+
+/** Probes a subscription whenever it may have stopped delivering. */
+export interface SubscriptionWatcher {
+  /** Reads the failure policy, or sets one. Resolves with whether the subscription existed before. */
+  prepare(signal: AbortSignal): Promise<boolean>;
+  /** Starts over: the consumer has attached to a broker. */
+  start(): void;
+  /** Resolves when the probe has ended. */
+  stop(): Promise<unknown>;
+  onDelivery(delivery: Delivery): void;
+  onRepair(hasSucceeded: boolean): void;
+  /** A consumer that has released its messages receives none until `resumed`, which is no reason for a repair. */
+  pauseUntil(resumed: AbortSignal): void;
+  suspicions(): Suspicion[];
+}
+
+export function createSubscriptionWatcher(context: RepairContext, watched: WatchedSubscription): SubscriptionWatcher {
+  const { admin, failed } = context;
+  const { topicName: topic, subscription } = context.options;
+  const { consumer, consumerOptions, onStalled } = watched;
+  const received = new RecentSet<string>(rememberedIds);
+  let activeAt = now();
+  let repairFailedAt = Number.NEGATIVE_INFINITY;
+  /** The latest repair has failed, and no message has come since. */
+  let isBeyondRepair = false;
+  let pause: AbortSignal | undefined;
+  /** The subscription may have existed before its topic was loaded. */
+  let mayBeResumed = false;
+  let hasAttached = false;
+  let isPrepared = false;
+  let isProbing = false;
+  let stopping = new AbortController();
+  let watching: Promise<unknown> = Promise.resolve();
+
+  async function prepare(signal: AbortSignal): Promise<boolean> {
+    const known = await admin.subscriptions.failurePolicy(topic, subscription);
+    mayBeResumed = known !== undefined;
+    const needsPolicy = !known && (await needsRepairs(context, signal));
+    consumerOptions.ackTimeoutMs = needsPolicy ? await setPolicy(context) : known?.ackTimeoutMs;
+    isPrepared = true;
+    return mayBeResumed;
+  }
+
+  /** The admin API may be down just when it is needed: with the broker whose death has stopped the subscription. */
+  async function keepWatching(signal: AbortSignal): Promise<void> {
+    for (let failures = 1; !signal.aborted; failures++) {
+      try {
+        return await watch(signal);
+      } catch (error) {
+        if (!signal.aborted) {
+          failed(`see whether the subscription ${subscription} works`, error);
+        }
+        if (isDanubeError(error) && !error.retryable) {
+          return;
+        }
+        await sleep(Math.min(failures * probeAgainMs, tryAgainMs), signal);
+      }
+    }
+  }
+
+  /** A subscription that was resumed after a move can stop at any time, so it is probed again whenever it falls quiet. */
+  async function watch(signal: AbortSignal): Promise<void> {
+    if (!isPrepared) {
+      await unlessAborted(prepare(signal), signal);
+    }
+    if (!consumerOptions.ackTimeoutMs || !(await needsRepairs(context, signal))) {
+      return;
+    }
+    const sync = async () => {
+      await consumer().flush();
+      await needsRepairs(context, signal);
+    };
+    const probed = { hasCome: (id: string) => received.has(id), quietMs, sync, onStalled };
+    while (!signal.aborted) {
+      isProbing = true;
+      await probe(context, probed, signal).finally(() => (isProbing = false));
+      if (!mayBeResumed) {
+        return;
+      }
+      while (!signal.aborted && quietMs() < probeAgainMs) {
+        await sleep(probeAgainMs / 4, signal);
+      }
+    }
+  }
+
+  function quietMs(): number {
+    const { state, unacknowledged } = consumer().status();
+    if (pause?.aborted === false) {
+      activeAt = now();
+    }
+    const isWaiting = state === "attached" && unacknowledged === 0 && now() - repairFailedAt >= tryAgainMs;
+    return isWaiting ? now() - activeAt : 0;
+  }
+
+  return {
+    prepare,
+    start() {
+      stopping.abort();
+      stopping = new AbortController();
+      activeAt = now();
+      mayBeResumed ||= hasAttached;
+      hasAttached = true;
+      const { signal } = stopping;
+      watching = watching.then(() => keepWatching(signal));
+    },
+    stop() {
+      stopping.abort();
+      return watching;
+    },
+    onDelivery({ id }) {
+      activeAt = now();
+      isBeyondRepair = false;
+      received.add(id);
+    },
+    onRepair(hasSucceeded) {
+      isBeyondRepair = !hasSucceeded;
+      mayBeResumed = !hasSucceeded;
+      hasAttached = false;
+      if (!hasSucceeded) {
+        repairFailedAt = now();
+      }
+    },
+    pauseUntil(resumed) {
+      pause = resumed;
+    },
+    suspicions() {
+      if (isBeyondRepair) {
+        const problem = `the subscription ${subscription} receives nothing from ${topic}, though messages are published`;
+        const fix = "it could not be recreated: stop all of its consumers, and start one";
+        return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
+      }
+      // The probe knows better than the session whether the subscription is dead.
+      const all = consumer().suspicions();
+      return isProbing ? all.filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT") : all;
+    },
+  };
+}
