@@ -41,10 +41,11 @@ interface ByHand {
   sends(): number;
 }
 
-/** `odd` answers the second SendMessage; everything else is answered as it should be. */
+/** `odd` answers the second SendMessage, or those that `isOdd` selects; everything else is answered as it should be. */
 async function serve(
   odd: (stream: ServerHttp2Stream, cut: () => void) => void,
   age?: (session: ServerHttp2Session) => void,
+  isOdd = (send: number): boolean => send === 2,
 ): Promise<ByHand> {
   const server: Http2Server = createServer();
   const sockets = new Set<Socket>();
@@ -71,7 +72,7 @@ async function serve(
       } else if (!path.endsWith("SendMessage")) {
         // As brokers before 0.17 answer what they do not know.
         stream.respond({ ...headers, "grpc-status": "12" }, { endStream: true });
-      } else if (++sends === 2) {
+      } else if (isOdd(++sends)) {
         odd(stream, () => sockets.forEach((socket) => void socket.destroy()));
       } else {
         answerOk(stream, acknowledgement);
@@ -132,6 +133,24 @@ describe("an answer that ends too early is a lost one: the message goes again", 
       await send("1");
       await send("2");
       expect(sends()).toBe(3);
+    });
+  }
+});
+
+describe("a send outlasts a restarting proxy that resets streams for 3 s", () => {
+  for (const [name, code] of Object.entries({ INTERNAL_ERROR: 2, CANCEL: 8, ENHANCE_YOUR_CALM: 11 })) {
+    test(name, async () => {
+      let isRestarting = true;
+      const answer = (stream: ServerHttp2Stream) =>
+        isRestarting ? stream.close(code) : answerOk(stream, acknowledgement);
+      const { url, sends } = await serve(answer, undefined, () => true);
+      const danube = connect({ brokers: url, onEvent: () => {} });
+      closing.unshift(() => danube.close({ timeoutMs: 0 }));
+      const { send } = await danube.createProducer({ topic: "/default/odd" });
+      setTimeout(() => (isRestarting = false), 3_000);
+      await send("1");
+      expect(isRestarting).toBe(false);
+      expect(sends()).toBeGreaterThan(1);
     });
   }
 });

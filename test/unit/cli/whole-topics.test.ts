@@ -25,3 +25,12 @@ test.each([
     typeof written === "string" ? written : expect.stringMatching(written),
   ]);
 });
+
+test("subscriptions create warns of a subscription that may only have a failure policy", async () => {
+  const { broker, admin } = await world();
+  await broker.createTopic(topic);
+  await broker.publish(topic, "a");
+  await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 60_000 });
+  const { code, stderr } = await run(["subscriptions", "create", topic, "billing", "-b", broker.adminUrl]);
+  expect([code, stderr]).toEqual([0, expect.stringContaining("reports no cursor for billing")]);
+});

@@ -26,6 +26,18 @@ describe("an answer", () => {
     expect(connection.load()).toBe(0);
   });
 
+  test("with more distinct field names than the cache of valid names holds", () => {
+    const { call, feed } = harness();
+    for (let i = 0; i < 1_010; i++) {
+      const one = call();
+      feed(headers(one.stream.id, [...ok, `x-name-${i}`, "1"], true));
+      expect(one.events).toEqual([`headers ${ok.join(" ")} x-name-${i} 1 end`]);
+    }
+    const invalid = call();
+    feed(headers(invalid.stream.id, [...ok, "Upper-Case", "1"], true));
+    expect(invalid.events).toEqual(["failed malformed 1"]);
+  });
+
   test("of nothing but trailers", () => {
     const { call, feed } = harness();
     const one = call();

@@ -1,0 +1,25 @@
+import { startBroker } from "@danube-messaging/client/testing";
+import { expect, onTestFinished, test } from "vitest";
+import type { Step } from "./flusher.ts";
+import { startWorker } from "./workerd.ts";
+
+test("300 requests that wait for a restarting broker lose no message, and keep their order", async () => {
+  const [worker, broker] = await Promise.all([startWorker("flusher.ts"), startBroker({ generation: "0.19" })]);
+  onTestFinished(async () => void (await Promise.all([worker.close(), broker.close()])));
+  const ask = (step: Step) => worker.ask(step);
+  await broker.createTopic("/default/orders");
+  await ask({ create: broker.urls[0] as string });
+  await broker.kill(0);
+
+  const names = Array.from({ length: 300 }, (_, i) => `order-${i}`);
+  const outcomes = Promise.all(names.map((send) => ask({ send })));
+  await expect.poll(() => ask({ count: true }), { timeout: 50_000 }).toBe(names.length);
+  await ask({ release: true });
+  await broker.restart(0);
+
+  expect(new Set(await outcomes)).toEqual(new Set(["acknowledged"]));
+  const stored = [...new Set(broker.messages("/default/orders").map(({ text }) => text))];
+  for (const name of names) {
+    expect(stored.filter((text) => text.startsWith(`${name} `))).toEqual([`${name} first`, `${name} second`]);
+  }
+});
