@@ -1,5 +1,6 @@
 import { bunBuildHint } from "./lib/bun-build-hint.ts";
 import { detailsOf, withDetails } from "./lib/error-details.ts";
+import { safeText } from "./lib/safe-text.ts";
 import { CallFailure } from "./transport/call-failure.ts";
 
 /** What went wrong, as a stable string: branch on this, never on a message. */
@@ -105,7 +106,7 @@ export class DanubeError extends Error {
 
   /** The library makes these errors. Make your own to test how your program handles them. */
   constructor(code: DanubeErrorCode, message: string, options: DanubeErrorOptions = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    super(safeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = options.retryable ?? retryableCodes.has(code);
     this.outcome = options.outcome;

@@ -1,5 +1,6 @@
 import type { DanubeError } from "./errors.ts";
 import { type ErrorDetails, withDetails } from "./lib/error-details.ts";
+import { safeText } from "./lib/safe-text.ts";
 import { callAside } from "./lib/user-callbacks.ts";
 import type { Generation } from "./wire/generation.ts";
 
@@ -278,7 +279,8 @@ export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefin
   const counts = new Map<string, number>();
   const log: EventLog = {
     tally: { lookups: 0, transports: 0, acknowledged: 0, failed: 0 },
-    warn: (code, message, details) => log.emit(withDetails({ type: "warning", code, message }, details)),
+    warn: (code, message, details) =>
+      log.emit(withDetails({ type: "warning", code, message: safeText(message) }, details)),
     emit(event) {
       if (event.type === "warning") {
         const { code } = event;

@@ -7,6 +7,7 @@ import type { Payload } from "../producer/message.ts";
 import type { CloseOptions, ProducerOptions } from "../producer/options.ts";
 import type { Producer, ProducerStatus } from "../producer/producer.ts";
 import type { Schemas } from "../registry/schemas.ts";
+import type { BinaryData } from "../schema/plain.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { CancelOptions } from "../tasks/cancel.ts";
 import type { Requester, RequesterOptions } from "../tasks/requester.ts";
@@ -29,7 +30,9 @@ export interface Danube {
    */
   createProducer<T>(options: ProducerOptions<T> & { schema: Schema<T, unknown> }): Promise<Producer<T>>;
   /** The same without a schema: `send` takes bytes and strings. */
-  createProducer<T extends Payload = Payload>(options: ProducerOptions<T>): Promise<Producer<T>>;
+  createProducer<T extends Payload | BinaryData = Payload | BinaryData>(
+    options: ProducerOptions<T>,
+  ): Promise<Producer<T>>;
   /**
    * Subscribes to a topic, and resolves when the streams of all its partitions are open. A new subscription begins with the next message that is
    * published, unless `from` says otherwise.

@@ -1,7 +1,7 @@
 import type { TopicLookupResponse } from "../../gen/danube/danube_api_wire.ts";
 import { setNewest } from "../lib/bounded-map.ts";
 import { withDetails } from "../lib/error-details.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/safe-text.ts";
 import { errorText, syncResult } from "../lib/user-callbacks.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { isSameHost, normaliseUrl, typedUrl } from "./broker-url.ts";

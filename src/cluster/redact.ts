@@ -1,5 +1,5 @@
 import { isError } from "../lib/cross-realm.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/safe-text.ts";
 import { CallFailure, reworded } from "../transport/call-failure.ts";
 import { findCause, isConnectError } from "../transport/error-causes.ts";
 

@@ -1,6 +1,6 @@
 import type { EventLog } from "../events.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/safe-text.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import { CallFailure, reworded } from "../transport/call-failure.ts";

@@ -1,5 +1,6 @@
 import { toBase64 } from "../lib/base64.ts";
 import { checkInteger, checkOptions, checkString } from "../lib/check.ts";
+import { parseJson } from "../lib/json.ts";
 import { attribute } from "../wire/attributes.ts";
 import { type DeadLetter, readDeadLetter } from "./dead-letter.ts";
 import type { DecodePayload } from "./decoding/payload-decoder.ts";
@@ -93,7 +94,7 @@ export class ReceivedMessage<T> implements Message<T> {
   }
 
   get json(): <J = unknown>() => J {
-    return <J>() => JSON.parse(this.text()) as J;
+    return <J>() => parseJson(this.text()) as J;
   }
 
   get reply(): Message["reply"] {

@@ -57,6 +57,7 @@ export type { ProducerCache } from "../producer/producer-state.ts";
 export type { CacheStore } from "../producer/producer-cache.ts";
 export type { Access } from "../producer/access.ts";
 export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../protocol/dispatch.ts";
+export type { BinaryData } from "../schema/plain.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
 export type { Producer, ProducerStatus } from "../producer/producer.ts";

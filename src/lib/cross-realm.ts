@@ -11,6 +11,17 @@ export function isBytes(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || (ArrayBuffer.isView(value) && classOf(value) === "Uint8Array");
 }
 
+/** The bytes of an `ArrayBuffer` or of any view of one, without a copy. `undefined` for other values. */
+export function bytesIn(value: unknown): Uint8Array | undefined {
+  if (isBytes(value)) {
+    return value;
+  }
+  if (ArrayBuffer.isView(value)) {
+    return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  }
+  return /^(Shared)?ArrayBuffer$/.test(classOf(value)) ? new Uint8Array(value as ArrayBuffer) : undefined;
+}
+
 export function isError(value: unknown): value is Error {
   return value instanceof Error || /^(Error|DOMException)$/.test(classOf(value));
 }

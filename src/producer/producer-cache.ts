@@ -4,7 +4,7 @@ import { directTarget } from "../cluster/connection-pool.ts";
 import type { ClusterOptions } from "../cluster/options.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import { maxPartitions, partitionName } from "../cluster/topic-shape.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/safe-text.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 import { errorText } from "../lib/user-callbacks.ts";

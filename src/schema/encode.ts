@@ -1,6 +1,7 @@
 import { DanubeError, isDanubeError } from "../errors.ts";
-import { isBytes, isError, isTypeError } from "../lib/cross-realm.ts";
-import { errorText, syncResult } from "../lib/user-callbacks.ts";
+import { bytesIn, isTypeError } from "../lib/cross-realm.ts";
+import { errorMessage, errorText, syncResult } from "../lib/user-callbacks.ts";
+import { isStackOverflow, stackLimit } from "./limits.ts";
 import type { Schema } from "./schema.ts";
 
 /** What makes bytes of the values that `send` is given. */
@@ -34,16 +35,20 @@ export async function prepare(schema: Pick<Schema<never, unknown>, "prepare">): 
 
 /** The payload's bytes, which may still be the caller's own. */
 export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {
-  let bytes: Uint8Array;
+  let bytes: Uint8Array | undefined;
   try {
-    bytes = schema.encode(payload);
-    if (!isBytes(bytes)) {
-      syncResult(bytes);
+    const encoded = schema.encode(payload);
+    bytes = bytesIn(encoded);
+    if (!bytes) {
+      syncResult(encoded);
     }
   } catch (cause) {
-    throw isTold(cause) ? cause : rejected(schema.subject, isError(cause) ? cause.message : errorText(cause), cause);
+    if (isStackOverflow(cause)) {
+      throw rejected(schema.subject, stackLimit);
+    }
+    throw isTold(cause) ? cause : rejected(schema.subject, errorMessage(cause), cause);
   }
-  if (!isBytes(bytes)) {
+  if (!bytes) {
     throw new TypeError(`"schema.encode" must give a Uint8Array`);
   }
   return bytes;

@@ -1,9 +1,13 @@
 import { checkString, kindOf } from "../lib/check.ts";
-import { isBytes } from "../lib/cross-realm.ts";
+import { bytesIn } from "../lib/cross-realm.ts";
+import { whatToAwait } from "../lib/json.ts";
 import { utf8 } from "../lib/utf8.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
 
 // The schemas that need no definition: the broker knows them by their type alone.
+
+/** An `ArrayBuffer`, or any view of one, such as a `Uint8Array` or a `DataView`. */
+export type BinaryData = ArrayBufferLike | ArrayBufferView;
 
 // Bytes that are no UTF-8 are a message of another schema, not a text with holes.
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -14,7 +18,7 @@ const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBO
  *
  * Throws `TypeError` for a wrong subject or wrong options, as the other schemas do.
  */
-export function bytes(subject?: string, options: SchemaOptions = {}): Schema<Uint8Array> {
+export function bytes(subject?: string, options: SchemaOptions = {}): Schema<BinaryData, Uint8Array> {
   checkSchemaArguments(subject ?? "bytes", options);
   return {
     subject,
@@ -81,7 +85,7 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
 }
 
 /** What a producer without a schema takes: bytes, or a string as UTF-8. */
-export const anything: Schema<Uint8Array | string, Uint8Array> = {
+export const anything: Schema<BinaryData | string, Uint8Array> = {
   subject: undefined,
   encode: (payload) => {
     if (typeof payload === "string") {
@@ -94,13 +98,15 @@ export const anything: Schema<Uint8Array | string, Uint8Array> = {
 };
 
 /** The bytes themselves: the producer makes a copy. */
-function checked(data: Uint8Array): Uint8Array {
-  if (!isBytes(data)) {
+function checked(data: BinaryData): Uint8Array {
+  const found = bytesIn(data);
+  if (!found) {
+    const fix = whatToAwait(data) ?? "use JSON.stringify, or schema: json(subject)";
     throw new TypeError(
-      `"payload" must be a Uint8Array or, without a schema, a string; not ${kindOf(data)}: use JSON.stringify, or schema: json(subject)`,
+      `"payload" must be a Uint8Array, an ArrayBuffer or, without a schema, a string; not ${kindOf(data)}: ${fix}`,
     );
   }
-  return data;
+  return found;
 }
 
 /** A copy, which a Buffer's own slice is not. */

@@ -1,5 +1,5 @@
 import { DanubeError } from "../errors.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/safe-text.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import type { ClusterTopics } from "./cluster-topics.ts";

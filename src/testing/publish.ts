@@ -1,9 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { type StreamMessage, StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
 import { checkOptions, checkString } from "../lib/check.ts";
-import { isBytes } from "../lib/cross-realm.ts";
+import { bytesIn } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
 import { defaultRoute, type Route } from "../producer/routing.ts";
+import type { BinaryData } from "../schema/plain.ts";
 import type { ClusterTopics } from "./cluster-topics.ts";
 import { randomId } from "./random-id.ts";
 import type { PublishOptions } from "./types.ts";
@@ -13,7 +14,7 @@ const optionNames = ["key", "attributes", "producer", "schemaId", "schemaVersion
 /** `publish()` of the embedded broker. */
 export function createPublish(
   topics: ClusterTopics,
-): (topic: string, payload: string | Uint8Array, options?: PublishOptions) => Promise<void> {
+): (topic: string, payload: string | BinaryData, options?: PublishOptions) => Promise<void> {
   const producerId = randomId();
   const routes = new Map<string, Route>();
   let requestId = 0n;
@@ -21,7 +22,8 @@ export function createPublish(
   return async (topic, payload, options = {}) => {
     checkOptions("the options of publish()", options, optionNames);
     const { key, attributes = {}, producer = "test", schemaId, schemaVersion } = options;
-    if (!isBytes(payload)) {
+    const bytes = bytesIn(payload);
+    if (!bytes) {
       checkString("payload", payload);
     }
     const names = topics.names(topic);
@@ -31,7 +33,7 @@ export function createPublish(
     const message: StreamMessage = create(StreamMessageSchema, {
       requestId: ++requestId,
       msgId: { producerId, topicName: name, brokerAddr: "" },
-      payload: isBytes(payload) ? payload.slice() : utf8.encode(payload),
+      payload: bytes ? new Uint8Array(bytes) : utf8.encode(payload as string),
       publishTime: BigInt(Date.now()),
       producerName: producer,
       attributes: { ...attributes },

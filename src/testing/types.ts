@@ -1,3 +1,4 @@
+import type { BinaryData } from "../schema/plain.ts";
 import type { AdminRpc } from "./admin/rpc.ts";
 import type { BrokerGeneration } from "./generations.ts";
 
@@ -290,7 +291,7 @@ export interface EmbeddedBroker {
    * Publishes a message without a producer. In a partitioned topic it goes where the client's producers send it. Resolves
    * when the broker has accepted it, as `send` does.
    */
-  publish(topic: string, payload: string | Uint8Array, options?: PublishOptions): Promise<void>;
+  publish(topic: string, payload: string | BinaryData, options?: PublishOptions): Promise<void>;
   /**
    * Resolves when a subscription has acknowledged everything that was published since it began, in all partitions.
    * Rejects with `TIMEOUT` after `timeoutMs` (default 10,000), naming the messages that are missing.

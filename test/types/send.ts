@@ -1,5 +1,6 @@
 // What `send` takes, decided by the schema. Nothing here runs: `npm run types` reads it, and each line below an
 // `@ts-expect-error` must be an error.
+import type { BinaryData } from "@danube-messaging/client";
 import {
   bytes,
   connect,
@@ -28,7 +29,11 @@ export async function types(danube: Danube): Promise<void> {
   const topic = "/default/types";
 
   const plain = await danube.createProducer({ topic });
-  same<typeof plain, Producer<Uint8Array | string>>(true);
+  same<typeof plain, Producer<Uint8Array | string | BinaryData>>(true);
+  plain satisfies Producer<Uint8Array | string>;
+  await plain.send(new ArrayBuffer(1));
+  // @ts-expect-error: a Blob has to be awaited
+  await plain.send(new Blob());
   same<Awaited<ReturnType<typeof plain.send>>, MessageId>(true);
   await plain.send("text");
   await plain.send(new Uint8Array());

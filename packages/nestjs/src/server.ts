@@ -35,7 +35,16 @@ export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerCont
 /** `error`: a pattern is not read any more. */
 type Events = { error: (error: unknown) => void };
 
-const plainJson = { decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes)) };
+const plainJson = {
+  decode(bytes: Uint8Array): unknown {
+    try {
+      return JSON.parse(new TextDecoder().decode(bytes));
+    } catch {
+      // The runtime's error quotes the payload.
+      throw new SyntaxError("invalid JSON");
+    }
+  },
+};
 
 /** The `strategy` of a microservice. */
 export class DanubeServer extends Server<Events> implements CustomTransportStrategy {

@@ -1,6 +1,6 @@
 import { DanubeError } from "../../errors.ts";
-import { isError } from "../../lib/cross-realm.ts";
-import { errorText } from "../../lib/user-callbacks.ts";
+import { errorMessage } from "../../lib/user-callbacks.ts";
+import { isStackOverflow, stackLimit } from "../../schema/limits.ts";
 import type { PayloadDecoder, Schema, Warn } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
@@ -26,10 +26,10 @@ export function createPayloadDecoder<T>(
       return (writers?.decodeOf(message) ?? decode)(bytes) as T;
     } catch (cause) {
       const what = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
-      const words = isError(cause) ? cause.message : errorText(cause);
-      throw new DanubeError("SCHEMA_REJECTED", `message ${id} does not fit ${what}: ${words}`, {
-        cause,
-      });
+      const problem = `message ${id} does not fit ${what}`;
+      throw isStackOverflow(cause)
+        ? new DanubeError("SCHEMA_REJECTED", `${problem}: ${stackLimit}`)
+        : new DanubeError("SCHEMA_REJECTED", `${problem}: ${errorMessage(cause)}`, { cause });
     }
   };
 }

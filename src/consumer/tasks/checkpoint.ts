@@ -83,7 +83,7 @@ export function createCheckpoints({
   }
 
   return async (delivery, value) => {
-    const bytes = bytesOf("a checkpoint", value);
+    const bytes = bytesOf("checkpoint", value);
     if (bytes.length > maxBytes) {
       const words = `the checkpoint has ${bytes.length} bytes, and brokers keep ${maxBytes}`;
       throw new DanubeError("MESSAGE_TOO_LARGE", `${words}: store it elsewhere, and keep its key`);

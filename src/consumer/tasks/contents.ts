@@ -1,5 +1,6 @@
 import { describe } from "../../lib/check.ts";
-import { classOf, isBytes } from "../../lib/cross-realm.ts";
+import { bytesIn } from "../../lib/cross-realm.ts";
+import { checkNothingEmptied, parseJson } from "../../lib/json.ts";
 import { utf8 } from "../../lib/utf8.ts";
 
 /** A checkpoint or a reply, in the form that you need. */
@@ -17,26 +18,25 @@ export function contentsOf(bytes: Uint8Array): Contents {
   // Not enumerable: postMessage cannot copy functions.
   return Object.defineProperties(
     { bytes },
-    { text: { value: text }, json: { value: () => JSON.parse(text()) } },
+    { text: { value: text }, json: { value: () => parseJson(text()) } },
   ) as Contents;
 }
 
 /** Bytes and strings as they are, other values as JSON. */
 export function bytesOf(name: string, value: unknown): Uint8Array {
-  if (isBytes(value)) {
-    return new Uint8Array(value);
+  const bytes = bytesIn(value);
+  if (bytes) {
+    return new Uint8Array(bytes);
   }
-  const text = typeof value === "string" ? value : JSON.stringify(value, refuseEmptied);
+  if (typeof value === "string") {
+    return utf8.encode(value);
+  }
+  const text = JSON.stringify(value);
   if (text === undefined) {
-    throw new TypeError(`${name} must be bytes, a string or a value that JSON has, not ${describe(value)}`);
+    throw new TypeError(
+      `the ${name} must be bytes, a string or a JSON-serializable value; received ${describe(value)}`,
+    );
   }
+  checkNothingEmptied(name, value, text);
   return utf8.encode(text);
-}
-
-function refuseEmptied(_: string, value: unknown): unknown {
-  const kind = classOf(value);
-  if (["Map", "Set", "Promise", "ArrayBuffer"].includes(kind)) {
-    throw new TypeError(`JSON would write the ${kind} as {}`);
-  }
-  return value;
 }

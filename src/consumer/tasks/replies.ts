@@ -35,7 +35,7 @@ export class Replies {
       checkSchema(schema);
       await prepare(schema);
     }
-    const bytes = schema ? encode(schema, payload) : bytesOf("a reply", payload);
+    const bytes = schema ? encode(schema, payload) : bytesOf("reply", payload);
     const {
       [attribute.replyTo]: topic,
       [attribute.correlation]: id,

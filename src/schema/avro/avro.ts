@@ -2,15 +2,17 @@ import avsc from "avsc";
 import { checkBoolean, checkOneOf } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { rejected } from "../encode.ts";
+import { isStackOverflow, stackLimit } from "../limits.ts";
+import { parseExact } from "../long-numbers.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions, type Warn } from "../schema.ts";
 import { Buffer } from "./buffer.ts";
 import { avroContainers } from "./container.ts";
 import { avroFaults } from "./evolution.ts";
-import { fromText, parseExact, toText } from "./json.ts";
+import { fromText, toText } from "./json.ts";
 import { decoderOf as decoderOfWritten } from "./reading.ts";
 import { bundleAvro } from "./references.ts";
 import { type AvroType, readerOf, type Writer, writerOf } from "./types.ts";
-import { type UnknownField, writable } from "./values.ts";
+import { JsonValue, type UnknownField, writable } from "./values.ts";
 
 /**
  * How a value becomes bytes:
@@ -20,8 +22,10 @@ import { type UnknownField, writable } from "./values.ts";
  * - `"container"`: an object container file with one record and its schema inside: what the broker's payload validation
  *   accepts, a few hundred bytes larger.
  * - `"json"`: Avro's JSON encoding, as text. The broker's payload validation refuses it.
+ * - `"plain-json"`: JSON without union wrappers, as the examples of Danube's Rust and Python clients send it. Decimals
+ *   are strings of digits. The broker's payload validation refuses it.
  */
-export type AvroEncoding = "datum" | "container" | "json";
+export type AvroEncoding = "datum" | "container" | "json" | "plain-json";
 
 /** Options of {@link avro}. */
 export interface AvroOptions extends SchemaOptions {
@@ -59,13 +63,13 @@ export interface AvroOptions extends SchemaOptions {
 export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Schema<T> {
   const { schema: own, references, encoding, strict = false, ...options } = avroOptions ?? {};
   checkSchemaArguments(subject, options);
-  checkOneOf("encoding", encoding, ["datum", "container", "json"]);
+  checkOneOf("encoding", encoding, ["datum", "container", "json", "plain-json"]);
   checkBoolean("strict", strict);
   const whole = references && bundleAvro(typeof own === "string" ? JSON.parse(own) : own, () => references);
   const schema = whole ? JSON.stringify(whole) : own;
   const { writer, reader } = typesOf(schema);
   const definition = typeof schema === "string" ? schema : JSON.stringify(schema);
-  const decode = encodings[encoding].decoderOf(reader, definition);
+  const decode = encodings[encoding].decoderOf(reader, definition, writer);
 
   return {
     subject,
@@ -83,7 +87,9 @@ export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Sc
         }
         return encodings[encoding].encode(writer.type, definition, value);
       } catch (cause) {
-        throw rejected(subject, (cause as Error).message, cause);
+        throw isStackOverflow(cause)
+          ? rejected(subject, stackLimit)
+          : rejected(subject, (cause as Error).message, cause);
       }
     },
     decode: (data) => decode(data) as T,
@@ -124,7 +130,7 @@ function warning(schema: Schema<never, unknown>, hears: Warn): Schema<never, unk
 
 interface Encoding {
   encode(type: avsc.Type, definition: string, value: unknown): Uint8Array;
-  decoderOf(reader: AvroType, definition: string): (data: Uint8Array) => unknown;
+  decoderOf(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown;
 }
 
 const { containerOf, recordOf } = avroContainers(avsc);
@@ -134,34 +140,65 @@ const fromUtf8 = new TextDecoder("utf-8", { fatal: true });
 const encodings: Record<AvroEncoding, Encoding> = {
   datum: {
     encode: (type, _, value) => new Uint8Array(type.toBuffer(value)),
-    decoderOf(reader, definition) {
-      let read: ((data: Buffer) => unknown) | undefined;
-      return (data) => {
-        read ??= decoderOfWritten(reader, definition);
-        return read(asBuffer(data));
-      };
-    },
+    decoderOf: datumDecoder,
   },
   container: {
     encode: (type, definition, value) => containerOf(definition, type.toBuffer(value)),
     decoderOf: containerDecoder,
   },
   json: {
-    encode: (type, _, value) => utf8.encode(toText(type, value)),
+    encode: (type, _, value) => utf8.encode(toText(type, value, "avro")),
     decoderOf: (reader) => (data) => fromText(reader, fromUtf8.decode(data)),
+  },
+  "plain-json": {
+    encode: (type, _, value) => utf8.encode(toText(type, value, "plain")),
+    decoderOf: plainJsonDecoder,
   },
 };
 
+function datumDecoder(reader: AvroType, definition: string): (data: Uint8Array) => unknown {
+  let read: ((data: Buffer) => unknown) | undefined;
+  return (data) => {
+    read ??= decoderOfWritten(reader, definition);
+    return read(asBuffer(data));
+  };
+}
+
+/** Via the binary encoding, so that a value finds its branch as in `send`, and has the form of the other encodings. */
+function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown {
+  const decodeDatum = datumDecoder(reader, definition);
+  return (data) => {
+    const { value } = writable(writer, new JsonValue(fromUtf8.decode(data), "plain"), false);
+    return decodeDatum(writer.type.toBuffer(value));
+  };
+}
+
+/** The versions that one consumer can read in turns without compiling them again. */
+const maxWriterSchemas = 64;
+
 /** A container has the definition that it was written with, which need not be the reader's: subjects get new versions. */
 function containerDecoder(reader: AvroType): (data: Uint8Array) => unknown {
-  let newest: { definition: string; read: (data: Buffer) => unknown } | undefined;
+  // Not a Map: comparing a few long strings is faster than hashing one.
+  const known: { definition: string; read: (data: Buffer) => unknown }[] = [];
   return (file) => {
     const { definition, data } = recordOf(file);
-    if (newest?.definition !== definition) {
-      newest = { definition, read: decoderOfWritten(reader, definition) };
+    let writer = known.find((one) => one.definition === definition);
+    if (!writer) {
+      writer = { definition, read: compileEmbedded(reader, definition) };
+      known.unshift(writer);
+      known.splice(maxWriterSchemas);
     }
-    return newest.read(asBuffer(data));
+    return writer.read(asBuffer(data));
   };
+}
+
+function compileEmbedded(reader: AvroType, definition: string): (data: Buffer) => unknown {
+  try {
+    return decoderOfWritten(reader, definition);
+  } catch (error) {
+    // avsc's errors quote the schema, which is a part of the payload.
+    throw isStackOverflow(error) ? error : new TypeError("the container's header has no valid Avro schema");
+  }
 }
 
 /** avsc reads Buffers only. */

@@ -1,5 +1,7 @@
 import type avsc from "avsc";
+import { LimitError } from "../limits.ts";
 import type { Buffer } from "./buffer.ts";
+import { AvroCursor } from "./cursor.ts";
 
 // Avro's object container file (specification 1.12, "Object Container Files") with one block of one record. avsc
 // writes it as a stream only, which gives its bytes after `send` has returned; the header's own Avro schema stands in
@@ -30,13 +32,24 @@ interface ContainerBlock {
   codec: string;
   count: number;
   data: Buffer;
+  isLast: boolean;
 }
 
 // No Buffer: a page may get that class after this module was loaded.
 const magic = Uint8Array.of(0x4f, 0x62, 0x6a, 1);
 
+const syncBytes = 16;
+
+const mebibyte = 1024 * 1024;
 /** A small block may inflate to gigabytes. */
-const maxOutputLength = 64 * 1024 * 1024;
+const maxInflatedBytes = 64 * mebibyte;
+/** Each new schema is compiled. */
+const maxSchemaBytes = mebibyte;
+
+/** Whether the bytes begin like an object container file. */
+export function isContainer(file: Uint8Array): boolean {
+  return magic.every((byte, i) => file[i] === byte);
+}
 
 type Zlib = { inflateRawSync(data: Uint8Array, options: object): Uint8Array };
 
@@ -46,9 +59,36 @@ function inflate(codec: string, data: Uint8Array): Uint8Array {
     "node:zlib",
   ) as Zlib | undefined;
   if (codec !== "deflate" || !zlib) {
-    throw new TypeError(`the container's codec is ${codec}, and only null${zlib ? " or deflate" : ""} is read here`);
+    const name = /^[\w-]{1,20}$/.test(codec) ? codec : "invalid";
+    throw new TypeError(`the container's codec is ${name}, and only null${zlib ? " or deflate" : ""} is read here`);
   }
-  return zlib.inflateRawSync(data, { maxOutputLength });
+  try {
+    return zlib.inflateRawSync(data, { maxOutputLength: maxInflatedBytes });
+  } catch (error) {
+    throw (error as { code?: string }).code === "ERR_BUFFER_TOO_LARGE"
+      ? new LimitError(`the container inflates beyond the limit of ${maxInflatedBytes / mebibyte} MiB`)
+      : error;
+  }
+}
+
+/** Reads the map of a header. avsc would trust its counts. */
+function readMetadata(from: AvroCursor): { definition: string; codec: string } {
+  const metadata = { definition: "", codec: "null" };
+  for (let left = from.block(); left > 0; left = from.block()) {
+    for (; left > 0; left--) {
+      const name = from.string();
+      const value = from.bytes(from.int());
+      if (name === "avro.codec") {
+        metadata.codec = value.toString();
+      } else if (name === "avro.schema") {
+        if (value.length > maxSchemaBytes) {
+          throw new LimitError(`the container's schema exceeds the limit of ${maxSchemaBytes / mebibyte} MiB`);
+        }
+        metadata.definition = value.toString();
+      }
+    }
+  }
+  return metadata;
 }
 
 /** By avsc. */
@@ -67,40 +107,38 @@ export function avroContainers(avsc: AvroLibrary): AvroContainers {
   const Buffer = long.toBuffer(0).constructor as BufferConstructor;
 
   function containerOf(definition: string, datum: Uint8Array): Uint8Array {
-    const sync = Buffer.from(crypto.getRandomValues(new Uint8Array(16)));
+    const sync = Buffer.from(crypto.getRandomValues(new Uint8Array(syncBytes)));
     const meta = { "avro.schema": Buffer.from(definition), "avro.codec": Buffer.from("null") };
     const start = header.toBuffer({ magic: Buffer.from(magic), meta, sync } satisfies Header);
     return new Uint8Array(Buffer.concat([start, long.toBuffer(1), long.toBuffer(datum.length), datum, sync]));
   }
 
   function blockOf(file: Uint8Array): ContainerBlock {
-    const data = Buffer.from(file.buffer, file.byteOffset, file.byteLength);
-    const start = header.decode(data, 0) as { value: Header | undefined; offset: number };
-    if (start.value === undefined || !start.value.magic.equals(Buffer.from(magic))) {
-      throw new TypeError("this is no Avro object container file");
+    if (!isContainer(file)) {
+      throw new TypeError("the message is not an Avro object container file");
     }
-    const { meta, sync } = start.value;
-    const count = long.decode(data, start.offset) as { value: number | undefined; offset: number };
-    if (count.value === undefined) {
+    const from = new AvroCursor(Buffer.from(file.buffer, file.byteOffset, file.byteLength));
+    from.at = magic.length;
+    const { definition, codec } = readMetadata(from);
+    const sync = from.bytes(syncBytes);
+    if (from.at === file.length) {
       throw new TypeError("the container has no records");
     }
-    const size = long.decode(data, count.offset) as { value: number | undefined; offset: number };
-    const end = size.offset + (size.value ?? Number.POSITIVE_INFINITY);
-    if (!data.subarray(end, end + 16).equals(sync)) {
+    const count = from.int();
+    const data = from.bytes(from.int());
+    if (!from.bytes(syncBytes).equals(sync)) {
       throw new TypeError("the container is cut off or damaged");
     }
-    return {
-      definition: meta["avro.schema"]?.toString() ?? "",
-      codec: meta["avro.codec"]?.toString() ?? "null",
-      count: count.value,
-      data: data.subarray(size.offset, end),
-    };
+    return { definition, codec, count, data, isLast: from.at === file.length };
   }
 
   function recordOf(file: Uint8Array): { definition: string; data: Uint8Array } {
-    const { definition, codec, count, data } = blockOf(file);
+    const { definition, codec, count, data, isLast } = blockOf(file);
     if (count !== 1) {
       throw new TypeError(`the container's first block has ${count} records, and one is read`);
+    }
+    if (!isLast) {
+      throw new TypeError("the container has more than one block, and only one record is read");
     }
     return { definition, data: codec === "null" ? data : inflate(codec, data) };
   }

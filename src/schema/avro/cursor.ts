@@ -1,15 +1,22 @@
-import { Buffer } from "./buffer.ts";
-import { shortest } from "./types.ts";
+import { type Budget, valueBudget } from "../limits.ts";
+import { shortest } from "../long-numbers.ts";
+import type { Buffer } from "./buffer.ts";
 
-/** A place in Avro's binary encoding, which its methods read and go on behind. They throw a `TypeError` where the bytes end. */
+const maxVarintBytes = 10;
+
+/** Reads Avro's binary encoding. Its methods advance, and throw a `TypeError` where the bytes end. */
 export class AvroCursor {
   at = 0;
+  /** Number of records that enclose the position. */
+  depth = 0;
+  readonly values: Budget;
   readonly #data: Buffer;
   /** For floats, which it reads several times as fast. */
   #view: DataView | undefined;
 
   constructor(data: Buffer) {
     this.#data = data;
+    this.values = valueBudget(data.length);
   }
 
   byte(): number {
@@ -20,10 +27,18 @@ export class AvroCursor {
     return byte;
   }
 
-  /** Of 32 bits, or the length of something. */
+  /** A length, a count or an index. */
   int(): number {
     const first = this.byte();
     return first < 0x80 ? (first >>> 1) ^ -(first & 1) : Number(this.#longer(first));
+  }
+
+  int32(): number {
+    const value = this.int();
+    if ((value | 0) !== value) {
+      throw new TypeError("an int has more than 32 bits");
+    }
+    return value;
   }
 
   /** A number where that is exact. */
@@ -42,14 +57,14 @@ export class AvroCursor {
       byte = this.byte();
       value += (byte & 0x7f) * scale;
       scale *= 0x80;
-    } while (byte >= 0x80);
+    } while (byte >= 0x80 && this.at - start < maxVarintBytes);
+    if (byte > 1 && this.at - start === maxVarintBytes) {
+      throw new TypeError("a number has more than 64 bits");
+    }
     return value <= Number.MAX_SAFE_INTEGER ? (value % 2 === 0 ? value / 2 : -(value + 1) / 2) : this.#big(start);
   }
 
   #big(start: number): number | bigint {
-    if (this.at - start > 10) {
-      throw new TypeError("a number has more than 64 bits");
-    }
     const bytes = [...this.#data.subarray(start, this.at)];
     const value = bytes.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n);
     return shortest(BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n)));
@@ -62,6 +77,7 @@ export class AvroCursor {
       // The size in bytes, for programs that pass over the block.
       this.long();
     }
+    this.values.spend(Math.abs(count));
     return Math.abs(count);
   }
 
@@ -83,10 +99,10 @@ export class AvroCursor {
     return this.#view;
   }
 
-  /** A copy: the message may be of a larger buffer, which would stay with them. */
+  /** A view of the next bytes. */
   bytes(length: number): Buffer {
     const start = this.#next(length);
-    return Buffer.from(this.#data.subarray(start, this.at));
+    return this.#data.subarray(start, this.at);
   }
 
   string(): string {

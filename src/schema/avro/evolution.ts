@@ -1,6 +1,6 @@
 import type avsc from "avsc";
+import { parseExact } from "../long-numbers.ts";
 import { at, inside } from "../value-path.ts";
-import { parseExact } from "./json.ts";
 import { NamedLogicalType, type Writer, writerOf } from "./types.ts";
 
 // What Avro's rules (schema resolution) refuse, where avsc would only tell the first of it, and not where it is.

@@ -1,46 +1,55 @@
 import avsc from "avsc";
 import { kindOf } from "../../lib/check.ts";
+import { type Budget, maxDepth, tooDeep, valueBudget } from "../limits.ts";
+import { parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
-import { type AvroType, defaultOf, Misfit, type Path, shortest } from "./types.ts";
+import { decimalText } from "./logical.ts";
+import { type AvroType, defaultOf, Misfit, NamedLogicalType, placed } from "./types.ts";
 
 // Avro's JSON encoding. avsc writes and reads it by JSON.stringify and JSON.parse, which know neither longs nor -0.
 
-const { ArrayType, BytesType, DoubleType, FixedType, FloatType, LogicalType, MapType, RecordType } = avsc.types;
+const { ArrayType, BytesType, DoubleType, FixedType, FloatType, MapType, RecordType } = avsc.types;
 const { UnwrappedUnionType, WrappedUnionType } = avsc.types;
 
+/** `"plain"` has no union wrappers, and decimals as digits. */
+type JsonStyle = "avro" | "plain";
+
 /** The text of a value, as `writable` gives it. Throws a `TypeError` for numbers that JSON does not have. */
-export function toText(type: avsc.Type, value: unknown, path: Path = []): string {
+export function toText(type: avsc.Type, value: unknown, style: JsonStyle): string {
   if (type instanceof WrappedUnionType) {
     if (value === null) {
       return "null";
     }
     const [[name, inner] = [""]] = Object.entries(value as object);
-    const branch = type.types.find(({ branchName }) => branchName === name) as avsc.Type;
-    return `{${JSON.stringify(name)}:${toText(branch, inner, path)}}`;
+    const text = toText(type.types.find(({ branchName }) => branchName === name) as avsc.Type, inner, style);
+    return style === "plain" ? text : `{${JSON.stringify(name)}:${text}}`;
   }
-  if (type instanceof LogicalType) {
-    return toText(type.underlyingType, value, path);
+  if (type instanceof NamedLogicalType) {
+    const { logicalType, scale } = type.attributes;
+    return style === "plain" && logicalType === "decimal"
+      ? `"${decimalText(value as Uint8Array, scale)}"`
+      : toText(type.underlyingType, value, style);
   }
   if (type instanceof RecordType) {
     const record = value as Record<string, unknown>;
     const members = type.fields.map((field) => {
       const inner = record[field.name] === undefined ? field.defaultValue() : record[field.name];
-      return `"${field.name}":${toText(field.type, inner, [...path, field.name])}`;
+      return `"${field.name}":${partToText(field.type, inner, field.name, style)}`;
     });
     return `{${members.join(",")}}`;
   }
   if (type instanceof ArrayType) {
-    return `[${(value as unknown[]).map((item, i) => toText(type.itemsType, item, [...path, i])).join(",")}]`;
+    return `[${(value as unknown[]).map((item, i) => partToText(type.itemsType, item, i, style)).join(",")}]`;
   }
   if (type instanceof MapType) {
     const members = Object.entries(value as object).map(
-      ([name, inner]) => `${JSON.stringify(name)}:${toText(type.valuesType, inner, [...path, name])}`,
+      ([name, inner]) => `${JSON.stringify(name)}:${partToText(type.valuesType, inner, name, style)}`,
     );
     return `{${members.join(",")}}`;
   }
   if (typeof value === "number") {
     if (!Number.isFinite(value)) {
-      throw new Misfit(path, `is ${value}, which Avro's JSON encoding does not have`);
+      throw new Misfit([], `is ${value}, which Avro's JSON encoding does not have`);
     }
     return Object.is(value, -0) && isFloating(type) ? "-0" : String(value);
   }
@@ -49,65 +58,87 @@ export function toText(type: avsc.Type, value: unknown, path: Path = []): string
     : JSON.stringify(Buffer.isBuffer(value) ? value.toString("latin1") : value);
 }
 
+function partToText(type: avsc.Type, value: unknown, step: string | number, style: JsonStyle): string {
+  try {
+    return toText(type, value, style);
+  } catch (error) {
+    throw placed(error, step);
+  }
+}
+
 function isFloating(type: avsc.Type): boolean {
   return type instanceof DoubleType || type instanceof FloatType;
 }
 
 /** The value of such a text, as `reader` gives values. Throws a `TypeError` that names the place where it does not fit. */
 export function fromText(reader: AvroType, text: string): unknown {
-  return read(reader, reader.type, parseExact(text), []);
+  return read(reader.type, parseExact(text), { reader, depth: 0, values: valueBudget(text.length) });
 }
 
-/** What stands before digits until they are bigints. */
-const mark = `long ${crypto.randomUUID()} `;
-
-/** JSON, with whole numbers of more digits than are safe as bigints. */
-export function parseExact(text: string): unknown {
-  if (!/\d{16}/.test(text)) {
-    return JSON.parse(text);
-  }
-  const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
-    /^-?\d{16,}$/.test(token) ? `"${mark}${token}"` : token,
-  );
-  return JSON.parse(marked, (_, value) =>
-    typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value,
-  );
+interface JsonReading {
+  readonly reader: AvroType;
+  /** Number of records that enclose the value. */
+  depth: number;
+  readonly values: Budget;
 }
 
-function read(reader: AvroType, type: avsc.Type, json: unknown, path: Path): unknown {
-  const misfit = () => new Misfit(path, `is ${kindOf(json)}, and the schema wants ${type.toString()}`);
+function read(type: avsc.Type, json: unknown, reading: JsonReading): unknown {
   if (type instanceof UnwrappedUnionType || type instanceof WrappedUnionType) {
-    const [[name, inner] = [], ...more] = json === null ? [["null", null] as const] : Object.entries(Object(json));
-    const branch = type.types.find(({ branchName }) => branchName === name);
-    if (!branch || more.length > 0 || (typeof json !== "object" && json !== undefined)) {
-      throw misfit();
+    const isWrapper = json === null || (isObject(json) && Object.keys(json).length === 1);
+    const [[name, inner] = ["null", null]] = isWrapper ? Object.entries(json ?? {}) : [];
+    const branch = isWrapper ? type.types.find(({ branchName }) => branchName === name) : undefined;
+    if (!branch) {
+      throw misfit(type, json, json === null ? "" : '; for JSON without union wrappers, use the encoding "plain-json"');
     }
-    const value = read(reader, branch, inner, path);
+    const value = read(branch, inner, reading);
     return type instanceof WrappedUnionType ? branch.wrap(value) : value;
   }
   if (type instanceof ArrayType && Array.isArray(json)) {
-    return json.map((item, i) => read(reader, type.itemsType, item, [...path, i]));
+    return json.map((item, i) => readPart(type.itemsType, item, i, reading));
   }
-  const isObject = typeof json === "object" && json !== null && !Array.isArray(json);
-  if (type instanceof MapType && isObject) {
+  if (type instanceof MapType && isObject(json)) {
     return Object.fromEntries(
-      Object.entries(json).map(([name, inner]) => [name, read(reader, type.valuesType, inner, [...path, name])]),
+      Object.entries(json).map(([name, inner]) => [name, readPart(type.valuesType, inner, name, reading)]),
     );
   }
-  if (type instanceof RecordType && isObject) {
-    const members = json as Record<string, unknown>;
-    const values = type.fields.map((field) =>
-      Object.hasOwn(members, field.name)
-        ? read(reader, field.type, members[field.name], [...path, field.name])
-        : defaultOf(reader, field, path),
-    );
-    return new type.recordConstructor(...values);
+  if (type instanceof RecordType && isObject(json)) {
+    return readRecord(type, json, reading);
   }
   const value = scalar(type, json);
   if (value === undefined || !type.isValid(value)) {
-    throw misfit();
+    throw misfit(type, json, "");
   }
   return value;
+}
+
+function readRecord(type: avsc.types.RecordType, json: Record<string, unknown>, reading: JsonReading): unknown {
+  reading.values.spend(type.fields.length);
+  if (++reading.depth > maxDepth) {
+    throw tooDeep();
+  }
+  const values = type.fields.map((field) =>
+    Object.hasOwn(json, field.name)
+      ? readPart(field.type, json[field.name], field.name, reading)
+      : defaultOf(reading.reader, field),
+  );
+  reading.depth--;
+  return new type.recordConstructor(...values);
+}
+
+function readPart(type: avsc.Type, json: unknown, step: string | number, reading: JsonReading): unknown {
+  try {
+    return read(type, json, reading);
+  } catch (error) {
+    throw placed(error, step);
+  }
+}
+
+function isObject(json: unknown): json is Record<string, unknown> {
+  return typeof json === "object" && json !== null && !Array.isArray(json);
+}
+
+function misfit(type: avsc.Type, json: unknown, hint: string): Misfit {
+  return new Misfit([], `is ${kindOf(json)}, and the schema wants ${type.toString()}${hint}`);
 }
 
 function scalar(type: avsc.Type, json: unknown): unknown {
@@ -115,7 +146,7 @@ function scalar(type: avsc.Type, json: unknown): unknown {
     return typeof json === "string" && /^[\0-\xff]*$/.test(json) ? Buffer.from(json, "latin1") : undefined;
   }
   if (typeof json === "bigint") {
-    return isFloating(type) ? Number(json) : type.typeName === "abstract:long" ? shortest(json) : undefined;
+    return isFloating(type) ? Number(json) : type.typeName === "abstract:long" ? json : undefined;
   }
   return json;
 }

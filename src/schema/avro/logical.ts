@@ -1,5 +1,6 @@
 import avsc from "avsc";
 import { classOf } from "../../lib/cross-realm.ts";
+import { LongNumber } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import type { NamedLogicalType } from "./types.ts";
 
@@ -89,13 +90,18 @@ const maxDigits = 1_000;
 
 /** The digits of a number as a whole one, in two's complement, the highest byte first. */
 function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown {
-  const text = ["number", "bigint", "string"].includes(typeof given) ? String(given) : "";
+  const text =
+    given instanceof LongNumber
+      ? given.text
+      : ["number", "bigint", "string"].includes(typeof given)
+        ? String(given)
+        : "";
   const [, sign = "", whole = "", fraction = "", exponent = "0"] =
     /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
   // The number is `digits`, with so many of them after the point.
-  const digits = `${whole}${fraction}`.replace(/0+$/, "");
+  const digits = `${whole}${fraction}`.replace(/(?<!0)0+$/, "");
   const places = fraction.length - (`${whole}${fraction}`.length - digits.length) - Number(exponent);
-  if (whole === "" || (digits !== "" && (places > scale || scale - places > maxDigits))) {
+  if (whole === "" || text.length > maxDigits || (digits !== "" && (places > scale || scale - places > maxDigits))) {
     return given;
   }
   const unscaled = digits === "" ? 0n : BigInt(`${sign}${digits}${"0".repeat(scale - places)}`);
@@ -112,4 +118,32 @@ function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown
   }
   const hex = BigInt.asUintN(size * 8, unscaled).toString(16);
   return Buffer.from(hex.padStart(size * 2, "0"), "hex");
+}
+
+function unscaledOf(bytes: Uint8Array): bigint {
+  return BigInt.asIntN(bytes.length * 8, BigInt(`0x0${Buffer.from(bytes).toString("hex")}`));
+}
+
+/** A decimal in digits, such as `-12.30`. */
+export function decimalText(bytes: Uint8Array, scale: number = 0): string {
+  const value = unscaledOf(bytes);
+  const digits = String(value < 0n ? -value : value).padStart(scale + 1, "0");
+  const whole = digits.slice(0, digits.length - scale);
+  return `${value < 0n ? "-" : ""}${whole}${scale > 0 ? `.${digits.slice(-scale)}` : ""}`;
+}
+
+/** Amounts and placeholders as people write them. */
+const writtenByPeople =
+  /^(?:[-+(]?[$£¥]?[-+ ]?[\d.,' ]*\d(?:e[-+]?\d+)?[ ]?(?:[-%)$£¥]|[a-z]{3})?|#?n\/a|null|none|nan|)$/i;
+
+/**
+ * Whether a JSON string can be taken for the bytes of a decimal, as in Avro's JSON encoding. Any short text is valid as
+ * such bytes, so `"N/A"` and `"$5"` would become amounts.
+ */
+export function mayBeDecimalBytes({ attributes }: NamedLogicalType, text: string): boolean {
+  if (text.length > maxDigits || writtenByPeople.test(text)) {
+    return false;
+  }
+  const digits = String(unscaledOf(Buffer.from(text, "latin1"))).replace("-", "");
+  return digits.length <= (attributes.precision ?? maxDigits);
 }

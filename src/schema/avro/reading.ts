@@ -1,8 +1,9 @@
 import avsc from "avsc";
-import type { Buffer } from "./buffer.ts";
+import { maxDepth, tooDeep } from "../limits.ts";
+import { parseExact } from "../long-numbers.ts";
+import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
-import { parseExact } from "./json.ts";
-import { type AvroType, defaultOf, Misfit, placed, readerOf } from "./types.ts";
+import { type AvroType, defaultOf, Misfit, placed, writtenType } from "./types.ts";
 
 // Reads Avro's binary encoding by the definition that wrote it, as values of another one (schema resolution, specification 1.12). avsc has
 // that, too, and decides for a whole schema whether it can be read: it refuses messages for other namespaces, for symbols and branches that
@@ -16,12 +17,12 @@ type Read = (from: AvroCursor) => unknown;
 
 /** Reads as `reader` what was written by another definition. */
 export function decoderOf(reader: AvroType, written: string): (data: Buffer) => unknown {
-  const read = createReadings(reader)(reader.type, readerOf(parseExact(written), true).type);
+  const read = createReadings(reader)(reader.type, writtenType(parseExact(written)));
   return (data) => {
     const from = new AvroCursor(data);
     const value = read(from);
     if (from.at !== data.length) {
-      throw new TypeError("the message goes on behind its value");
+      throw new TypeError("unexpected trailing bytes after the value");
     }
     return value;
   };
@@ -48,7 +49,8 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
 
   function made(type: avsc.Type, writer: avsc.Type): Read {
     if (writer instanceof WrappedUnionType) {
-      const branches = writer.types.map((branch) => readingOf(type, branch));
+      // A field that the reader lacks is read by its own type, and dropped.
+      const branches = writer.types.map((branch) => readingOf(type === writer ? branch : type, branch));
       return (from) => indexed(branches, from.int(), "branch")(from);
     }
     if (isUnion(type)) {
@@ -97,11 +99,18 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
 
   function recordReading(type: avsc.types.RecordType, writer: avsc.types.RecordType): Read {
     const { length } = type.fields;
-    const sources = type.fields.map((field) => sourceOf(field, writer));
+    const written = new Map(writer.fields.map((field) => [field.name, field]));
+    const sources = type.fields.map((field) => sourceOf(field, written));
+    const targetsBySource = new Map<avsc.types.Field, { field: avsc.types.Field; i: number }[]>();
+    for (const [i, field] of type.fields.entries()) {
+      const source = sources[i];
+      if (source) {
+        targetsBySource.set(source, [...(targetsBySource.get(source) ?? []), { field, i }]);
+      }
+    }
     // In the order in which they were written. One may have several places; what has none goes behind the last.
     const steps = writer.fields.flatMap((source) => {
-      const targets = type.fields.flatMap((field, i) => (sources[i] === source ? [{ field, i }] : []));
-      const places = targets.length > 0 ? targets : [{ field: source, i: length }];
+      const places = targetsBySource.get(source) ?? [{ field: source, i: length }];
       return places.map(({ field, i }, n) => {
         const read = readingOf(field.type, source.type);
         return { name: field.name, i, read: n < places.length - 1 ? ahead(read) : read };
@@ -110,6 +119,10 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
     const missing = type.fields.flatMap((field, i) => (sources[i] ? [] : [{ field, i }]));
     const Record = type.recordConstructor;
     return (from) => {
+      from.values.spend(steps.length + missing.length);
+      if (++from.depth > maxDepth) {
+        throw tooDeep();
+      }
       const values: unknown[] = new Array(length);
       let step = 0;
       try {
@@ -123,6 +136,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
       for (const { field, i } of missing) {
         values[i] = defaultOf(reader, field);
       }
+      from.depth--;
       return new Record(...values);
     };
   }
@@ -137,11 +151,12 @@ function isUnion(type: avsc.Type): type is Union {
 }
 
 /** The field that was written for the reader's, by its name or an alias. */
-function sourceOf({ name, aliases }: avsc.types.Field, writer: avsc.types.RecordType): avsc.types.Field | undefined {
-  return (
-    writer.fields.find((source) => source.name === name) ??
-    writer.fields.find((source) => aliases.includes(source.name))
-  );
+function sourceOf(
+  { name, aliases }: avsc.types.Field,
+  written: ReadonlyMap<string, avsc.types.Field>,
+): avsc.types.Field | undefined {
+  const found = [name, ...aliases].find((one) => written.has(one));
+  return found === undefined ? undefined : written.get(found);
 }
 
 /** Reads without going on. */
@@ -154,9 +169,12 @@ function ahead(read: Read): Read {
   };
 }
 
+/** An error costs about as much as decoding this many values. */
+const retryCost = 100;
+
 /** The first that can read what lies there. */
 function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
-  const start = from.at;
+  const { at: start, depth } = from;
   let deepest: Misfit | undefined;
   for (const read of readings) {
     try {
@@ -169,6 +187,8 @@ function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
         deepest = error;
       }
       from.at = start;
+      from.depth = depth;
+      from.values.spend(retryCost);
     }
   }
   throw deepest;
@@ -243,7 +263,7 @@ function scalarReading(type: avsc.Type, writer: avsc.Type): Read {
   }
   if (writer instanceof FixedType) {
     const { size } = writer;
-    return (from) => from.bytes(size);
+    return (from) => copyOf(from.bytes(size));
   }
   const { typeName } = type;
   switch (writer.typeName as string) {
@@ -252,7 +272,7 @@ function scalarReading(type: avsc.Type, writer: avsc.Type): Read {
     case "boolean":
       return (from) => from.byte() !== 0;
     case "int":
-      return (from) => from.int();
+      return (from) => from.int32();
     case "abstract:long":
       return typeName === "abstract:long" ? (from) => from.long() : (from) => Number(from.long());
     case "float":
@@ -260,13 +280,19 @@ function scalarReading(type: avsc.Type, writer: avsc.Type): Read {
     case "double":
       return (from) => from.double();
     default:
-      return typeName === "bytes" ? (from) => from.bytes(from.int()) : (from) => from.string();
+      return typeName === "bytes" ? (from) => copyOf(from.bytes(from.int())) : (from) => from.string();
   }
+}
+
+/** A view would keep the whole message in memory. */
+function copyOf(bytes: Buffer): Buffer {
+  return Buffer.from(bytes);
 }
 
 function enumReading(type: avsc.types.EnumType, writer: avsc.types.EnumType): Read {
   const { default: other } = type as { default?: string };
-  const symbols = writer.symbols.map((symbol) => (type.symbols.includes(symbol) ? symbol : other));
+  const known = new Set(type.symbols);
+  const symbols = writer.symbols.map((symbol) => (known.has(symbol) ? symbol : other));
   return (from) => {
     const i = from.int();
     const symbol = symbols[i];

@@ -33,14 +33,8 @@ const long = avsc.types.LongType.__with({
   compare: (a: number | bigint, b: number | bigint) => (a < b ? -1 : a > b ? 1 : 0),
 });
 
-/** The number that a long is, where that is exact. */
-export function shortest(value: bigint): number | bigint {
-  const number = Number(value);
-  return Number.isSafeInteger(number) ? number : value;
-}
-
 /** From the value as a whole down to a part of it. */
-export type Path = readonly (string | number)[];
+type Path = readonly (string | number)[];
 
 /** What does not fit, and how far down. */
 export class Misfit extends TypeError {
@@ -100,21 +94,35 @@ export function writerOf(schema: unknown): Writer {
   return { type, defaults: otherDefaults(type, definition) };
 }
 
-/**
- * A schema as values are read by it: those of a union are as they are, unless only the name tells the branch. `named`: by the names of their
- * branches, all of them.
- */
-export function readerOf(schema: unknown, named = false): AvroType {
+/** A schema as values are read by it: those of a union are as they are, unless only the name tells the branch. */
+export function readerOf(schema: unknown): AvroType {
   const definition = forAvsc(schema, false);
-  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: named || "auto" });
+  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: "auto" });
   return { type, defaults: otherDefaults(type, definition) };
 }
 
+/** The type that a message was written with. Its defaults are never read, and avsc would expand nested ones without bound. */
+export function writtenType(schema: unknown): avsc.Type {
+  const { plain } = forAvsc(withoutDefaults(schema), false);
+  return avsc.Type.forSchema(plain, { registry: registry(), wrapUnions: true });
+}
+
+function withoutDefaults(schema: unknown): unknown {
+  if (typeof schema !== "object" || schema === null) {
+    return schema;
+  }
+  if (Array.isArray(schema)) {
+    return schema.map(withoutDefaults);
+  }
+  const members = Object.entries(schema).filter(([name]) => name !== "default");
+  return Object.fromEntries(members.map(([name, inner]) => [name, withoutDefaults(inner)]));
+}
+
 /** What a field has that was not written. */
-export function defaultOf({ defaults }: AvroType, field: avsc.types.Field, path: Path = []): unknown {
+export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unknown {
   const value = defaults.has(field) ? defaults.get(field)?.() : field.defaultValue();
   if (value === undefined) {
-    throw new Misfit([...path, field.name], "is not there, and has no default");
+    throw new Misfit([field.name], "is not there, and has no default");
   }
   return value;
 }

@@ -1,9 +1,11 @@
 import avsc from "avsc";
 import { kindOf } from "../../lib/check.ts";
-import { classOf } from "../../lib/cross-realm.ts";
+import { bytesIn, classOf } from "../../lib/cross-realm.ts";
+import { type Budget, maxDepth, tooDeep, valueBudget } from "../limits.ts";
+import { LongNumber, parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import type { Defaults } from "./definition.ts";
-import { isInexact, logicalHint, logicalValue } from "./logical.ts";
+import { isInexact, logicalHint, logicalValue, mayBeDecimalBytes } from "./logical.ts";
 import { Misfit, type NamedLogicalType, placed, type Writer } from "./types.ts";
 
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
@@ -19,19 +21,34 @@ export interface UnknownField {
 interface Taking {
   readonly defaults: Defaults;
   readonly strict: boolean;
-  /** Whether the value is of JSON, where bytes are strings of the characters 0 to 255, and unions name their branches. */
-  readonly isJson: boolean;
+  /** Set if the value is parsed JSON, where bytes are strings of the characters 0 to 255. */
+  readonly json: { readonly origin: JsonOrigin; readonly values: Budget } | undefined;
+  /** Number of records that enclose the value. */
+  depth: number;
+  /** The attempts so far, by object and branch. A recursive union would otherwise repeat them at every level. */
+  attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
   readonly unknown: UnknownField[];
   /** Whether something was taken for what it is not quite: a number was rounded, or a text read as a date. */
   isInexact: boolean;
 }
 
-/** A value of JSON, Avro's own or any other, to be sent as Avro. */
-export class JsonValue {
-  readonly json: unknown;
+/**
+ * - `"any"`: Avro's JSON encoding or any other JSON; union wrappers are preferred.
+ * - `"dump"`: the same, written by the CLI, so a string in a decimal is never a mistake.
+ * - `"plain"`: JSON without union wrappers.
+ */
+export type JsonOrigin = "any" | "dump" | "plain";
 
-  constructor(json: unknown) {
-    this.json = json;
+/** JSON text to be encoded as Avro. The constructor throws a `SyntaxError` for invalid JSON. */
+export class JsonValue {
+  readonly parsed: unknown;
+  readonly origin: JsonOrigin;
+  readonly length: number;
+
+  constructor(text: string, origin: JsonOrigin) {
+    this.parsed = parseExact(text, (digits) => new LongNumber(digits));
+    this.origin = origin;
+    this.length = text.length;
   }
 }
 
@@ -45,8 +62,9 @@ export function writable(
   strict: boolean,
 ): { value: unknown; unknown: UnknownField[] } {
   const isJson = value instanceof JsonValue;
-  const taking = { defaults, strict, isJson, unknown: [], isInexact: false };
-  return { value: fitted(type, isJson ? value.json : value, taking), unknown: taking.unknown };
+  const json = isJson ? { origin: value.origin, values: valueBudget(value.length) } : undefined;
+  const taking: Taking = { defaults, strict, json, depth: 0, attempts: undefined, unknown: [], isInexact: false };
+  return { value: fitted(type, isJson ? value.parsed : value, taking), unknown: taking.unknown };
 }
 
 function fitted(type: avsc.Type, given: unknown, taking: Taking): unknown {
@@ -89,7 +107,12 @@ function fittedPart(type: avsc.Type, given: unknown, step: string | number, taki
 function fittedLogical(type: NamedLogicalType, given: unknown, taking: Taking): unknown {
   const value = logicalValue(type, given);
   taking.isInexact ||= isInexact(type, given);
+  const isDecimalText = typeof value === "string" && type.attributes.logicalType === "decimal";
+  const origin = taking.json?.origin;
   try {
+    if (isDecimalText && origin !== "dump" && !(origin === "any" && mayBeDecimalBytes(type, value))) {
+      throw new Misfit([], "is not a decimal");
+    }
     return fitted(type.underlyingType, value, taking);
   } catch (error) {
     const hint = logicalHint(type);
@@ -101,12 +124,15 @@ function fittedLogical(type: NamedLogicalType, given: unknown, taking: Taking): 
 
 function scalar(type: avsc.Type, given: unknown, taking: Taking): unknown {
   if (type instanceof BytesType || type instanceof FixedType) {
-    const isText = taking.isJson && typeof given === "string" && /^[\0-\xff]*$/.test(given);
+    const isText = taking.json !== undefined && typeof given === "string" && /^[\0-\xff]*$/.test(given);
     taking.isInexact ||= isText;
     return isText ? Buffer.from(given, "latin1") : bufferOf(given);
   }
+  if (given instanceof LongNumber) {
+    return Number(given.text);
+  }
   // JSON has one kind of number.
-  return taking.isJson && typeof given === "bigint" && (type instanceof DoubleType || type instanceof FloatType)
+  return taking.json && typeof given === "bigint" && (type instanceof DoubleType || type instanceof FloatType)
     ? Number(given)
     : given;
 }
@@ -146,6 +172,10 @@ function fittedRecord(
   taking: Taking,
 ): unknown {
   const { defaults, strict, unknown } = taking;
+  taking.json?.values.spend(type.fields.length);
+  if (++taking.depth > maxDepth) {
+    throw tooDeep();
+  }
   // Getters of a class are members too, which are not among the entries.
   const members = classOf(given) === "Map" ? Object.fromEntries(entries) : (given as Record<string, unknown>);
   for (const [field, value] of entries) {
@@ -168,6 +198,7 @@ function fittedRecord(
       record[field.name] = defaults.get(field)?.();
     }
   }
+  taking.depth--;
   return record;
 }
 
@@ -177,22 +208,27 @@ function fittedRecord(
  */
 function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking: Taking): unknown {
   const named = namedBranch(union, given);
+  const isContested = named !== undefined || union.types.length > (union.types.some(isNull) ? 2 : 1);
+  if (isContested && typeof given === "object") {
+    taking.attempts ??= new Map();
+  }
   const asNamed = named && attempt(named.branch, named.value, taking);
-  if (asNamed?.value !== undefined && named?.isFull && (taking.isJson || isAmbiguous(union))) {
-    return asNamed.take();
+  const prefersNames = () => (taking.json ? taking.json.origin !== "plain" : isAmbiguous(union));
+  if (asNamed?.value !== undefined && named?.isFull && prefersNames()) {
+    return take(asNamed, taking);
   }
   // What is missing is null, where that is allowed.
-  const value = given === undefined && union.types.some(({ branchName }) => branchName === "null") ? null : given;
+  const value = given === undefined && union.types.some(isNull) ? null : given;
   // An attempt that fails takes longer than all else, and most unions are of null and one other type.
-  const branches = union.types.filter(({ typeName }) => (typeName === "null") === (value === null));
+  const branches = union.types.filter((branch) => isNull(branch) === (value === null));
   const attempts = branches.map((branch) => attempt(branch, value, taking));
   const fits = attempts.filter((one) => one.value !== undefined);
-  const exact = fits.find(({ isExact }) => isExact);
+  const exact = fits.find(({ unknown, isInexact }) => unknown.length === 0 && !isInexact);
   // What only leaves out fields is not meant where a branch is named.
-  const inexact = fits.find(({ isWhole }) => isWhole) ?? (asNamed ? undefined : fits[0]);
+  const inexact = fits.find(({ unknown }) => unknown.length === 0) ?? (asNamed ? undefined : fits[0]);
   const best = exact ?? (asNamed?.value !== undefined ? asNamed : inexact);
   if (best) {
-    return best.take();
+    return take(best, taking);
   }
   // The branch that was meant is the one in which it went furthest.
   const misfits = [asNamed, ...attempts].flatMap((one) => one?.misfit ?? []);
@@ -202,39 +238,52 @@ function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking
     : new Misfit([], `is ${kindOf(given)}, and the schema wants ${union.toString()}`);
 }
 
+function isNull({ typeName }: avsc.Type): boolean {
+  return typeName === "null";
+}
+
 interface ConversionAttempt {
   /** As the writer takes it; `undefined` where it does not fit. */
-  readonly value?: unknown;
-  readonly misfit?: Misfit;
-  readonly isExact?: boolean;
-  /** Whether no field is left out. */
-  readonly isWhole?: boolean;
-  /** Gives the value, and notes what it leaves out. */
-  take(): unknown;
+  readonly value: unknown;
+  readonly misfit: Misfit | undefined;
+  /** The fields that it leaves out. */
+  readonly unknown: readonly UnknownField[];
+  readonly isInexact: boolean;
 }
 
 function attempt(branch: avsc.Type, given: unknown, taking: Taking): ConversionAttempt {
+  const { attempts } = taking;
+  if (!attempts || typeof given !== "object") {
+    return convert(branch, given, taking);
+  }
+  const byBranch = attempts.get(given) ?? new Map<avsc.Type, ConversionAttempt>();
+  attempts.set(given, byBranch);
+  const result = byBranch.get(branch) ?? convert(branch, given, taking);
+  byBranch.set(branch, result);
+  return result;
+}
+
+function convert(branch: avsc.Type, given: unknown, taking: Taking): ConversionAttempt {
   const within: Taking = { ...taking, unknown: [], isInexact: false };
   try {
     const inner = fitted(branch, given, within);
     const value = inner === null ? null : { [branch.branchName as string]: inner };
-    const isWhole = within.unknown.length === 0;
-    return {
-      value,
-      isWhole,
-      isExact: isWhole && !within.isInexact,
-      take() {
-        taking.unknown.push(...within.unknown);
-        taking.isInexact ||= within.isInexact;
-        return value;
-      },
-    };
+    return { value, misfit: undefined, unknown: within.unknown, isInexact: within.isInexact };
   } catch (error) {
     if (!(error instanceof Misfit)) {
       throw error;
     }
-    return { misfit: error, take: () => undefined };
+    return { value: undefined, misfit: error, unknown: [], isInexact: false };
   }
+}
+
+/** Returns the value of an attempt, and notes what it loses. */
+function take({ value, unknown, isInexact }: ConversionAttempt, taking: Taking): unknown {
+  for (const field of unknown) {
+    taking.unknown.push(field);
+  }
+  taking.isInexact ||= isInexact;
+  return value;
 }
 
 /** `isFull`: by its whole name, and not without the namespace. */
@@ -269,13 +318,13 @@ function isAmbiguous({ types }: avsc.types.WrappedUnionType): boolean {
 const numeric: readonly string[] = ["int", "abstract:long", "float", "double"];
 
 function kindBeside(found: unknown, { typeName }: avsc.Type): string {
-  return typeof found === "number" && numeric.includes(typeName) ? "another kind of number" : kindOf(found);
+  return (typeof found === "number" || found instanceof LongNumber) && numeric.includes(typeName)
+    ? "another kind of number"
+    : kindOf(found);
 }
 
 /** avsc takes Buffers only. */
 function bufferOf(given: unknown): unknown {
-  if (ArrayBuffer.isView(given)) {
-    return Buffer.from(given.buffer, given.byteOffset, given.byteLength);
-  }
-  return classOf(given) === "ArrayBuffer" ? Buffer.from(given as ArrayBuffer) : given;
+  const bytes = bytesIn(given);
+  return bytes ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : given;
 }

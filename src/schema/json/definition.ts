@@ -1,5 +1,6 @@
 import type { Schema as Definition, SchemaDraft } from "@cfworker/json-schema";
 import { readable } from "./patterns.ts";
+import { uniqueItemsRule } from "./unique-items.ts";
 
 // Brokers validate by Rust's jsonschema. What the validator here does in another way is put right in the schema that it gets, so that
 // it does not refuse what brokers take: it applies keywords to drafts that do not have them, takes every `format` for a rule, and does
@@ -11,6 +12,8 @@ type JsonSchemaNode = Readonly<Record<string, unknown>>;
 export interface ValidatorInput {
   readonly schema: Definition | boolean;
   readonly draft: SchemaDraft;
+  /** The list that the rules for `uniqueItems` share, if there are any. */
+  readonly withDuplicates: unknown[] | undefined;
 }
 
 /** The draft from which on there is a keyword. */
@@ -44,10 +47,11 @@ export function forValidator(schema: unknown): ValidatorInput {
   const named = isObject(schema) ? String(schema["$schema"]) : "";
   const [, old, later] = /draft-0?(4|6|7)|draft\/(2019|2020)-/.exec(named) ?? [];
   const year = Number(old ?? later ?? 2020);
-  const copied = copy(year === 2020 ? withoutDynamicReferences(schema) : schema, year);
+  const withDuplicates = JSON.stringify(schema).includes('"uniqueItems":true') ? [] : undefined;
+  const copied = bounded(copy(year === 2020 ? withoutDynamicReferences(schema) : schema, year), withDuplicates ?? []);
   // Draft 6 is a part of draft 7.
   const draft = ({ 4: "4", 6: "7", 7: "7", 2019: "2019-09" } as const)[year] ?? "2020-12";
-  return { schema: copied as Definition | boolean, draft };
+  return { schema: copied as Definition | boolean, draft, withDuplicates };
 }
 
 function copy(schema: unknown, year: number): unknown {
@@ -64,6 +68,25 @@ function copy(schema: unknown, year: number): unknown {
       ? Object.fromEntries(Object.entries(value).map(([pattern, inner]) => [readable(pattern), copy(inner, year)]))
       : inside(keyword, value, (inner) => copy(inner, year));
   });
+}
+
+/** An equivalent schema on which the validator's time grows with the size of a value, as far as that is possible. */
+function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
+  const node = mapped(schema, (keyword, value) => {
+    const changed = inside(keyword, value, (inner) => bounded(inner, withDuplicates));
+    return keyword === "properties" && isObject(changed) ? discriminatorsFirst(changed) : changed;
+  });
+  if (!isObject(node) || node["uniqueItems"] !== true) {
+    return node;
+  }
+  const { uniqueItems: _, allOf, ...rest } = node;
+  return { ...rest, allOf: [...(Array.isArray(allOf) ? allOf : []), uniqueItemsRule(withDuplicates)] };
+}
+
+/** The validator leaves a branch of a union at its first mismatch, which should come before the recursive properties. */
+function discriminatorsFirst(properties: JsonSchemaNode): JsonSchemaNode {
+  const rank = (schema: unknown) => (isObject(schema) && ("const" in schema || "enum" in schema) ? 0 : 1);
+  return Object.fromEntries(Object.entries(properties).sort(([, a], [, b]) => rank(a) - rank(b)));
 }
 
 /** The members of a schema, each as `change` has it; `undefined` takes it out. */

@@ -1,12 +1,15 @@
 import { checkBoolean } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
+import { checkNothingEmptied, parseJson, textWithBigints } from "../../lib/json.ts";
 import { utf8 } from "../../lib/utf8.ts";
 import { rejected } from "../encode.ts";
+import { isStackOverflow, LimitError, tooDeep, validationBudget, warningBudget } from "../limits.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "../schema.ts";
 import { forValidator } from "./definition.ts";
 import { jsonFaults } from "./evolution.ts";
 import { sameMeaning } from "./meaning.ts";
 import { bundleJson } from "./references.ts";
+import { detachDefaults, mayHaveDefaults, withGeneratedDefaults } from "./standard-defaults.ts";
 import { type Check, isStandardSchema, jsonSchemaOf, type StandardSchema, standardCheck } from "./standard-schema.ts";
 import { jsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
 
@@ -52,7 +55,7 @@ export function json<In>(
  * `json<Order>("orders", { schema })`.
  *
  * `send` rejects a value that the schema does not allow with `SCHEMA_REJECTED`, and one that JSON cannot express (a
- * bigint, a function, `undefined`) with a `TypeError`.
+ * bigint, a function, `undefined`) or would reduce to `{}` (a `Map`, a `Blob`, a promise) with a `TypeError`.
  */
 export function json<T = unknown>(subject: string, options?: JsonOptions): Schema<T>;
 export function json(
@@ -68,16 +71,29 @@ export function json(
   if (jsonSchema !== undefined && !standard) {
     throw new TypeError(`"jsonSchema" is for a "schema" of another library, and "schema" is none`);
   }
-  let check = standard && standardCheck(standard);
   const given = standard ? (jsonSchema ?? jsonSchemaOf(standard)) : schema;
   const definition = given === undefined ? undefined : textOf(references ? withReferences(given, references) : given);
-  const checked: Check = (value) => {
-    if (schema !== undefined && !check) {
+  let check = standard && standardCheck(standard, definition?.includes('"$ref"') ?? true);
+  const hasDefaults =
+    standard !== undefined && (given === undefined || jsonSchema !== undefined || mayHaveDefaults(given));
+  const checked: Check = (value, budget) => {
+    if (!check) {
       throw new TypeError("a json schema must be prepared before it validates; createProducer and subscribe do");
     }
-    return check?.(value) ?? { value };
+    return check(value, budget);
   };
-  const parse = (data: Uint8Array): unknown => JSON.parse(decoder.decode(data));
+  const parse = (data: Uint8Array): unknown => parseJson(decoder.decode(data));
+
+  /** Validates what is sent, and not the value: JSON drops and converts things (undefined, Date). */
+  function validated(text: string): string {
+    const input = JSON.parse(text);
+    const { value, complaint, cause } = checked(input, validationBudget(text.length));
+    if (complaint !== undefined) {
+      throw rejected(subject, complaint, cause);
+    }
+    const outputOf = (other: string) => checked(JSON.parse(other), validationBudget(other.length)).value;
+    return hasDefaults ? withGeneratedDefaults(text, input, value, outputOf) : text;
+  }
 
   return {
     subject,
@@ -93,19 +109,21 @@ export function json(
       }
     },
     encode(value) {
-      const text = stringify(value);
-      // What is sent, and not the value: JSON drops and turns things (undefined, Date).
-      const complaint = schema === undefined ? undefined : checked(JSON.parse(text)).complaint;
-      if (complaint !== undefined) {
-        throw rejected(subject, complaint);
-      }
-      return utf8.encode(text);
+      const text = stringify(value, standard !== undefined);
+      checkNothingEmptied("payload", value, text);
+      return utf8.encode(schema === undefined ? text : validated(text));
     },
     decode(data) {
       const received = parse(data);
-      const { value, complaint } = validate ? checked(received) : { value: received };
+      if (!validate) {
+        return received;
+      }
+      const { value, complaint, cause } = checked(received, validationBudget(data.length));
       if (complaint !== undefined) {
-        throw new Error(complaint);
+        throw new Error(complaint, cause === undefined ? undefined : { cause });
+      }
+      if (hasDefaults) {
+        detachDefaults(received, value);
       }
       return value;
     },
@@ -117,7 +135,8 @@ export function json(
             ...one,
             decode(data) {
               const value = parse(data);
-              const complaint = isTold ? undefined : checked(value).complaint;
+              // A Standard Schema's check may change its input.
+              const complaint = isTold ? undefined : quickComplaint(checked, standard ? parse(data) : value);
               if (complaint !== undefined) {
                 isTold = true;
                 hears(
@@ -133,6 +152,18 @@ export function json(
   };
 }
 
+/** A check that only serves a warning gives up early, and never fails the message. */
+function quickComplaint(check: Check, value: unknown): string | undefined {
+  try {
+    return check(value, warningBudget()).complaint;
+  } catch (error) {
+    if (error instanceof LimitError || isStackOverflow(error)) {
+      return undefined;
+    }
+    throw error;
+  }
+}
+
 function withReferences(schema: object | string, references: Readonly<Record<string, object>>): object | string {
   const find = (url: string, root: string) =>
     Object.entries(references).find(
@@ -143,7 +174,7 @@ function withReferences(schema: object | string, references: Readonly<Record<str
 
 /** The schema's text, when it is one. */
 function textOf(schema: unknown): string {
-  const text = typeof schema === "string" ? schema : stringify(schema);
+  const text = typeof schema === "string" ? schema : stringify(schema, false);
   const parsed = parsedOrThrow(text);
   if (typeof parsed !== "boolean" && (typeof parsed !== "object" || parsed === null || Array.isArray(parsed))) {
     throw new TypeError(`"schema" must be a JSON Schema, an object or its text`);
@@ -163,12 +194,19 @@ function parsedOrThrow(text: string): unknown {
   }
 }
 
-function stringify(value: unknown): string {
+/** `allowsBigints`: they become strings of digits, which a Standard Schema can convert back. */
+function stringify(value: unknown, allowsBigints: boolean): string {
   let text: string | undefined;
   try {
     text = JSON.stringify(value);
   } catch (cause) {
-    throw new TypeError(`"payload" cannot be written as JSON: ${(cause as Error).message}`, { cause });
+    if (isStackOverflow(cause)) {
+      throw tooDeep();
+    }
+    if (!allowsBigints || !/bigint/i.test((cause as Error).message)) {
+      throw new TypeError(`"payload" cannot be written as JSON: ${(cause as Error).message}`, { cause });
+    }
+    text = textWithBigints(value);
   }
   if (text === undefined) {
     throw new TypeError(`"payload" cannot be written as JSON: it is ${typeof value}`);
@@ -180,7 +218,7 @@ async function loadCheck(definition: string): Promise<Check> {
   const library = await loadJsonSchemaLibrary();
   try {
     const complaintOf = jsonSchemaValidator(library, definition);
-    return (value) => ({ value, complaint: complaintOf(value) });
+    return (value, budget) => ({ value, complaint: complaintOf(value, budget) });
   } catch (cause) {
     throw withDetails(new TypeError(`"schema" is no JSON Schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],

@@ -2,7 +2,7 @@
 
 type Keywords = Record<string, unknown>;
 
-const remark = /^(title|description|examples|\$comment)$/;
+const remark = /^(title|description|default|examples|\$comment)$/;
 const ofSchemas =
   /^(items|prefixItems|contains|additionalProperties|propertyNames|not|if|then|else|allOf|anyOf|oneOf)$/;
 const ofNamedSchemas = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;

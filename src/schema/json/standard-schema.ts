@@ -1,8 +1,19 @@
-import { classOf, isPlain } from "../../lib/cross-realm.ts";
+import { classOf, isError, isPlain } from "../../lib/cross-realm.ts";
 import { syncResult } from "../../lib/user-callbacks.ts";
+import { type Budget, checkDepth, isStackOverflow } from "../limits.ts";
+import { withoutGeneratedDefaults } from "./standard-defaults.ts";
+import { describeIssues, type Issue, reviveExpected } from "./standard-issues.ts";
 
-/** Looks at a value as JSON has it. Gives what consumers get of it, or what is wrong. */
-export type Check = (value: unknown) => { readonly value?: unknown; readonly complaint?: string | undefined };
+/** The result of validating parsed JSON: the value that consumers get, or what is wrong. */
+interface Checked {
+  readonly value?: unknown;
+  readonly complaint?: string | undefined;
+  /** What a transform or refinement threw. */
+  readonly cause?: unknown;
+}
+
+/** Throws a `LimitError` if the value is too deep, or `budget` does not suffice. */
+export type Check = (value: unknown, budget: Budget) => Checked;
 
 /** A schema of Zod, Valibot, ArkType and others, as https://standardschema.dev has it. `In`: what it takes. `Out`: what it makes of that. */
 export interface StandardSchema<In = unknown, Out = In> {
@@ -18,15 +29,20 @@ export interface StandardSchema<In = unknown, Out = In> {
 /** What `validate` gives. */
 interface Result {
   readonly value?: unknown;
-  readonly issues?: readonly { readonly message: string; readonly path?: readonly unknown[] }[];
+  readonly issues?: readonly Issue[];
 }
 
 interface WithJsonSchema {
-  readonly jsonSchema?: { input(options: { target: string }): object };
+  readonly vendor?: string;
+  readonly jsonSchema?: { input(options: { target: string; libraryOptions?: object | undefined }): object };
 }
 
-/** The most complaints that are told. */
-const maxComplaints = 3;
+/** What JSON Schema cannot express, such as a date or a refinement, is left unconstrained: the schema itself checks it. */
+const lenientOptions: Readonly<Record<string, object>> = {
+  zod: { unrepresentable: "any" },
+  valibot: { errorMode: "ignore" },
+  arktype: { fallback: ({ base }: { base: object }) => base },
+};
 
 export function isStandardSchema(schema: unknown): schema is StandardSchema {
   const canValidate = typeof (schema as Partial<StandardSchema> | undefined)?.["~standard"]?.validate === "function";
@@ -41,8 +57,10 @@ function isConvertedToJsonSchema(schema: object): boolean {
 
 /** The JSON Schema that it gives of itself. Not all libraries have that. */
 export function jsonSchemaOf({ "~standard": standard }: StandardSchema): object | undefined {
+  const { vendor = "", jsonSchema } = standard as WithJsonSchema;
+  const convert = () => jsonSchema?.input({ target: "draft-2020-12", libraryOptions: lenientOptions[vendor] });
   try {
-    return (standard as WithJsonSchema).jsonSchema?.input({ target: "draft-2020-12" });
+    return withoutGeneratedDefaults(convert(), convert()) as object | undefined;
   } catch (cause) {
     const message = `"schema" has no JSON Schema, which "jsonSchema" may give: ${(cause as Error).message}`;
     throw new TypeError(message, { cause });
@@ -74,24 +92,61 @@ function isAsync(schema: StandardSchema): boolean {
   }
 }
 
-export function standardCheck(schema: StandardSchema): Check {
+/** Values that are deeper than this are validated with a budget first, if the schema may be recursive. */
+const maxUnmeteredDepth = 8;
+
+export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): Check {
   if (isAsync(schema)) {
     throw new TypeError(asynchronous);
   }
-  const standard = schema["~standard"];
-  return (value) => {
-    const result = syncResult(standard.validate(value)) as Result;
-    if ("then" in result) {
-      throw new TypeError(asynchronous);
+  return (value, budget) => {
+    if (mayBeRecursive && checkDepth(value) > maxUnmeteredDepth) {
+      validate(schema, metered(value, budget));
+      // The library may have caught the error.
+      budget.spend(0);
     }
-    const complaints = result.issues?.slice(0, maxComplaints).map(({ message, path = [] }) => {
-      return `${["#", ...path.map(keyOf)].join("/")}: ${message}`;
-    });
-    return complaints ? { complaint: complaints.join("; ") } : { value: result.value };
+    const root = { value };
+    let result = validate(schema, value);
+    while (result.issues && reviveExpected(root, result.issues)) {
+      result = validate(schema, root.value);
+    }
+    if ("thrown" in result) {
+      // Only the name: a message such as "Cannot convert 12,99 to a BigInt" quotes the payload.
+      const name = isError(result.thrown) ? result.thrown.name : "an error";
+      return { complaint: `a transform or refinement threw ${name}`, cause: result.thrown };
+    }
+    return result.issues ? { complaint: describeIssues(result.issues) } : { value: result.value };
   };
 }
 
-/** A part of a path is a key, or an object that has it. */
-function keyOf(part: unknown): string {
-  return String(typeof part === "object" && part !== null ? (part as { key: unknown }).key : part);
+function validate(schema: StandardSchema, value: unknown): Result & { thrown?: unknown } {
+  try {
+    const result = syncResult(schema["~standard"].validate(value)) as Result;
+    if (!("then" in result)) {
+      return result;
+    }
+    // Zod turns asynchronous after any exception. Its own method throws that one.
+    (schema as { safeParse?(value: unknown): unknown }).safeParse?.(value);
+  } catch (thrown) {
+    if (isStackOverflow(thrown)) {
+      throw thrown;
+    }
+    if (Object(thrown).constructor?.name !== "$ZodAsyncError") {
+      return { thrown };
+    }
+  }
+  throw new TypeError(asynchronous);
+}
+
+/** A view of parsed JSON that spends a step on each read. */
+function metered(value: unknown, budget: Budget): unknown {
+  if (typeof value !== "object" || value === null) {
+    return value;
+  }
+  return new Proxy(value, {
+    get(target, key) {
+      budget.spend(1);
+      return metered(Reflect.get(target, key), budget);
+    },
+  });
 }

@@ -37,6 +37,16 @@ function shown(field: ProtobufField): string {
   return `${key ? `map of ${key} and ` : isRepeated ? "repeated " : ""}${kind === "group" ? "delimited " : ""}${shortName(field)}`;
 }
 
+/** The key and value of a map, or the fields 1 and 2 of a list of messages. */
+function entryFields(field: ProtobufField, messages: ProtobufMessages): (ProtobufField | undefined)[] {
+  if (field.key) {
+    const value = { ...field, key: undefined, isRepeated: false };
+    return [{ ...value, type: field.key, kind: "scalar" }, value];
+  }
+  const entry = field.isRepeated && field.kind === "message" ? messages.get(field.type)?.fields : undefined;
+  return [entry?.get(1), entry?.get(2)];
+}
+
 /** What a reader with one definition takes for something else than it was by the other. */
 export function messageFaults(readable: ProtobufMessages, written: ProtobufMessages): string[] {
   const pairs = new Set<string>();
@@ -52,7 +62,18 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
   const names = (all: ProtobufMessages) => [...all.values()].map(({ name }) => name).join(" or ");
   const faults = pairs.size === 0 ? [`written as ${names(written)}, read as ${names(readable)}`] : [];
 
+  /** On the wire, a map is a list of messages with the key as field 1 and the value as field 2. */
+  function fitsAsEntries(reading: ProtobufField, writing: ProtobufField): boolean {
+    const [readKey, readValue] = entryFields(reading, readable);
+    const [writtenKey, writtenValue] = entryFields(writing, written);
+    const isEntries = readKey && readValue && writtenKey && writtenValue;
+    return isEntries ? fits(readKey, writtenKey) && fits(readValue, writtenValue) : false;
+  }
+
   function fits(reading: ProtobufField, writing: ProtobufField): boolean {
+    if (Boolean(reading.key) !== Boolean(writing.key)) {
+      return fitsAsEntries(reading, writing);
+    }
     if (readable.has(reading.type) && written.has(writing.type)) {
       pairs.add(`${reading.type} ${writing.type}`);
     } else if (reading.kind === "message" && writing.kind === "message") {

@@ -1,7 +1,7 @@
 import { type DescField, type DescMessage, type DescOneof, isMessage, ScalarType } from "@bufbuild/protobuf";
 import { isWrapperDesc, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { kindOf } from "../../lib/check.ts";
-import { classOf, isBytes, isPlain } from "../../lib/cross-realm.ts";
+import { bytesIn, classOf, isPlain } from "../../lib/cross-realm.ts";
 
 // protobuf-es passes over what it does not know of an object, and sends the rest. Here each value is right, or refused by its place.
 
@@ -73,7 +73,7 @@ function fieldValue(field: DescField, given: unknown, path: string, name: string
       throw new TypeError(`"${path}.${name}" must be an array, not ${kindOf(given)}`);
     }
     const at = `${path}.${name}`;
-    return field.message
+    return field.message || field.scalar === ScalarType.BYTES
       ? (given as unknown[]).map((item, i) => single(field, item, at, String(i)))
       : eachScalar(field, given, at);
   }
@@ -84,7 +84,7 @@ function fieldValue(field: DescField, given: unknown, path: string, name: string
       throw new TypeError(`"${path}.${name}" must be an object or a Map, not ${kindOf(given)}`);
     }
     const at = `${path}.${name}`;
-    return field.message
+    return field.message || field.scalar === ScalarType.BYTES
       ? Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, single(field, value, at, key)]))
       : eachScalar(field, fields, at);
   }
@@ -142,13 +142,17 @@ function isFields(given: unknown): given is Fields {
 
 /** What protobuf-es would write as another value; the rest it refuses itself. */
 function scalar(type: ScalarType, given: unknown, path: string, name: string): unknown {
+  const bytes = type === ScalarType.BYTES ? bytesIn(given) : undefined;
+  if (bytes) {
+    return bytes;
+  }
   const isWrong =
     type === ScalarType.BOOL
       ? typeof given === "string" || typeof given === "object"
       : type === ScalarType.STRING
         ? typeof given === "object" || (typeof given === "string" && !given.isWellFormed())
         : type === ScalarType.BYTES
-          ? !isBytes(given) && !(Array.isArray(given) && given.every((byte) => (byte & 0xff) === byte))
+          ? !(Array.isArray(given) && given.every((byte) => (byte & 0xff) === byte))
           : type === ScalarType.DOUBLE && typeof given !== "number" && Number.isNaN(Number(given));
   if (isWrong) {
     const kind = typeof given === "string" && type === ScalarType.STRING ? "well-formed Unicode" : ScalarType[type];

@@ -1,4 +1,5 @@
 import { type JsonSchemaLibrary, jsonSchemaValidator } from "../../schema/json/validator.ts";
+import { validationBudget } from "../../schema/limits.ts";
 import { isObject, type Json } from "./json.ts";
 import { schemaFault } from "./json-schema-faults.ts";
 
@@ -15,7 +16,7 @@ export function jsonSchemaCheck(library: JsonSchemaLibrary, schema: Json): (valu
   }
   const validate = jsonSchemaValidator(library, JSON.stringify(schema));
   return (value) => {
-    const complaint = validate(value);
+    const complaint = validate(value, validationBudget(JSON.stringify(value).length));
     if (complaint !== undefined) {
       throw new Error(complaint);
     }

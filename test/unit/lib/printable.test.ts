@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { printable } from "../../../src/lib/printable.ts";
+import { printable } from "../../../src/lib/safe-text.ts";
 
 test.each([
   ["plain words", "Topic '/default/é' is draining 😀", "Topic '/default/é' is draining 😀"],

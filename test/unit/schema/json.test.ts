@@ -2,7 +2,8 @@ import * as library from "@cfworker/json-schema";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { json } from "../../../src/schema/json/json.ts";
-import { type JsonSchemaValidator, jsonSchemaValidator } from "../../../src/schema/json/validator.ts";
+import { jsonSchemaValidator } from "../../../src/schema/json/validator.ts";
+import { validationBudget } from "../../../src/schema/limits.ts";
 import { rejection, thrown } from "../support/outcomes.ts";
 
 const order = {
@@ -11,7 +12,10 @@ const order = {
   required: ["id"],
   additionalProperties: false,
 };
-const validatorOf = (definition: string): JsonSchemaValidator => jsonSchemaValidator(library, definition);
+function validatorOf(definition: string): (value: unknown) => string | undefined {
+  const validate = jsonSchemaValidator(library, definition);
+  return (value) => validate(value, validationBudget(0));
+}
 const textOf = (data: Uint8Array) => new TextDecoder().decode(data);
 
 async function prepared(options: Parameters<typeof json>[1]) {
@@ -294,7 +298,11 @@ describe("a schema of another library", () => {
   test("may come with a JSON Schema, where it has none", () => {
     const dates = z.object({ at: z.coerce.date() }).refine(() => true);
     const jsonSchema = { type: "object", properties: { at: { type: "string" } } };
-    expect(() => json("orders", { schema: z.object({ at: z.date() }) })).toThrow(/which "jsonSchema" may give/);
+    const input = () => {
+      throw new Error("unsupported");
+    };
+    const inconvertible = { "~standard": { validate: (value: unknown) => ({ value }), jsonSchema: { input } } };
+    expect(() => json("orders", { schema: inconvertible })).toThrow(/which "jsonSchema" may give/);
     const schema = json("orders", { schema: dates, jsonSchema, validate: true });
     expect(JSON.parse(schema.definition ?? "")).toEqual(jsonSchema);
     const at = new Date(0);

@@ -72,16 +72,7 @@ describe("bytes", () => {
   });
 
   test("are nothing else", () => {
-    const others = [
-      null,
-      undefined,
-      1,
-      {},
-      [1],
-      new ArrayBuffer(1),
-      new Uint16Array(1),
-      new DataView(new ArrayBuffer(1)),
-    ];
+    const others = [null, undefined, 1, {}, [1], new Blob([])];
     for (const wrong of others) {
       expect(typeError(() => bytes("s").encode(wrong as never))).toContain('"payload"');
       expect(typeError(() => anything.encode(wrong as never))).toContain('"payload"');

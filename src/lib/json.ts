@@ -1,0 +1,94 @@
+import { classOf, isPlain } from "./cross-realm.ts";
+
+/** `JSON.parse` with an error that does not quote the text, which may be a payload. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    const position = /^[^"]* at position (\d+)/.exec((error as Error).message)?.[1];
+    throw new SyntaxError(position ? `invalid JSON at position ${position}` : "invalid JSON");
+  }
+}
+
+/** The index after the JSON string that begins at `open`; beyond the text if it does not end. A pattern would overflow the stack on many escapes. */
+export function endOfString(text: string, open: number): number {
+  let at = open + 1;
+  while (at < text.length && text[at] !== '"') {
+    at += text[at] === "\\" ? 2 : 1;
+  }
+  return at + 1;
+}
+
+/** JSON with bigints as strings of digits. */
+export function textWithBigints(value: unknown): string | undefined {
+  return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner));
+}
+
+const awaitBytes = "await its arrayBuffer(), text() or json()";
+
+/** What to send instead of the objects that `JSON.stringify` reduces to `{}`. */
+const fixes: Readonly<Record<string, string>> = {
+  Promise: "await it",
+  Blob: "await its arrayBuffer() or text()",
+  File: "await its arrayBuffer() or text()",
+  Request: awaitBytes,
+  Response: awaitBytes,
+  ReadableStream: "await new Response(stream).arrayBuffer()",
+  ArrayBuffer: "send bytes without a JSON schema, or encode them as a string",
+  DataView: "send bytes without a JSON schema, or encode them as a string",
+  Map: "convert it with Object.fromEntries()",
+  Set: "convert it with Array.from()",
+};
+
+/** What to await if `value` has its content only later. */
+export function whatToAwait(value: unknown): string | undefined {
+  const fix = fixes[classOf(value)];
+  if (fix?.startsWith("await")) {
+    return fix;
+  }
+  return Symbol.asyncIterator in Object(value) ? "await Array.fromAsync(stream), and join the chunks" : undefined;
+}
+
+/**
+ * Throws a `TypeError` if `text`, the JSON of `value`, has lost the content of an object such as a `Map` or a `Blob`.
+ * `path` is the name of `value`.
+ */
+export function checkNothingEmptied(path: string, value: unknown, text: string): void {
+  const isStream = Symbol.asyncIterator in Object(value);
+  const found = isStream || text.includes("{}") ? findEmptied(value) : undefined;
+  if (found) {
+    const kind = classOf(found.value) === "Object" ? found.value.constructor?.name : classOf(found.value);
+    const fix = whatToAwait(found.value) ?? fixes[kind] ?? "convert it to a plain object, or add a toJSON method";
+    throw new TypeError(`"${[path, ...found.path].join(".")}" (${kind}) would lose its content as JSON; ${fix}`);
+  }
+}
+
+function findEmptied(value: unknown): { value: object; path: string[] } | undefined {
+  if (typeof value !== "object" || value === null || "toJSON" in value || ArrayBuffer.isView(value)) {
+    return classOf(value) === "DataView" ? { value: value as object, path: [] } : undefined;
+  }
+  const keys = Object.keys(value);
+  if (!Array.isArray(value) && !isPlain(value) && hasHiddenContent(value, keys.length)) {
+    return { value, path: [] };
+  }
+  for (const key of keys) {
+    const found = findEmptied(value[key as keyof object]);
+    if (found) {
+      return { value: found.value, path: [key, ...found.path] };
+    }
+  }
+  return undefined;
+}
+
+/** Built-in objects keep their content in internal slots, and classes may keep theirs behind getters. */
+function hasHiddenContent(instance: object, keys: number): boolean {
+  const kind = classOf(instance);
+  if (Symbol.asyncIterator in instance || Object.hasOwn(fixes, kind)) {
+    return true;
+  }
+  if (keys > 0 || ["String", "Number", "Boolean"].includes(kind)) {
+    return false;
+  }
+  const members = Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance)));
+  return kind !== "Object" || members.some(({ get }) => get);
+}

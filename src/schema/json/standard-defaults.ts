@@ -1,0 +1,130 @@
+import { classOf, isPlain } from "../../lib/cross-realm.ts";
+import { textWithBigints } from "../../lib/json.ts";
+import { inside, isObject } from "./definition.ts";
+
+// Defaults of Standard Schemas. A generated one, such as a random ID or the current time, would make the definition differ
+// at each start, and a payload at each attempt. Libraries do not tell which are generated, so two results are compared.
+
+const dayMs = 86_400_000;
+
+function isGenerated(first: unknown, second: unknown): boolean {
+  return textWithBigints(first) !== textWithBigints(second) || hasCurrentTime(first);
+}
+
+/** Two readings of a clock are often equal. */
+function hasCurrentTime(value: unknown): boolean {
+  const isNow = (ms: number) => Math.abs(ms - Date.now()) < dayMs;
+  if (typeof value === "number" || typeof value === "bigint" || classOf(value) === "Date") {
+    return isNow(Number(value)) || isNow(Number(value) * 1_000);
+  }
+  if (typeof value === "string") {
+    return /^\d{4}-\d\d-\d\d/.test(value) && isNow(Date.parse(value));
+  }
+  return typeof value === "object" && value !== null && Object.values(value).some(hasCurrentTime);
+}
+
+/** A JSON Schema without its generated defaults. `again` is the result of a second conversion. */
+export function withoutGeneratedDefaults(schema: unknown, again: unknown): unknown {
+  if (!isObject(schema) || !isObject(again)) {
+    return schema;
+  }
+  const members = Object.entries(schema)
+    .filter(([keyword, value]) => keyword !== "default" || !isGenerated(value, again[keyword]))
+    .map(([keyword, value]) => [
+      keyword,
+      inside(keyword, value, (inner, ...path) => withoutGeneratedDefaults(inner, path.reduce(memberOf, again))),
+    ]);
+  return Object.fromEntries(members);
+}
+
+function memberOf(parent: unknown, key: string | number): unknown {
+  return (parent as Record<string, unknown> | null | undefined)?.[key];
+}
+
+/** Whether a JSON Schema has an optional property. Only those have defaults, which take a pass over each message to find. */
+export function mayHaveDefaults(schema: unknown): boolean {
+  if (typeof schema !== "object" || schema === null) {
+    return false;
+  }
+  const { properties, required } = schema as { properties?: object; required?: unknown[] };
+  return Object.keys(properties ?? {}).length > (required?.length ?? 0) || Object.values(schema).some(mayHaveDefaults);
+}
+
+type Container = Record<string, unknown>;
+type Path = (string | number)[];
+type OnAdded = (input: Container, output: Container, path: Path, key: string) => void;
+
+const isObjectOrArray = (value: unknown): value is Container => typeof value === "object" && value !== null;
+
+/** Calls `onAdded` for each property that the schema has added to `input`. `path` leads to its object. */
+function forEachAdded(input: unknown, output: unknown, onAdded: OnAdded, path: Path = []): void {
+  if (input === output || !isObjectOrArray(input) || !isObjectOrArray(output)) {
+    return;
+  }
+  if (Array.isArray(output)) {
+    for (let i = 0; i < output.length; i++) {
+      descend(input, output, i, onAdded, path);
+    }
+    return;
+  }
+  for (const key in output) {
+    if (input[key] !== undefined) {
+      descend(input, output, key, onAdded, path);
+    } else if (isPlain(input) && isPlain(output)) {
+      onAdded(input, output, path, key);
+    }
+  }
+}
+
+function descend(input: Container, output: Container, key: string | number, onAdded: OnAdded, path: Path): void {
+  if (typeof output[key] === "object") {
+    path.push(key);
+    forEachAdded(input[key], output[key], onAdded, path);
+    path.pop();
+  }
+}
+
+/** Copies the defaults in `output`. Schemas hand out the same object each time, and a handler may change it. */
+export function detachDefaults(input: unknown, output: unknown): void {
+  forEachAdded(input, output, (_, parent, __, key) => {
+    // Unlike an assignment, this does not throw for the frozen results of `readonly()`.
+    Reflect.set(parent, key, copyOf(parent[key], new Set()));
+  });
+}
+
+function copyOf(value: unknown, enclosing: ReadonlySet<unknown>): unknown {
+  if (!(Array.isArray(value) || isPlain(value)) || enclosing.has(value)) {
+    return value;
+  }
+  const copyPart = (part: unknown) => copyOf(part, new Set(enclosing).add(value));
+  return Array.isArray(value)
+    ? value.map(copyPart)
+    : Object.fromEntries(Object.entries(value).map(([key, part]) => [key, copyPart(part)]));
+}
+
+/**
+ * The JSON to send for `text`: with the generated defaults of `output`, so that every consumer and attempt gets the same ones.
+ * `outputOf` validates JSON text, and returns `undefined` if that fails.
+ */
+export function withGeneratedDefaults(
+  text: string,
+  input: unknown,
+  output: unknown,
+  outputOf: (text: string) => unknown,
+): string {
+  let again: unknown;
+  let hasAdded = false;
+  forEachAdded(input, output, (inputParent, outputParent, path, key) => {
+    again ??= outputOf(text);
+    if (isGenerated(outputParent[key], [...path, key].reduce(memberOf, again))) {
+      inputParent[key] = outputParent[key];
+      hasAdded = true;
+    }
+  });
+  if (!hasAdded) {
+    return text;
+  }
+  // A default that went through a transform would be transformed twice.
+  const completed = textWithBigints(input) as string;
+  return textWithBigints(outputOf(completed)) === textWithBigints(output) ? completed : text;
+}

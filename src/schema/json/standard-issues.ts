@@ -1,0 +1,72 @@
+// The issues that Standard Schema libraries report.
+
+export interface Issue {
+  readonly message: string;
+  readonly path?: readonly unknown[] | undefined;
+  /** Not in the standard, but Zod, Valibot and ArkType have it. */
+  readonly expected?: unknown;
+  /** Zod: the issues of each branch of a union, with paths from the union. */
+  readonly errors?: unknown;
+}
+
+const maxComplaints = 3;
+
+export function describeIssues(issues: readonly Issue[]): string {
+  const complaints = issues.slice(0, maxComplaints).map((issue) => {
+    return `${["#", ...pathOf(issue)].join("/")}: ${withoutValue(issue.message)}`;
+  });
+  return complaints.join("; ");
+}
+
+/** Valibot and ArkType 2 quote the value. Names of types, as in "received undefined", stay. */
+function withoutValue(message: string): string {
+  return message.replace(/(?: but received|: Received| \(was) [-"\d[{].*| \(["\d].*\)(?= must be)/s, "");
+}
+
+/** A part of a path is a key, or an object that has it. */
+function pathOf({ path = [] }: Issue): string[] {
+  return Array.from(path, (part) => String(typeof part === "object" && part ? (part as { key: unknown }).key : part));
+}
+
+/**
+ * JSON has dates and bigints as strings. Converts those back where `issues` say that the schema expects them, as `z.date()`
+ * does. Changes `root.value` in place, and returns whether it did.
+ */
+export function reviveExpected(
+  root: { value: unknown },
+  issues: readonly Issue[],
+  base: string[] = ["value"],
+): boolean {
+  let hasRevived = false;
+  for (const issue of issues) {
+    const path = [...base, ...pathOf(issue)];
+    if (Array.isArray(issue.errors)) {
+      hasRevived =
+        issue.errors.some((branch) => Array.isArray(branch) && reviveExpected(root, branch, path)) || hasRevived;
+    }
+    const key = path.pop() as string;
+    const parent = path.reduce(ownMember, root) as Record<string, unknown>;
+    const revived = revive(ownMember(parent, key), String(issue.expected));
+    if (revived !== undefined) {
+      parent[key] = revived;
+      hasRevived = true;
+    }
+  }
+  return hasRevived;
+}
+
+function ownMember(parent: unknown, key: string): unknown {
+  return typeof parent === "object" && parent && Object.hasOwn(parent, key) ? parent[key as keyof object] : undefined;
+}
+
+function revive(value: unknown, expected: string): Date | bigint | undefined {
+  if (typeof value !== "string") {
+    return undefined;
+  }
+  if (/\bbigint\b/.test(expected) && /^-?\d{1,1000}$/.test(value)) {
+    return BigInt(value);
+  }
+  // In a union, ArkType only says that it expects an object.
+  const date = /\bdate\b|^an object\b/i.test(expected) ? new Date(value) : undefined;
+  return date?.toJSON() === value ? date : undefined;
+}

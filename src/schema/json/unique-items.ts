@@ -1,0 +1,49 @@
+import type { Budget } from "../limits.ts";
+
+// The validator checks `uniqueItems` by comparing every pair of items, which takes hours for a large message. Long arrays
+// are hashed here instead, and the schema says that they are none of those that have duplicates.
+
+const maxPairwise = 64;
+
+/** The replacement for `uniqueItems: true`. `withDuplicates` is filled for each value by {@link findDuplicates}. */
+export function uniqueItemsRule(withDuplicates: unknown[]): object {
+  const isLong = { type: "array", minItems: maxPairwise + 1 };
+  // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
+  return { if: isLong, then: { not: { enum: withDuplicates } }, else: { uniqueItems: true } };
+}
+
+/** Whether a validation error comes from {@link uniqueItemsRule} on a long array. */
+export function isDuplicateError(keywordLocation: string): boolean {
+  return /\/allOf\/\d+\/then\/not$/.test(keywordLocation);
+}
+
+/** The long arrays in `json` that have duplicates. */
+export function findDuplicates(json: unknown, budget: Budget): unknown[] {
+  const long = longArraysIn(json, []);
+  const found = long.filter((array) => new Set(array.map(canonicalText)).size < array.length);
+  // The validator may compare each long array with each of these.
+  budget.spend(long.length * found.length);
+  return found;
+}
+
+function longArraysIn(json: unknown, found: unknown[][]): unknown[][] {
+  if (Array.isArray(json) && json.length > maxPairwise) {
+    found.push(json);
+  }
+  for (const inner of typeof json === "object" && json !== null ? Object.values(json) : []) {
+    longArraysIn(inner, found);
+  }
+  return found;
+}
+
+/** Equal for equal values, whatever the order of their properties. */
+function canonicalText(json: unknown): string {
+  if (typeof json !== "object" || json === null) {
+    return JSON.stringify(json);
+  }
+  if (Array.isArray(json)) {
+    return `[${json.map(canonicalText)}]`;
+  }
+  const members = Object.entries(json).map(([name, inner]) => `${JSON.stringify(name)}:${canonicalText(inner)}`);
+  return `{${members.sort()}}`;
+}

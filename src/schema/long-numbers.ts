@@ -1,0 +1,64 @@
+import { endOfString, parseJson } from "../lib/json.ts";
+
+// JSON.parse rounds numbers to doubles, and Node 20 does not give revivers their source text.
+
+/** A number with a fraction or an exponent that a double may not hold exactly. */
+export class LongNumber {
+  readonly text: string;
+  /** Keeps it from being taken for a record or a map. */
+  readonly [Symbol.toStringTag] = "LongNumber";
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+const longDigits = /\d[\d.]{15}|\d[eE]\+?\d\d/;
+/** More digits than any integer or decimal type has. The time to parse a bigint grows faster than its length. */
+const maxLength = 1_000;
+let marker: string | undefined;
+
+/**
+ * Parses JSON. Integers beyond 2^53 become bigints, and other numbers with more than 15 digits go through `convert`.
+ * Throws a `SyntaxError` that does not quote the text.
+ */
+export function parseExact(text: string, convert: (text: string) => unknown = Number): unknown {
+  const rounded = parseJson(text);
+  if (!longDigits.test(text)) {
+    return rounded;
+  }
+  marker ??= crypto.randomUUID();
+  const prefix = marker;
+  const marked = markLongNumbers(text, prefix);
+  const revive = (_: string, value: unknown) => {
+    if (typeof value !== "string" || !value.startsWith(prefix)) {
+      return value;
+    }
+    const token = value.slice(prefix.length);
+    return /^-?\d+$/.test(token) ? shortest(BigInt(token)) : convert(token);
+  };
+  return marked.length > text.length ? JSON.parse(marked, revive) : rounded;
+}
+
+/** Turns the long numbers of valid JSON into strings that begin with `prefix`. */
+function markLongNumbers(text: string, prefix: string): string {
+  const tokens = /"|-?\d[\d.eE+-]*/g;
+  let marked = "";
+  let copied = 0;
+  for (let found = tokens.exec(text); found; found = tokens.exec(text)) {
+    const [token] = found;
+    if (token === '"') {
+      tokens.lastIndex = endOfString(text, found.index);
+    } else if (token.length <= maxLength && longDigits.test(token)) {
+      marked += `${text.slice(copied, found.index)}"${prefix}${token}"`;
+      copied = tokens.lastIndex;
+    }
+  }
+  return marked + text.slice(copied);
+}
+
+/** An integer as a number if that is exact. */
+export function shortest(value: bigint): number | bigint {
+  const number = Number(value);
+  return Number.isSafeInteger(number) ? number : value;
+}

@@ -1,0 +1,50 @@
+import { expect, test } from "vitest";
+import { avro } from "../../../src/entries/avro.ts";
+
+const schema = {
+  type: "record",
+  name: "Visit",
+  fields: [
+    { name: "referrer", type: ["null", "string"], default: null },
+    { name: "id", type: ["null", "long"] },
+    { name: "price", type: ["null", { type: "bytes", logicalType: "decimal", precision: 6, scale: 2 }] },
+    { name: "user", type: ["null", { type: "record", name: "User", fields: [{ name: "name", type: "string" }] }] },
+    { name: "labels", type: ["null", "string", { type: "map", values: "string" }] },
+  ],
+};
+const plain = avro("s", { schema, encoding: "plain-json" });
+const wrapped = avro("s", { schema, encoding: "json" });
+const utf8 = (text: string) => new TextEncoder().encode(text);
+
+test("writes no union wrappers, and reads the same values as the other encodings", () => {
+  const visit = { referrer: "mail", id: 2n ** 60n, price: "-12.3", user: { name: "Ada" }, labels: { string: "x" } };
+  const text =
+    '{"referrer":"mail","id":1152921504606846976,"price":"-12.30","user":{"name":"Ada"},"labels":{"string":"x"}}';
+  expect(new TextDecoder().decode(plain.encode(visit))).toBe(text);
+  expect(plain.decode?.(utf8(text))).toEqual(wrapped.decode?.(wrapped.encode(visit)));
+});
+
+test("reads missing optional fields as null, and skips unknown ones", () => {
+  expect(plain.decode?.(utf8('{"added":1}'))).toEqual({
+    referrer: null,
+    id: null,
+    price: null,
+    user: null,
+    labels: null,
+  });
+});
+
+test.each([
+  ['{"id":"5"}', "id is string"],
+  ['{"price":"N/A"}', "price is string"],
+  ['{"user":{}}', "user.name is undefined"],
+])("rejects %s", (text, problem) => {
+  expect(() => plain.decode?.(utf8(text))).toThrow(problem);
+});
+
+test.each(['{"referrer":"mail"}', '{"id":null,"price":null,"user":{"name":"Ada"}}'])(
+  'the error of "json" for %s names the encoding that reads it',
+  (text) => {
+    expect(() => wrapped.decode?.(utf8(text))).toThrow('use the encoding "plain-json"');
+  },
+);

@@ -1,0 +1,207 @@
+import { deflateRawSync } from "node:zlib";
+import avsc from "avsc";
+import * as v from "valibot";
+import { describe, expect, test, vi } from "vitest";
+import { z } from "zod";
+import { avro } from "../../../src/entries/avro.ts";
+import { json, type Schema } from "../../../src/entries/main.ts";
+import { failure, warningsOf, world } from "../support/world.ts";
+
+// Each of these inputs took minutes or all memory without its bound, so a regression fails by the test's time limit.
+
+const utf8 = (value: unknown) => new TextEncoder().encode(typeof value === "string" ? value : JSON.stringify(value));
+const long = (value: number) => avsc.Type.forSchema("long").toBuffer(value);
+const sized = (bytes: Uint8Array) => Buffer.concat([long(bytes.length), bytes]);
+const record = (name: string, fields: object) => ({
+  type: "record",
+  name,
+  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
+});
+
+function container(schema: unknown, data: Uint8Array, codec = "null"): Buffer {
+  const entries = ["avro.schema", JSON.stringify(schema), "avro.codec", codec].map((text) => sized(utf8(text)));
+  const sync = Buffer.alloc(16);
+  return Buffer.concat([utf8("Obj\x01"), long(2), ...entries, long(0), sync, long(1), sized(data), sync]);
+}
+
+function nested(levels: number, wrap: (inner: unknown) => unknown, leaf: unknown): unknown {
+  return Array.from({ length: levels }).reduce(wrap, leaf);
+}
+
+describe("Avro", () => {
+  const empty = record("Event", {});
+  const decode = (file: Uint8Array, schema: object = empty) =>
+    avro("s", { schema, encoding: "container" }).decode?.(file);
+
+  test.each([utf8("Привет"), utf8(""), Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)])(
+    "checks the magic bytes of %j",
+    (bytes) => {
+      expect(() => decode(bytes)).toThrow("not an Avro object container file");
+    },
+  );
+
+  test("bounds the counts in a header", () => {
+    expect(() => decode(Buffer.concat([utf8("Obj\x01"), long(2 ** 31)]))).toThrow(/limit of \d+ decoded values/);
+  });
+
+  test.each(["null", record("Nothing", {}), { type: "fixed", name: "None", size: 0 }])(
+    "bounds an array of %j",
+    (items) => {
+      const schema = { type: "array", items };
+      const read = (count: number) => decode(container(schema, Buffer.concat([long(count), long(0)])), schema);
+      expect(read(50_000)).toHaveLength(50_000);
+      expect(() => read(2 ** 31)).toThrow(/limit of \d+ decoded values/);
+    },
+  );
+
+  test("bounds a writer schema whose records double at each level", () => {
+    let schema: object = record("R0", {});
+    for (let i = 1; i < 60; i++) {
+      const fields = [schema, `R${i - 1}`].map((type, n) => ({ name: `f${n}`, type, default: {} }));
+      schema = { type: "record", name: `R${i}`, fields };
+    }
+    expect(() => decode(container(record("Event", { a: schema }), new Uint8Array()))).toThrow("decoded values");
+  });
+
+  test("bounds the inflated size, and the values in it", () => {
+    const schema = { type: "array", items: "int" };
+    const inflating = (data: Uint8Array) => () => decode(container(schema, deflateRawSync(data), "deflate"), schema);
+    expect(inflating(Buffer.alloc(65 * 2 ** 20))).toThrow("limit of 64 MiB");
+    expect(inflating(Buffer.concat([long(6e6), Buffer.alloc(6e6 + 1)]))).toThrow("limit of 5000000 decoded values");
+  });
+
+  test("rejects a container with a second block, instead of dropping its record", () => {
+    const block = Buffer.concat([long(1), sized(long(2)), Buffer.alloc(16)]);
+    expect(() => decode(Buffer.concat([container("int", long(1)), block]), { type: "int" })).toThrow(
+      "more than one block",
+    );
+  });
+
+  test("rejects an int of more than 32 bits", () => {
+    expect(() => decode(container("int", long(2 ** 31)), { type: "int" })).toThrow("32 bits");
+  });
+
+  test("compiles each of several alternating versions once", () => {
+    const files = [1, 2, 3].map((n) => container(record("Event", { [`f${n}`]: "int" }), long(n)));
+    const schema = avro("s", { schema: empty, encoding: "container" });
+    const decodeAll = () => files.map((file) => schema.decode?.(file));
+    decodeAll();
+    using compile = vi.spyOn(avsc.Type, "forSchema");
+    expect([decodeAll(), compile.mock.calls]).toEqual([[{}, {}, {}], []]);
+  });
+
+  const list = record("Node", { next: ["null", "Node"] });
+  const listOf = (levels: number) => nested(levels, (next) => ({ next }), null);
+
+  test.each(["datum", "container", "json", "plain-json"] as const)("%s nests 500 records, and not 501", (encoding) => {
+    const schema = avro("s", { schema: list, encoding });
+    expect(JSON.stringify(schema.decode?.(schema.encode(listOf(500))))).toBe(JSON.stringify(listOf(500)));
+    expect(() => schema.encode(listOf(501))).toThrow("limit of 500 levels");
+  });
+
+  test.each([
+    ["datum", Buffer.alloc(100_000, 2)],
+    ["json", utf8(`${'{"next":{"Node":'.repeat(600)}{"next":null}${"}}".repeat(600)}`)],
+    ["plain-json", utf8(listOf(600))],
+  ] as const)("%s rejects deeper messages of others", (encoding, bytes) => {
+    expect(() => avro("s", { schema: list, encoding }).decode?.(bytes)).toThrow("limit of 500 levels");
+  });
+
+  test("finds the branches of a recursive union in linear time", () => {
+    const node = (name: string, of: unknown) =>
+      record(name, { of, op: { type: "enum", name: `${name}Op`, symbols: [name] } });
+    const schema = node("And", ["null", "And", node("Or", ["null", "And", "Or"])]);
+    const value = { op: "And", of: nested(100, (of) => ({ of, op: "Or" }), null) };
+    expect(
+      new TextDecoder().decode(avro("s", { schema, encoding: "plain-json" }).encode(value)).match(/Or/g),
+    ).toHaveLength(100);
+  });
+});
+
+describe("JSON", () => {
+  const operands = { type: "array", items: { $ref: "#" } };
+  const filters = (op: (name: string) => object) => ({
+    oneOf: [
+      ...["and", "or", "not"].map((name) => ({ type: "object", properties: { of: operands, op: op(name) } })),
+      { type: "string" },
+    ],
+  });
+  const discriminated = filters((name) => ({ const: name }));
+  const undiscriminated = filters((name) => ({ pattern: `^${name}$` }));
+  const filter = (levels: number, leaf: unknown = "red") =>
+    nested(levels, (inner) => ({ of: [inner], op: "and" }), leaf);
+
+  async function validating(schema: object): Promise<Schema<unknown>> {
+    const result = json("s", { schema, validate: true });
+    await result.prepare?.();
+    return result;
+  }
+
+  test("validates a deep recursive union, wherever its discriminator is", async () => {
+    const { encode, decode } = await validating(discriminated);
+    expect(decode?.(encode(filter(40)))).toEqual(filter(40));
+    expect(() => encode(filter(40, 5))).toThrow("does not fit");
+  });
+
+  test("bounds a recursive union without a discriminator", async () => {
+    const { encode, decode } = await validating(undiscriminated);
+    expect(decode?.(encode(filter(5)))).toEqual(filter(5));
+    expect(() => decode?.(utf8(filter(40)))).toThrow(/limit of \d+ validation steps/);
+    expect(decode?.(encode(filter(5)))).toEqual(filter(5));
+  });
+
+  test("bounds a recursive union of Valibot", () => {
+    const node = (op: string) => v.object({ of: v.array(schema), op: v.literal(op) });
+    const schema: v.GenericSchema = v.lazy(() => v.union([node("or"), node("not"), node("and"), v.string()]));
+    const { decode } = json("s", { schema });
+    expect(decode?.(utf8(filter(6)))).toEqual(filter(6));
+    expect(() => decode?.(utf8(filter(40)))).toThrow(/limit of \d+ validation steps/);
+  });
+
+  test("checks uniqueItems of long arrays in linear time", async () => {
+    const { encode } = await validating({ properties: { ids: { uniqueItems: true } } });
+    const ids = Array.from({ length: 100_000 }, (_, i) => ({ a: i, b: 0 }));
+    expect(() => encode({ ids, others: Array(100).fill(0) })).not.toThrow();
+    expect(() => encode({ ids: [...ids, { b: 0, a: 99_999 }] })).toThrow("#/ids: Duplicate items");
+    expect(() => encode({ ids: [1, 2, 1] })).toThrow("#/ids: Duplicate items");
+  });
+
+  test("a consumer that does not validate gets costly messages, and still warns of the next mismatch", async () => {
+    const { broker, danube } = await world();
+    await broker.createTopic("/default/t");
+    const schema = json("s", { schema: undiscriminated });
+    const subscription = await danube.subscribe({ topic: "/default/t", subscription: "s", schema });
+    const take = async (text: string) => {
+      await broker.publish("/default/t", text);
+      return subscription.run(({ payload }) => payload, { limit: 1 });
+    };
+    expect(await take(JSON.stringify(filter(40)))).toMatchObject({ handled: 1 });
+    expect(await take(`${"[".repeat(9_000)}${"]".repeat(9_000)}`)).toMatchObject({ handled: 1 });
+    expect(warningsOf(danube)).toEqual([]);
+    expect(await take("5")).toMatchObject({ handled: 1 });
+    expect(warningsOf(danube)).toEqual(["MESSAGE_INVALID"]);
+  });
+
+  const zodList: z.ZodType = z.lazy(() => z.array(zodList));
+
+  test.each([
+    ["JSON Schema", { items: { $ref: "#" } }, 100],
+    ["Zod", zodList, 500],
+  ])("%s: too deep a message is SCHEMA_REJECTED, and names the limit", async (_, definition, levels) => {
+    const { broker, danube } = await world();
+    const options = { topic: "/default/t", schema: json("s", { schema: definition, validate: true }) };
+    const subscription = await danube.subscribe({ ...options, subscription: "s", create: { dispatch: "reliable" } });
+    const { send } = await danube.createProducer(options);
+    const tooDeep = failure("SCHEMA_REJECTED", /nesting exceeds the limit of 500 levels/);
+    for (const depth of [501, 100_000]) {
+      await expect(send(nested(depth - 1, (inner) => [inner], []))).rejects.toMatchObject(tooDeep);
+      await broker.publish("/default/t", `${"[".repeat(depth)}${"]".repeat(depth)}`);
+    }
+    await send(nested(levels - 1, (inner) => [inner], []));
+    const results: unknown[] = [];
+    for await (const message of subscription.messages({ limit: 3 })) {
+      results.push(await (async () => Array.isArray(message.payload))().catch((error) => error));
+    }
+    expect(results).toMatchObject([tooDeep, tooDeep, true]);
+  });
+});

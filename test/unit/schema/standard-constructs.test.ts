@@ -1,0 +1,165 @@
+import { toStandardJsonSchema } from "@valibot/to-json-schema";
+import { type } from "arktype";
+import * as v from "valibot";
+import { describe, expect, test, vi } from "vitest";
+import { z } from "zod";
+import { json, type StandardSchema } from "../../../src/entries/main.ts";
+
+const at = new Date("2026-07-01T10:00:00Z");
+const big = 2n ** 70n;
+const zod = (field: z.ZodType) => () => z.object({ field });
+const valibot = (field: v.GenericSchema) => () => toStandardJsonSchema(v.object({ field }));
+const arktype = (field: unknown) => () => type.raw({ field }) as StandardSchema;
+const schemaOf = (create: () => StandardSchema) => json("s", { schema: create() });
+const utf8 = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
+
+test.each<[string, () => StandardSchema, unknown, unknown]>([
+  ["z.coerce.date", zod(z.coerce.date()), at, at],
+  ["z.date", zod(z.array(z.date().nullable())), [at, null, at], [at, null, at]],
+  ["z.date in a union", zod(z.union([z.number(), z.object({ at: z.date() })])), { at }, { at }],
+  ["z.coerce.bigint of a string", zod(z.coerce.bigint()), "1299", 1299n],
+  ["z.coerce.bigint of a bigint", zod(z.coerce.bigint().min(1n)), big, big],
+  ["z.bigint", zod(z.bigint()), big, big],
+  ["z.coerce.number", zod(z.coerce.number()), 5, 5],
+  ["z.custom", zod(z.custom((value) => value === "a")), "a", "a"],
+  ["z.trim and refine", zod(z.string().trim().refine(Boolean)), " a ", "a"],
+  ["z.preprocess", zod(z.preprocess(String, z.string())), 5, "5"],
+  ["z.pipe", zod(z.string().transform(Number).pipe(z.int())), "5", 5],
+  ["z.codec", zod(z.codec(z.string(), z.number(), { decode: Number, encode: String })), "5", 5],
+  ["z.default", zod(z.coerce.bigint().default(5n)), undefined, 5n],
+  ["z.catch", zod(z.string().catch("none")), 5, "none"],
+  ["z.readonly", zod(z.object({ tags: z.array(z.string()).default([]) }).readonly()), {}, { tags: [] }],
+  ["z.record", zod(z.record(z.string(), z.iso.datetime())), { a: at }, { a: at.toJSON() }],
+  [
+    "z.discriminatedUnion",
+    zod(z.discriminatedUnion("k", [z.object({ k: z.literal(1), at: z.date() })])),
+    { k: 1, at },
+    { k: 1, at },
+  ],
+  ["z.undefined", zod(z.undefined().optional()), undefined, undefined],
+  ["v.trim and toLowerCase", valibot(v.pipe(v.string(), v.trim(), v.toLowerCase(), v.email())), " A@b.de", "a@b.de"],
+  [
+    "v.check",
+    valibot(
+      v.pipe(
+        v.string(),
+        v.check((text) => text !== ""),
+      ),
+    ),
+    "a",
+    "a",
+  ],
+  ["v.custom", valibot(v.custom(Boolean)), 1, 1],
+  ["v.date", valibot(v.union([v.date(), v.null()])), at, at],
+  ["v.bigint", valibot(v.bigint()), big, big],
+  [
+    "v.transform",
+    valibot(
+      v.pipe(
+        v.string(),
+        v.isoTimestamp(),
+        v.transform((text) => new Date(text)),
+      ),
+    ),
+    at,
+    at,
+  ],
+  ["v.regex with flags", valibot(v.pipe(v.string(), v.regex(/^a$/i))), "A", "A"],
+  ["v.fallback", valibot(v.fallback(v.string(), "none")), 5, "none"],
+  ["ArkType's Date", arktype("Date | null"), at, at],
+  ["ArkType's bigint", arktype("bigint"), big, big],
+  ["ArkType's string.date.parse", arktype("string.date.iso.parse"), at, at],
+  ["ArkType's string.trim", arktype("string.trim"), " a", "a"],
+  ["ArkType's narrow", arktype(type("string").narrow((text) => text !== "")), "a", "a"],
+  ["ArkType's default", arktype("number = 5"), undefined, 5],
+])("%s works as written", (_, create, sent, received) => {
+  const schema = schemaOf(create);
+  const bytes = schema.encode({ field: sent });
+  expect([schema.decode?.(bytes), schema.decode?.(bytes)]).toEqual([{ field: received }, { field: received }]);
+  expect(JSON.parse(schema.definition as string)).toHaveProperty("properties.field");
+  expect(schemaOf(create).definition).toBe(schema.definition);
+});
+
+describe("a generated default", () => {
+  const uuid = () => crypto.randomUUID();
+
+  test.each<[string, () => StandardSchema]>([
+    ["Zod, random", zod(z.string().default(uuid))],
+    ["Zod, a Date", zod(z.coerce.date().default(() => new Date()))],
+    ["Zod, milliseconds", zod(z.number().default(() => Date.now()))],
+    ["Valibot, random", valibot(v.optional(v.string(), uuid))],
+    ["Valibot, ISO 8601", valibot(v.optional(v.string(), () => new Date().toISOString()))],
+    ["ArkType, random", arktype(type("string").default(uuid))],
+  ])("%s: is the same at each attempt, and is not registered", (_, create) => {
+    const schema = schemaOf(create);
+    const bytes = schema.encode({});
+    const first = schema.decode?.(bytes);
+    vi.setSystemTime(Date.now() + 5_000);
+    try {
+      expect(schema.decode?.(bytes)).toEqual(first);
+      expect(schemaOf(create).definition).toBe(schema.definition);
+      expect(schema.definition).not.toContain("default");
+    } finally {
+      vi.useRealTimers();
+    }
+  });
+
+  test("is not sent if a transform would change it again", () => {
+    const schema = schemaOf(
+      zod(
+        z
+          .string()
+          .default(uuid)
+          .transform((id) => `id-${id}`),
+      ),
+    );
+    expect(schema.decode?.(schema.encode({}))).toEqual({ field: expect.stringMatching(/^id-[\da-f]{8}-/) });
+  });
+
+  test("does not make a definition differ from one that was registered with it", () => {
+    const withDefault = z.object({ field: z.string().default(uuid) });
+    const registered = JSON.stringify(z.toJSONSchema(withDefault, { io: "input" }));
+    expect(schemaOf(() => withDefault).isSame?.(registered)).toBe(true);
+  });
+});
+
+test.each<[string, () => StandardSchema]>([
+  ["Zod", zod(z.object({ tags: z.array(z.string()) }).default({ tags: [] }))],
+  ["Valibot", valibot(v.optional(v.any(), { tags: [] }))],
+  ["ArkType", arktype(type({ tags: "string[]" }).default(() => ({ tags: [] })))],
+])("%s: a constant default is registered, is not sent, and survives a handler that changes it", (_, create) => {
+  const schema = schemaOf(create);
+  const bytes = schema.encode({});
+  expect([bytes, schema.definition]).toEqual([utf8({}), expect.stringContaining('"default":{"tags":[]}')]);
+  (schema.decode?.(bytes) as { field: { tags: string[] } } | undefined)?.field.tags.push("changed");
+  expect(schema.decode?.(bytes)).toEqual({ field: { tags: [] } });
+});
+
+test.each<[string, () => StandardSchema]>([
+  ["Zod", zod(z.string().transform((text) => BigInt(text)))],
+  [
+    "Valibot",
+    valibot(
+      v.pipe(
+        v.string(),
+        v.transform((text) => BigInt(text)),
+      ),
+    ),
+  ],
+  ["ArkType", arktype(type("string").pipe((text) => BigInt(text)))],
+])("%s: a transform that throws rejects the message, without quoting it", (_, create) => {
+  const schema = schemaOf(create);
+  const expected = {
+    message: expect.stringMatching(/a transform or refinement threw SyntaxError$/),
+    cause: expect.any(SyntaxError),
+  };
+  expect(() => schema.encode({ field: "12,99" })).toThrow(
+    expect.objectContaining({ ...expected, code: "SCHEMA_REJECTED" }),
+  );
+  expect(() => schema.decode?.(utf8({ field: "12,99" }))).toThrow(expect.objectContaining(expected));
+});
+
+test("an asynchronous refinement that only a message reaches is still reported as that", () => {
+  const schema = schemaOf(zod(z.string().refine(() => Promise.resolve(true))));
+  expect(() => schema.encode({ field: "a" })).toThrow("must not be asynchronous");
+});
