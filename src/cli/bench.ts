@@ -8,6 +8,7 @@ import { describeError } from "./describe.ts";
 import { interrupted, onInterrupt } from "./interrupt.ts";
 import { withNearAdmin } from "./near-admin.ts";
 import type { Values } from "./options.ts";
+import { print, printError } from "./output.ts";
 import { checked, duration, wholeNumber } from "./usage.ts";
 
 const options = {
@@ -50,7 +51,7 @@ async function run(values: BenchValues): Promise<number> {
   const atOnce = wholeNumber("at-once", values["at-once"], 1, 200) ?? 64;
   const dispatch = values["non-reliable"] ? "non-reliable" : "reliable";
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;
-  const tell = (line: string) => values.quiet || console.error(line);
+  const tell = (line: string) => values.quiet || printError(line);
 
   using interrupt = onInterrupt();
   const danube = await connectTo(values);
@@ -62,7 +63,7 @@ async function run(values: BenchValues): Promise<number> {
     const load: Load = { producer, size, forMs, signal: interrupt.signal };
     const report = await measure(danube, load, { topic, dispatch, size, atOnce }, rate);
     if (report) {
-      console.log(values.json ? asJson(report) : asText(report));
+      print(values.json ? asJson(report) : asText(report));
     }
     return report ? 0 : interrupted;
   } finally {
@@ -105,6 +106,6 @@ async function remove(topic: string, values: BenchValues): Promise<void> {
     await withNearAdmin(values, ({ topics }) => topics.delete(topic));
   } catch (error) {
     const remedy = `\`${self} topics delete ${topic} --admin URL\` deletes it`;
-    console.error(`danube: the topic ${topic} is left behind: ${describeError(error)}\n${remedy}`);
+    printError(`danube: the topic ${topic} is left behind: ${describeError(error)}\n${remedy}`);
   }
 }

@@ -4,6 +4,7 @@ import { generations, hasAdminPort } from "../testing/generations.ts";
 import { startBroker } from "../testing/start.ts";
 import type { BrokerFault, BrokerOptions } from "../testing/types.ts";
 import { type Command, command } from "./command.ts";
+import { print } from "./output.ts";
 import { checked, wholeNumber } from "./usage.ts";
 
 export const broker: Command = command({
@@ -79,7 +80,7 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
       // Where the commands look for it, unless another program listens there.
       isUsual ? startBroker({ ...options, adminPort: 50_051 }).catch(() => startBroker(options)) : startBroker(options),
     );
-    console.log(
+    print(
       values.json
         ? JSON.stringify({ urls: embedded.urls, adminUrl: embedded.adminUrl })
         : `embedded broker at ${embedded.urls.join(", ")}; Ctrl-C ends it\nadministration at ${embedded.adminUrl}`,

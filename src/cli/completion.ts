@@ -4,6 +4,7 @@ import { bash } from "./completion/bash.ts";
 import { fish } from "./completion/fish.ts";
 import { type Place, placesOf } from "./completion/place.ts";
 import { zsh } from "./completion/zsh.ts";
+import { print } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
 const shells: Readonly<Record<string, (places: readonly Place[]) => string>> = { bash, zsh, fish };
@@ -25,7 +26,7 @@ Prints a script by which bash, zsh or fish completes commands, options and their
       if (!script) {
         throw new UsageError(`SHELL must be one of ${Object.keys(shells).join(", ")}, not ${JSON.stringify(shell)}`);
       }
-      console.log(renamed(script(await placesOf(danube))));
+      print(renamed(script(await placesOf(danube))));
       return 0;
     },
   });

@@ -1,5 +1,6 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
+import { escapeControls } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
 const yes = { yes: { type: "boolean", short: "y", help: "do it without asking" } } as const;
@@ -27,7 +28,7 @@ export async function isConfirmed(
   if (!input.isTTY || !output.isTTY) {
     throw new UsageError(`${what}. Nobody can be asked here: add --yes`);
   }
-  output.write(`${what}. Go on? [y/N] `);
+  output.write(`${escapeControls(what)}. Go on? [y/N] `);
   const lines = createInterface({ input });
   try {
     for await (const line of lines) {

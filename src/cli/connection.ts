@@ -163,7 +163,13 @@ function readPem(from: string, file: string | undefined): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, "utf8");
   } catch (error) {
-    throw new UsageError(`${from}: ${(error as Error).message}`);
+    // The value may be a key instead of its file's name: as PEM, or in base64, which has no dots.
+    const { code, message } = error as NodeJS.ErrnoException;
+    const isFileName = /^.{1,255}\.\w{1,5}$/.test(file ?? "");
+    const problem = isFileName
+      ? message
+      : `cannot read the file (${code}); pass the path of a PEM file, not its content`;
+    throw new UsageError(`${from}: ${problem}`);
   }
 }
 

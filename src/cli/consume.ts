@@ -16,6 +16,7 @@ import { writeAll } from "./consume/write-all.ts";
 import { interrupted, onInterrupt } from "./interrupt.ts";
 import { withNearAdmin } from "./near-admin.ts";
 import type { Values } from "./options.ts";
+import { printError } from "./output.ts";
 import { count } from "./progress.ts";
 import { protobufMessageOption } from "./schema-names.ts";
 import { openOutput } from "./stdout.ts";
@@ -165,7 +166,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
     partitions: values.partition?.map((number) => wholeNumber("partition", number, 0) as number),
     create: values.create && { dispatch: values.create },
   };
-  const tell = (line: string) => quiet || console.error(line);
+  const tell = (line: string) => quiet || printError(line);
 
   process.on("SIGTSTP", refuse);
   using interrupt = onInterrupt();
@@ -211,7 +212,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
       tell(`${count(result.messages, "message")} from ${topic}`);
     }
     if (result.messages < least) {
-      console.error(`danube: ${result.messages} of ${least} messages came (--require-count)`);
+      printError(`danube: ${result.messages} of ${least} messages came (--require-count)`);
     }
     return interrupt.signal.aborted ? interrupted : result.undecodable > 0 || result.messages < least ? 1 : 0;
   } catch (error) {
@@ -231,7 +232,7 @@ function timeToSubscribe(forMs: number | undefined): number | undefined {
 
 /** Ctrl-Z. Brokers up to 0.15.1 wait for a consumer that has a stream and does not read it, and producers wait for them. */
 function refuse(): void {
-  console.error("danube: a consumer that stands still would make the producers of the topic wait; Ctrl-C ends it");
+  printError("danube: a consumer that stands still would make the producers of the topic wait; Ctrl-C ends it");
 }
 
 /** As the keys of a key-shared subscription. */

@@ -4,7 +4,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { parse, TomlError } from "smol-toml";
 import type { Options } from "./options.ts";
+import { printError } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
 export const contextOptions: Options = {
@@ -25,37 +27,41 @@ const fileOf = () =>
     "contexts.toml",
   );
 
-/** The TOML that the other command writes: tables of strings and booleans. Settings above the first table have the name "". */
-function readContexts(file: string): Map<string, Settings> {
-  const word = String.raw`("(?:[^"\\]|\\.)*"|'[^']*'|[\w-]+)`;
-  const form = new RegExp(String.raw`^\s*(?:\[contexts(?:\.${word})?\]|([\w-]+)\s*=\s*${word})?\s*(?:#.*)?$`);
-  const plain = (text: string): string => (text.startsWith('"') ? JSON.parse(text) : text.replace(/^'|'$/g, ""));
-  let table: Settings = {};
-  const tables = new Map([["", table]]);
-  for (const [i, line] of (existsSync(file) ? readFileSync(file, "utf8") : "").split(/\r?\n/).entries()) {
-    const [whole, name, key, value = ""] = form.exec(line) ?? [];
-    if (whole === undefined) {
-      throw new UsageError(`--context: line ${i + 1} of ${file} is neither [contexts.NAME] nor KEY = "VALUE"`);
-    }
-    if (name) {
-      table = {};
-      tables.set(plain(name), table);
-    } else if (key) {
-      table[key] = plain(value);
-    }
+interface ContextsFile {
+  current?: unknown;
+  contexts?: Readonly<Record<string, unknown>>;
+}
+
+function readContexts(file: string): ContextsFile {
+  try {
+    // A byte order mark is not TOML, but editors on Windows add one.
+    const text = existsSync(file) ? new TextDecoder().decode(readFileSync(file)) : "";
+    return parse(text, { integersAsBigInt: "asNeeded" });
+  } catch (error) {
+    // The parser's message quotes the lines around the error, which may have a token.
+    const problem =
+      error instanceof TomlError
+        ? `line ${error.line} of ${file} is not valid TOML (column ${error.column})`
+        : (error as Error).message;
+    throw new UsageError(`--context: ${problem}`);
   }
-  return tables;
+}
+
+function settingsIn(table: unknown): Settings {
+  const scalars = Object.entries(Object(table)).filter(([, value]) => typeof value !== "object");
+  return Object.fromEntries(scalars.map(([name, value]) => [name, String(value)]));
 }
 
 function settingsOf(given: string): Settings {
-  const all = readContexts(fileOf());
+  const { current, contexts = {} } = readContexts(fileOf());
+  const all = new Map(Object.entries(contexts).map(([name, table]) => [name, settingsIn(table)]));
   const isCurrent = given === "current" && !all.has(given);
-  const name = isCurrent ? (variable("DANUBE_CONTEXT") ?? all.get("")?.["current"]) : given;
+  const name = isCurrent ? (variable("DANUBE_CONTEXT") ?? (current as string | undefined)) : given;
   const settings = name ? all.get(name) : {};
   const endpoint = (isCurrent && variable("DANUBE_ENDPOINT")) || settings?.["endpoint"];
   if (!settings || !endpoint) {
     throw new UsageError(
-      `--context: ${fileOf()} has no context ${name ?? "that is current"}, but: ${[...all.keys()].slice(1).join(", ") || "none"}`,
+      `--context: ${fileOf()} has no context ${name ?? "that is current"}, but: ${[...all.keys()].join(", ") || "none"}`,
     );
   }
   return { ...settings, endpoint };
@@ -94,7 +100,7 @@ export function hintAtContext({ broker, admin }: Record<string, unknown>): void 
     const isNamed = broker ?? admin ?? variable("DANUBE_URL") ?? variable("DANUBE_ADMIN_URL");
     if (!isNamed && !/^http:\/\/(127\.0\.0\.1|localhost):6650\/?$/.test(settingsOf("current")["endpoint"] ?? "")) {
       const which = variable("DANUBE_ENDPOINT") ? "DANUBE_ENDPOINT" : "the current context of Danube's own command";
-      console.error(`danube: ${which} names another broker than that of this machine; --context current uses it`);
+      printError(`danube: ${which} names another broker than that of this machine; --context current uses it`);
     }
   } catch {
     // There is none.

@@ -5,6 +5,7 @@ import type { Command, CommandGroup } from "./command.ts";
 import { danube } from "./commands.ts";
 import { describeError } from "./describe.ts";
 import { inOwnWords, ofOtherProgram } from "./other-command.ts";
+import { print, printError } from "./output.ts";
 import { similar } from "./similar.ts";
 import { watchOutput } from "./stdout.ts";
 import { UsageError } from "./usage.ts";
@@ -28,7 +29,7 @@ async function main(group: CommandGroup, words: string[], before: string[] = [])
     return main(group, [...rest.filter((word) => !isHelp(word)), "--help"], before);
   }
   if (name === undefined || isHelp(name) || name === "help") {
-    console.log(group.help);
+    print(group.help);
     return name === undefined ? 2 : 0;
   }
   const path = [...before, name];
@@ -48,7 +49,7 @@ async function main(group: CommandGroup, words: string[], before: string[] = [])
 async function run(command: Command, args: string[], path: string[]): Promise<number> {
   const end = args.indexOf("--");
   if (args.slice(0, end < 0 ? args.length : end).some(isHelp)) {
-    console.log(command.help);
+    print(command.help);
     return 0;
   }
   try {
@@ -57,14 +58,14 @@ async function run(command: Command, args: string[], path: string[]): Promise<nu
     if (error instanceof UsageError) {
       return misused(error.message, path);
     }
-    console.error(`danube: ${describeError(error)}`);
+    printError(`danube: ${describeError(error)}`);
     return 1;
   }
 }
 
 /** The whole help would push what is wrong out of sight. */
 function misused(message: string, path: string[]): number {
-  console.error(`danube: ${message}\n\`${[self, ...path, "--help"].join(" ")}\` shows how to call it`);
+  printError(`danube: ${message}\n\`${[self, ...path, "--help"].join(" ")}\` shows how to call it`);
   return 2;
 }
 
@@ -72,17 +73,17 @@ watchOutput();
 const words = inOwnWords(process.argv.slice(2));
 const foreign = ofOtherProgram(words);
 if (words[0] === "--version" || words[0] === "-v") {
-  console.log(version);
+  print(version);
 } else if (foreign) {
   process.exitCode = misused(foreign, []);
 } else if (words[0] === "__complete") {
   const { namesAfter } = await import("./completion/names.ts");
-  console.log((await namesAfter(danube, words[1] ?? "")).join("\n"));
+  print((await namesAfter(danube, words[1] ?? "")).join("\n"));
 } else {
   process.exitCode = await import("../lib/node-version.ts").then(
     () => main(danube, words),
     (error: unknown) => {
-      console.error(`danube: ${describeError(error)}`);
+      printError(`danube: ${describeError(error)}`);
       return 1;
     },
   );

@@ -1,11 +1,34 @@
 import process from "node:process";
+import { controlCharacters, withoutSecrets } from "../lib/safe-text.ts";
+
+// All text of the CLI except payloads passes through here. Names and errors come from brokers, files and other clients.
+
+/** Control characters other than newlines and tabs, as escapes that are also valid in a JSON string. */
+export function escapeControls(text: string): string {
+  const toEscape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(controlCharacters, (run) => run.replace(/[^\n\t]/g, toEscape));
+}
+
+/** Writes a line to standard output. */
+export function print(text: string): void {
+  console.log(escapeControls(text));
+}
+
+/** Writes a line to standard error. */
+export function printError(text: string): void {
+  console.error(escapeControls(withoutSecrets(text)));
+}
 
 /** As JSON of several lines; 64-bit numbers as strings, since JSON's readers lose digits of large ones. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner), 2);
 }
 
-/** Writes what may end without an end of line, and on a terminal must not. */
+/** Writes a document to standard output: unchanged, unless that is a terminal. */
 export function writeText(text: string): void {
-  process.stdout.write(process.stdout.isTTY && !text.endsWith("\n") ? `${text}\n` : text);
+  if (process.stdout.isTTY) {
+    print(text.replaceAll("\r\n", "\n").replace(/\n$/, ""));
+  } else {
+    process.stdout.write(text);
+  }
 }

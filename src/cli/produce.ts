@@ -7,6 +7,7 @@ import { type Command, command } from "./command.ts";
 import { connectionOptions, connectTo } from "./connection.ts";
 import { interrupted } from "./interrupt.ts";
 import type { Values } from "./options.ts";
+import { printError } from "./output.ts";
 import { columnTypes } from "./produce/column-types.ts";
 import type { Table } from "./produce/columns.ts";
 import { keyOptions, lineKey } from "./produce/keys.ts";
@@ -123,10 +124,11 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
     // Before anything is sent: a file that cannot be read must not leave a topic behind.
     await Promise.all(files.slice(1).map((file) => file === "-" || access(file)));
     const first = await inputs[0]?.open();
-    const schema: Schema<Uint8Array> = (await lineSchema(values, { schemas: danube.schemas, say })) ?? bytes();
+    const isDump = values.format === "messages";
+    const schema: Schema<Uint8Array> = (await lineSchema(values, { schemas: danube.schemas, say, isDump })) ?? bytes();
     const types = wantsNames && (await columnTypes(schema, values["protobuf-message"]));
     const producer = await checked(() => danube.createProducer({ ...producerOptions, schema }));
-    const producerOf = values.schema === undefined ? producersBySchema(danube, producerOptions) : undefined;
+    const producerOf = values.schema === undefined ? producersBySchema(danube, producerOptions, say) : undefined;
     let code = 0;
     for (const [i, { table, keyOf: plain, open }] of inputs.entries()) {
       const objectOf = types && recordObjects(table, types);
@@ -177,7 +179,7 @@ function sourceOf(values: Values<typeof options>, file: string | undefined, tabl
 }
 
 function say(text: string): void {
-  console.error(`danube: ${text}`);
+  printError(`danube: ${text}`);
 }
 
 function attributes(given: string[]): Record<string, string> {

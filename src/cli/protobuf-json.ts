@@ -8,14 +8,15 @@ import {
   fromJson,
   type JsonValue,
   type Registry,
-  ScalarType,
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import * as wellKnown from "@bufbuild/protobuf/wkt";
+import { isStackOverflow } from "../schema/limits.ts";
 import { isDescriptorSet } from "../schema/protobuf/evolution.ts";
 import { withPackage } from "./optional-package.ts";
+import { jsonTypeOf, withExactIntegers } from "./protobuf-numbers.ts";
 import { UsageError } from "./usage.ts";
 
 /** Messages of one type, from their JSON and back. */
@@ -34,24 +35,40 @@ export async function protobufJson(definition: string, name: string | undefined)
   const registry = await typesIn(definition);
   const message = messageNamed(name, registry);
   return {
-    encode: (json) => toBinary(message, fromJson(message, json as JsonValue, { registry })),
+    encode(json) {
+      const exact = withExactIntegers(message, json, registry) as JsonValue;
+      try {
+        return toBinary(message, fromJson(message, exact, { registry }));
+      } catch (error) {
+        throw isStackOverflow(error) ? error : new Error(withoutValue((error as Error).message));
+      }
+    },
     decode: (data) => toJsonString(message, fromBinary(message, data), { registry }),
-    typesOf: (name) => message.fields.filter((one) => one.name === name || one.jsonName === name).map(typeOf),
+    typesOf: (name) => message.fields.filter((one) => one.name === name || one.jsonName === name).flatMap(typesOf),
   };
 }
 
-function typeOf({ fieldKind, message, scalar }: DescField): string {
+/** The parts of protobuf-es's errors that do not quote a value. */
+const reasons =
+  /expected [\w ().]+|key "[^"]*" is unknown|(?:oneof )?set multiple times[\w ]*|[a-z]+ [a-z]+ must not be null|invalid RFC 3339 string|maximum recursion depth of \d+ reached|out of range/g;
+
+function withoutValue(message: string): string {
+  const [problem = "", ...rest] = message.split(" from JSON");
+  const details = rest.join().replace(/ got .*|^:? "(?!@type).*/s, "");
+  return `${problem} from JSON: ${details.match(reasons)?.join(", ") ?? "invalid value"}`;
+}
+
+function typesOf({ fieldKind, message, scalar }: DescField): string[] {
   if (fieldKind === "message" && wellKnown.isWrapperDesc(message)) {
-    return typeOf(message.fields[0]);
+    return typesOf(message.fields[0]);
+  }
+  if (fieldKind === "message" && message.typeName === "google.protobuf.Timestamp") {
+    return ["timestamp"];
   }
   if (fieldKind !== "scalar") {
-    return fieldKind === "enum" ? "integer" : "object";
+    return fieldKind === "enum" ? ["integer", "symbol"] : ["object", "symbol"];
   }
-  return scalar === ScalarType.BOOL
-    ? "boolean"
-    : scalar === ScalarType.STRING || scalar === ScalarType.BYTES
-      ? "string"
-      : "number";
+  return [jsonTypeOf(scalar)];
 }
 
 async function typesIn(definition: string): Promise<Registry> {

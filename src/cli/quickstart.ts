@@ -5,6 +5,7 @@ import { connect, type Message } from "../entries/main.ts";
 import { now } from "../lib/time.ts";
 import { startBroker } from "../testing/start.ts";
 import { type Command, command } from "./command.ts";
+import { print } from "./output.ts";
 import { count, createProgress, summary } from "./progress.ts";
 
 const topic = "/default/opticks";
@@ -23,14 +24,14 @@ async function tryOut(): Promise<number> {
   const lines = text.trimEnd().split("\n");
 
   await using cluster = await startBroker({ brokers: 3, generation: "0.19" });
-  console.log(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, like Danube 0.19`);
+  print(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, like Danube 0.19`);
 
   await using danube = connect({ brokers: cluster.urls });
   await danube.ready();
   const producer = await danube.createProducer({ topic, name: "quickstart", dispatch: "reliable" });
   // Exclusive, so that the lines come in order.
   const subscription = await danube.subscribe({ topic, subscription: "quickstart", type: "exclusive" });
-  console.log(`producer     "${producer.name}" on ${topic}, ${producer.dispatch}`);
+  print(`producer     "${producer.name}" on ${topic}, ${producer.dispatch}`);
 
   const reading = readAll(subscription.messages({ limit: lines.length, forMs: 60_000 }));
   const startedAt = now();
@@ -45,18 +46,18 @@ async function tryOut(): Promise<number> {
   });
   const ids = await Promise.all(acknowledgements);
   progress.clear();
-  console.log(`published    ${summary(ids.length, bytes, now() - startedAt)} (one in flight: the order is kept)`);
+  print(`published    ${summary(ids.length, bytes, now() - startedAt)} (one in flight: the order is kept)`);
   const last = ids.at(-1);
-  console.log(`last id      ${last?.producer}/${last?.session}/${last?.sequence}`);
+  print(`last id      ${last?.producer}/${last?.session}/${last?.sequence}`);
 
   const read = await reading;
   const trouble = compare(lines, read);
-  console.log(`read back    ${count(read.length, "line")}: ${trouble ?? "every line arrived, once and in order"}`);
+  print(`read back    ${count(read.length, "line")}: ${trouble ?? "every line arrived, once and in order"}`);
 
   const { owners, connections, counters } = danube.status();
   const [owner] = owners;
-  console.log(`owner        ${owner?.url}, found with ${count(counters.lookups, "lookup")}`);
-  console.log(`connections  ${count(connections.length, "transport")} in use, ${counters.transports} made`);
+  print(`owner        ${owner?.url}, found with ${count(counters.lookups, "lookup")}`);
+  print(`connections  ${count(connections.length, "transport")} in use, ${counters.transports} made`);
   return trouble ? 1 : 0;
 }
 

@@ -1,11 +1,12 @@
 import process from "node:process";
+import { printError } from "./output.ts";
 
 function end(error: NodeJS.ErrnoException): void {
   // A reader of our output that goes away (head, say) is no failure.
   if (error.code === "EPIPE") {
     process.exit(0);
   }
-  console.error(`danube: ${unwritable(error)}`);
+  printError(`danube: ${unwritable(error)}`);
   process.exit(1);
 }
 

@@ -1,6 +1,7 @@
 import type { DanubeEvent } from "../events.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { self } from "./called.ts";
+import { printError } from "./output.ts";
 import { causesOf, inFlags } from "./wording.ts";
 
 /**
@@ -9,7 +10,7 @@ import { causesOf, inFlags } from "./wording.ts";
  */
 export function tellTrouble(
   timeoutMs: number = 60_000,
-  tell: (line: string) => void = (line) => console.error(`danube: ${line}`),
+  tell: (line: string) => void = (line) => printError(`danube: ${line}`),
 ): (event: DanubeEvent) => void {
   let hasAnswered = false;
   let isTold = false;

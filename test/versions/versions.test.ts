@@ -1,12 +1,16 @@
 // The package as users have it, on the oldest and newest version of each runtime and on those with workarounds.
+
 import { once } from "node:events";
 import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { type Finished, run } from "../../scripts/run.ts";
 import { executableOf, type Runtime } from "../../scripts/runtimes.ts";
+import { avro } from "../../src/entries/avro.ts";
+import { protobuf } from "../../src/entries/protobuf.ts";
 import { type BrokerOptions, startBroker } from "../../src/entries/testing.ts";
 import { blocksOf, docsBroker } from "../docs/blocks.ts";
 import { connectProxy } from "../faults/connect-proxy.ts";
@@ -22,6 +26,7 @@ const others: Record<Runtime, string[]> = {
 };
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 
+const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 const pem = (name: string) => readFileSync(`test/certs/${name}`, "utf8");
 const ca = pem("ca.pem");
 const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
@@ -93,6 +98,45 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     await using broker = await startBroker(brokerOptions);
     await succeeds(start("round-trip.mjs", { brokers: broker.urls, ...options }));
   });
+
+  if (runtime === "node") {
+    test.concurrent("the CLI keeps every digit of a 64-bit integer, in payloads and keys", async () => {
+      await using broker = await startBroker();
+      const id = 1_234_567_890_123_456_789n;
+      const record = { type: "record", name: "Id", fields: [{ name: "producerId", type: "long" }] };
+      const schemas = {
+        avro: avro("avro", { schema: record, encoding: "container" }),
+        protobuf: protobuf("protobuf", MsgIDSchema),
+      };
+      writeFileSync(join(project, "ids.jsonl"), `{"producerId":${id}}`);
+      writeFileSync(join(project, "ids.csv"), `producerId\n${id}`);
+      for (const [kind, { definition = "", decode }] of Object.entries(schemas)) {
+        const topic = `/default/${kind}`;
+        await broker.createTopic(topic);
+        writeFileSync(join(project, kind), definition);
+        const message = kind === "protobuf" ? ["--protobuf-message", "MsgID"] : [];
+        const produce = [
+          cli,
+          "produce",
+          topic,
+          "-b",
+          broker.urls.join(),
+          "--schema",
+          `${kind}:${kind}`,
+          "--schema-file",
+          kind,
+          ...message,
+        ];
+        await succeeds(exec([...produce, "ids.jsonl", "--key-from", "json:producerId"]));
+        await succeeds(exec([...produce, "ids.csv", "--header", "--key-from", "csv:producerId"]));
+        const expected = { key: String(id), value: { producerId: id } };
+        expect(broker.messages(topic).map(({ key, payload }) => ({ key, value: decode?.(payload) }))).toMatchObject([
+          expected,
+          expected,
+        ]);
+      }
+    });
+  }
 
   test.concurrent("publishes and consumes over TLS through an HTTP proxy", async () => {
     await using broker = await startBroker({ tls: serverTls });

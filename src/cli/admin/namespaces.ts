@@ -1,5 +1,5 @@
 import { type Command, command, type Listed } from "../command.ts";
-import { toJson } from "../output.ts";
+import { print, toJson } from "../output.ts";
 import { table } from "../table.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
@@ -12,7 +12,7 @@ export const list: Listed<Command> = {
     options: adminOptions,
     async run(values) {
       const namespaces = (await withAdmin(values, (admin) => admin.namespaces.list())).toSorted();
-      console.log(values.json ? toJson(namespaces) : namespaces.join("\n"));
+      print(values.json ? toJson(namespaces) : namespaces.join("\n"));
       return 0;
     },
   }),
@@ -31,7 +31,7 @@ export const describe: Listed<Command> = {
         name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`),
         limit === 0 ? "none" : String(limit),
       ]);
-      console.log(values.json ? toJson({ namespace, ...policies }) : table(["LIMIT", "VALUE"], rows));
+      print(values.json ? toJson({ namespace, ...policies }) : table(["LIMIT", "VALUE"], rows));
       return 0;
     },
   }),
@@ -46,9 +46,7 @@ export const create: Listed<Command> = {
     options: adminOptions,
     async run(values, [namespace = ""]) {
       const created = await withAdmin(values, (admin) => admin.namespaces.create(namespace));
-      console.log(
-        values.json ? toJson({ namespace, created }) : `${namespace}: ${created ? "created" : "is there already"}`,
-      );
+      print(values.json ? toJson({ namespace, created }) : `${namespace}: ${created ? "created" : "is there already"}`);
       return 0;
     },
   }),

@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { isDanubeError } from "../../errors.ts";
 import { confirmOptions, isConfirmed } from "../confirm.ts";
 import type { Values } from "../options.ts";
-import { toJson } from "../output.ts";
+import { print, toJson } from "../output.ts";
 import { plain } from "../table.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
 
@@ -44,6 +44,6 @@ export async function remove<T>(
   if (deleted === undefined) {
     return 1;
   }
-  console.log(values.json ? toJson({ ...of, deleted }) : plain(`${name}: ${deleted ? "deleted" : "there is none"}`));
+  print(values.json ? toJson({ ...of, deleted }) : plain(`${name}: ${deleted ? "deleted" : "there is none"}`));
   return 0;
 }

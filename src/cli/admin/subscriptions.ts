@@ -10,8 +10,8 @@ import { type Command, command, type Listed } from "../command.ts";
 import { accessOf, connectTo, namedBrokers } from "../connection.ts";
 import { withNearAdmin } from "../near-admin.ts";
 import type { Values } from "../options.ts";
-import { toJson } from "../output.ts";
-import { table } from "../table.ts";
+import { print, printError, toJson } from "../output.ts";
+import { plain, table } from "../table.ts";
 import { UsageError, wholeNumber } from "../usage.ts";
 import { readBacklogs } from "./backlog.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
@@ -26,8 +26,8 @@ export const list: Listed<Command> = {
     options: adminOptions,
     async run(values, [topic = ""]) {
       const { subscriptions } = await withAdmin(values, (admin) => admin.topics.describe(topic));
-      for (const line of values.json ? [toJson(subscriptions)] : subscriptions) {
-        console.log(line);
+      for (const line of values.json ? [toJson(subscriptions)] : subscriptions.map(plain)) {
+        print(line);
       }
       return 0;
     },
@@ -58,7 +58,7 @@ something, and as it was when one was last connected. Where nothing is known, th
         readBacklogs(admin, topic, { metrics, mapBrokerUrl, timeoutMs }),
       );
       const rows = found.map((one) => [one.topic, one.subscription, String(one.backlog ?? "?")]);
-      console.log(values.json ? toJson(found) : table(["TOPIC", "SUBSCRIPTION", "BACKLOG"], rows));
+      print(values.json ? toJson(found) : table(["TOPIC", "SUBSCRIPTION", "BACKLOG"], rows));
       return 0;
     },
   }),
@@ -77,7 +77,7 @@ export const explain: Listed<Command> = {
         adviceOf(one.topic, one),
         ...[one.diagnosis, ...one.suggestions].map((words) => `  the broker: ${words}`),
       ]);
-      console.log(values.json ? toJson(found) : lines.join("\n"));
+      print(values.json ? toJson(found) : lines.join("\n"));
       return 0;
     },
   }),
@@ -130,7 +130,7 @@ its consumers are not disturbed.
         return missing.length > 0;
       });
       const what = created ? `created, ${type}` : "is there already";
-      console.log(values.json ? toJson({ subscription, topic, created }) : `${subscription} of ${topic}: ${what}`);
+      print(values.json ? toJson({ subscription, topic, created }) : `${subscription} of ${topic}: ${what}`);
       return 0;
     },
   }),
@@ -162,7 +162,7 @@ async function partitionsInDoubt(admin: Admin, topic: string, subscription: stri
     }
     if (last && backlog > last.offset) {
       const fix = "if it only has a failure policy, it keeps no messages until its first consumer starts";
-      console.error(`danube: ${name} reports no cursor for ${subscription}: ${fix}`);
+      printError(`danube: ${name} reports no cursor for ${subscription}: ${fix}`);
     }
     return last ? [] : [name === topic ? undefined : i];
   });
@@ -227,7 +227,7 @@ subscription gets its first consumer: set it before.
         value === undefined ? [] : [[name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`), String(value)]],
       );
       const none = `${subscription}: no policy yet; brokers begin with their defaults`;
-      console.log(values.json ? toJson(found ?? null) : found ? table(["SETTING", "VALUE"], rows) : none);
+      print(values.json ? toJson(found ?? null) : found ? table(["SETTING", "VALUE"], rows) : none);
       return 0;
     },
   }),

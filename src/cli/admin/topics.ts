@@ -1,7 +1,7 @@
 import type { TopicDescription, TopicSummary } from "../../admin/admin.ts";
 import { isDeadLetters, namespaceOf } from "../../admin/find-topics.ts";
 import { type Command, command, type Listed } from "../command.ts";
-import { toJson } from "../output.ts";
+import { print, toJson } from "../output.ts";
 import { count } from "../progress.ts";
 import { table } from "../table.ts";
 import { UsageError, wholeNumber } from "../usage.ts";
@@ -22,7 +22,7 @@ export const list: Listed<Command> = {
         return grouped(found.flat());
       });
       const rows = topics.map((one) => [one.topic, one.dispatch, partitionsOf(one), brokersOf(one)]);
-      console.log(values.json ? toJson(topics) : table(["TOPIC", "DISPATCH", "PARTITIONS", "BROKERS"], rows));
+      print(values.json ? toJson(topics) : table(["TOPIC", "DISPATCH", "PARTITIONS", "BROKERS"], rows));
       return 0;
     },
   }),
@@ -43,7 +43,7 @@ export const describe: Listed<Command> = {
         ["brokers", brokersOf(found) || "not told in standalone mode"],
         ["subscriptions", found.subscriptions.join(", ") || "none"],
       ];
-      console.log(values.json ? toJson(found) : table(["topic", topic], rows));
+      print(values.json ? toJson(found) : table(["topic", topic], rows));
       return 0;
     },
   }),
@@ -70,7 +70,7 @@ export const create: Listed<Command> = {
       const dispatch = values.reliable ? "reliable" : "non-reliable";
       const partitions = wholeNumber("partitions", values.partitions, 1);
       const created = await withAdmin(values, (admin) => admin.topics.create(topic, { dispatch, partitions }));
-      console.log(
+      print(
         values.json ? toJson({ topic, created }) : `${topic}: ${created ? `created, ${dispatch}` : "is there already"}`,
       );
       return 0;
@@ -118,7 +118,7 @@ Others cannot be moved. When the broker of such a topic stops, another one takes
     options: { yes: { type: "boolean", short: "y", help: "no effect: nothing is asked" }, ...adminOptions },
     async run(values, [topic = ""]) {
       await withAdmin(values, (admin) => admin.topics.unload(topic));
-      console.log(values.json ? toJson({ topic, unloaded: true }) : `${topic}: goes to another broker`);
+      print(values.json ? toJson({ topic, unloaded: true }) : `${topic}: goes to another broker`);
       return 0;
     },
   }),

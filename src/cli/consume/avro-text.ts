@@ -1,9 +1,11 @@
 import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { isBytes } from "../../lib/cross-realm.ts";
-import { avro } from "../../schema/avro/avro.ts";
-import { parseExact } from "../../schema/avro/json.ts";
+import { type AvroEncoding, avro } from "../../schema/avro/avro.ts";
+import { isContainer } from "../../schema/avro/container.ts";
+import { decimalText, mayBeDecimalBytes } from "../../schema/avro/logical.ts";
 import { NamedLogicalType, writerOf } from "../../schema/avro/types.ts";
+import { parseExact } from "../../schema/long-numbers.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
@@ -15,16 +17,22 @@ type Decode = (data: Uint8Array) => unknown;
  * begin with `Obj`, and no record in Avro's binary encoding is JSON by chance.
  */
 export function avroText(subject: string, definition: string): PayloadDecoder<string> {
-  const as = (encoding: "datum" | "container" | "json") => avro(subject, { schema: definition, encoding });
+  const as = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding });
   const datum = as("datum");
   const container = as("container");
   const json = as("json");
   const { type } = writerOf(parseExact(definition));
   const writtenWith = (written: string) => datum.decodeWith?.(written) as Decode;
-  const reader = (ofDatum: Decode) => (data: Uint8Array) => {
-    const isContainer = data[0] === 0x4f && data[1] === 0x62 && data[2] === 0x6a && data[3] === 1;
-    return toJson(isContainer ? container.decode?.(data) : isJson(data) ? json.decode?.(data) : ofDatum(data), type);
+  const plainJson = as("plain-json");
+  const ofJson: Decode = (data) => {
+    try {
+      return json.decode?.(data);
+    } catch {
+      return plainJson.decode?.(data);
+    }
   };
+  const reader = (ofDatum: Decode) => (data: Uint8Array) =>
+    toJson(isContainer(data) ? container.decode?.(data) : isJson(data) ? ofJson(data) : ofDatum(data), type);
   return {
     subject,
     definition,
@@ -44,7 +52,7 @@ function isJson(data: Uint8Array): boolean {
 
 /**
  * What JSON has no word for, as `danube produce --schema avro:…` reads it: longs by their digits, and bytes as Avro has them in JSON. Decimals are
- * such bytes, too, except where those would be read as digits.
+ * such bytes, too, except where those could be mistaken for text.
  */
 function toJson(value: unknown, type: avsc.Type | undefined): string {
   if (type instanceof WrappedUnionType) {
@@ -60,7 +68,7 @@ function toJson(value: unknown, type: avsc.Type | undefined): string {
     const text = Buffer.from(value).toString("latin1");
     const isDecimal = type instanceof NamedLogicalType && type.attributes.logicalType === "decimal";
     return JSON.stringify(
-      isDecimal && /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text) ? decimalText(value, type.attributes.scale) : text,
+      isDecimal && !mayBeDecimalBytes(type, text) ? decimalText(value, type.attributes.scale) : text,
     );
   }
   if (Array.isArray(value)) {
@@ -95,11 +103,4 @@ function branchOf({ types }: avsc.types.WrappedUnionType, value: unknown): avsc.
         ? type instanceof ArrayType
         : type instanceof RecordType || type instanceof MapType,
   );
-}
-
-function decimalText(bytes: Uint8Array, scale = 0): string {
-  const value = BigInt.asIntN(bytes.length * 8, BigInt(`0x${Buffer.from(bytes).toString("hex")}`));
-  const digits = String(value < 0n ? -value : value).padStart(scale + 1, "0");
-  const whole = digits.slice(0, digits.length - scale);
-  return `${value < 0n ? "-" : ""}${whole}${scale > 0 ? `.${digits.slice(-scale)}` : ""}`;
 }

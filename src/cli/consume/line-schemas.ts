@@ -1,14 +1,23 @@
 import type { Message } from "../../consumer/message.ts";
 import type { ReceivedMessage } from "../../consumer/received-message.ts";
-import type { RegisteredSchema, Schemas } from "../../registry/schemas.ts";
+import type { Compatibility, RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import { describeError } from "../describe.ts";
+import { printError } from "../output.ts";
 
-/** The schema of a message in a line of `--json`. Numbers of subjects and versions mean nothing in another cluster. The first line of each has the definition. */
-export type SchemaOfLine = Pick<RegisteredSchema, "subject" | "type" | "fingerprint"> & { definition?: string };
+/** A version of a subject. Its number means nothing in another cluster. */
+type VersionOfLine = Pick<RegisteredSchema, "fingerprint" | "definition">;
 
-export function lineSchemas(
-  schemas: Pick<Schemas, "get">,
-): (message: Message<unknown>) => Promise<SchemaOfLine | undefined> {
+/** The schema of a message in a line of `--json`. Only the first line of each version has the optional members. */
+export interface SchemaOfLine extends Pick<RegisteredSchema, "subject" | "type" | "fingerprint"> {
+  definition?: string;
+  compatibility?: Compatibility;
+  /** The subject's versions before this one, oldest first, so that a copy can register them in their order. */
+  earlier?: VersionOfLine[];
+}
+
+type Registry = Pick<Schemas, "get" | "versions">;
+
+export function lineSchemas(schemas: Registry): (message: Message<unknown>) => Promise<SchemaOfLine | undefined> {
   const known = new Map<string, SchemaOfLine | undefined>();
   return async (message) => {
     const { schemaId, schemaVersion = 1 } = (message as ReceivedMessage<unknown>).schemaMark;
@@ -17,13 +26,25 @@ export function lineSchemas(
       return known.get(key);
     }
     try {
-      const { subject, type, fingerprint, definition } = await schemas.get(schemaId, schemaVersion);
+      const found = await schemas.get(schemaId, schemaVersion);
+      const { subject, type, fingerprint, definition, compatibility } = found;
       known.set(key, { subject, type, fingerprint });
-      return { subject, type, fingerprint, definition };
+      const earlier = await versionsBefore(schemas, found).catch(() => undefined);
+      return { subject, type, fingerprint, definition, compatibility, ...(earlier && { earlier }) };
     } catch (error) {
-      console.error(`danube: messages of schema ${key} are written without it: ${describeError(error)}`);
+      printError(`danube: messages of schema ${key} are written without it: ${describeError(error)}`);
       known.set(key, undefined);
       return undefined;
     }
   };
+}
+
+async function versionsBefore(
+  schemas: Registry,
+  { subject, schemaId, version }: RegisteredSchema,
+): Promise<VersionOfLine[]> {
+  const all = version === 1 ? [] : await schemas.versions(subject);
+  const numbers = all.map((one) => one.version).filter((one) => one < version);
+  const found = await Promise.all(numbers.sort((a, b) => a - b).map((one) => schemas.get(schemaId, one)));
+  return found.map(({ fingerprint, definition }) => ({ fingerprint, definition }));
 }

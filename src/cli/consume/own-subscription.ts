@@ -5,6 +5,7 @@ import { self } from "../called.ts";
 import type { ConnectionValues } from "../connection.ts";
 import { describeError } from "../describe.ts";
 import { withNearAdmin } from "../near-admin.ts";
+import { printError } from "../output.ts";
 
 // A subscription without a given name gets all messages and takes none from other consumers. Brokers never forget one by themselves, so it is deleted.
 
@@ -38,6 +39,6 @@ export async function forget(
     });
   } catch (error) {
     const remedy = `\`${self} subscriptions unsubscribe ${topic} ${subscription} --admin URL\` deletes it`;
-    console.error(`danube: a subscription is left behind: ${describeError(error)}\n${remedy}`);
+    printError(`danube: a subscription is left behind: ${describeError(error)}\n${remedy}`);
   }
 }

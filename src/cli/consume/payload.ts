@@ -1,5 +1,6 @@
 import type { Danube } from "../../entries/main.ts";
 import { DanubeError } from "../../errors.ts";
+import { parseJson } from "../../lib/json.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { double, int64 } from "../../schema/plain.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
@@ -115,7 +116,7 @@ function plainly(kind: string): Decoding | undefined {
 /** As it was written: JavaScript would lose digits. */
 function jsonText(data: Uint8Array): string {
   const text = utf8.decode(data);
-  JSON.parse(text);
+  parseJson(text);
   // Strings have no line ends in them.
   return text.trim().replace(/[\r\n]+/g, " ");
 }

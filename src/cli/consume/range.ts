@@ -4,6 +4,7 @@ import { nameAtBroker, partitionName } from "../../cluster/topic-shape.ts";
 import type { Message } from "../../consumer/message.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Values } from "../options.ts";
+import { printError } from "../output.ts";
 import { duration, UsageError, wholeNumber } from "../usage.ts";
 
 export const rangeOptions = {
@@ -103,9 +104,7 @@ export async function prepareRange(
       const open = all.filter((one) => one.status !== "caught_up" && ends.has(one.topic));
       if (open.length > 0 && quietMs >= staleAfterMs) {
         const names = open.map((one) => one.topic).join(", ");
-        console.error(
-          `danube: no message for ${staleAfterMs / 1_000} s; the broker does not confirm the end of ${names}`,
-        );
+        printError(`danube: no message for ${staleAfterMs / 1_000} s; the broker does not confirm the end of ${names}`);
       }
       return open.length === 0 || quietMs >= staleAfterMs;
     },

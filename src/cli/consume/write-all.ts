@@ -4,6 +4,7 @@ import { isDanubeError } from "../../errors.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { describeError } from "../describe.ts";
+import { printError } from "../output.ts";
 import type { Payload } from "./payload.ts";
 import type { RangeEnd } from "./range.ts";
 
@@ -47,7 +48,7 @@ export async function writeAll(
       if (!keepGoing || !isDanubeError(error)) {
         throw error;
       }
-      console.error(`danube: ${describeError(error)}`);
+      printError(`danube: ${describeError(error)}`);
       written.undecodable++;
       continue;
     }

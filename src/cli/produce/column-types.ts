@@ -2,7 +2,10 @@ import { formsOf, schemaIn } from "../../schema/json/evolution-schema.ts";
 import { listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
-/** What a field takes, by the names of JSON's types, `"decimal"` for a number as text, and `"date"`. None for a name that the schema does not have. */
+/**
+ * What a field accepts: the names of JSON's types, `"decimal"`, `"date"`, `"timestamp"` or an Avro timestamp type, and
+ * `"symbol"` for text that the schema itself checks. None for a name that the schema does not have.
+ */
 export type ColumnTypes = (name: string) => readonly string[];
 
 /** `message`: which of a Protobuf definition. */
@@ -50,8 +53,9 @@ function ofAvro(definition: string): ColumnTypes {
     if (Array.isArray(node)) {
       return node.flatMap(types);
     }
-    // A number is no date here: spreadsheets count days from 1900, and Avro from 1970.
-    return node.logicalType === "decimal" || node.logicalType === "date" ? [node.logicalType] : types(node.type);
+    return /^(decimal|date|(local-)?timestamp-\w+)$/.test(node.logicalType ?? "")
+      ? [node.logicalType as string]
+      : types(node.type);
   }
   return (name) => types(fields.find((field) => field.name === name));
 }

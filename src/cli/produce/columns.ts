@@ -1,4 +1,5 @@
 import { UsageError } from "../usage.ts";
+import type { Convention } from "./cell-numbers.ts";
 
 /** What the lines of a table have in common. It is found out when the first ones are read. */
 export interface Table {
@@ -19,6 +20,8 @@ export interface Table {
   names?: readonly string[] | undefined;
   /** The place of `wanted`, from 1. */
   place?: number | undefined;
+  /** By column: the number convention in the records before `--from-line`. */
+  skippedConventions?: (Convention | undefined)[] | undefined;
 }
 
 /** A column in the text of a line. */
@@ -157,7 +160,7 @@ function endOf(text: string, from: number, separator: string): number {
 }
 
 /** Where quotes that are open at `from` close, if they do. */
-function closing(text: string, from: number, hasEscapes: boolean | undefined): number | undefined {
+export function closing(text: string, from: number, hasEscapes: boolean | undefined): number | undefined {
   let at = text.indexOf('"', from);
   while (at >= 0) {
     if (hasEscapes && isEscaped(text, from, at)) {
@@ -187,4 +190,13 @@ function afterQuotes(text: string, close: number, separator: string): number | u
     to++;
   }
   return to === text.length || text.startsWith(separator, to) ? to : undefined;
+}
+
+/** Of a line whose quotes do not end: none that can be told. */
+export function columnsIn(text: string, dialect: Dialect): number {
+  try {
+    return quotedCells(text, dialect).length;
+  } catch {
+    return 0;
+  }
 }

@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { parseJson } from "../../lib/json.ts";
 import { memberText } from "./json-member.ts";
 import type { Line } from "./lines.ts";
 
@@ -16,7 +17,7 @@ export function consumedMessage(line: Line): Line {
   }
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(line.data);
-    const message = Object(JSON.parse(text)) as Consumed;
+    const message = Object(parseJson(text)) as Consumed;
     const { key, attributes = {}, schema, time } = message;
     if ("msg_id" in message) {
       throw new Error("-o jsonl wrote it, which leaves binary payloads out");
@@ -49,10 +50,11 @@ function payloadOf({ payload, payloadBase64 }: Consumed, text: string): Uint8Arr
   if (payload === undefined) {
     throw new Error("it has no payload");
   }
-  return Buffer.from(typeof payload === "string" ? payload : (memberText(text, "payload") as string));
+  return Buffer.from(typeof payload === "string" ? payload : memberText(text, ["payload"]));
 }
 
 /** Whether a line of JSON looks as if that command had written it. */
 export function isConsumed(line: string): boolean {
-  return /^\{"topic":"\/.*"producer":.*"attributes":\{.*"payload(Base64)?":/s.test(line);
+  const parts = ['"producer":', '"attributes":{', '"payload'];
+  return line.startsWith('{"topic":"/') && parts.every((part) => line.includes(part));
 }

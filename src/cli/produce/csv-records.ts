@@ -1,14 +1,11 @@
 import { Buffer } from "node:buffer";
 import { concat } from "../../lib/concat.ts";
-import { type Dialect, mayHaveLoneQuotes, placeOf, quotedCells, shapeOf, type Table } from "./columns.ts";
-import type { Line } from "./lines.ts";
+import { columnsIn, type Dialect, mayHaveLoneQuotes, shapeOf, type Table } from "./columns.ts";
+import { separatorOf } from "./csv-separator.ts";
+import { type Line, latin1 } from "./lines.ts";
 
-/** What separates columns, the likeliest first. */
-const separators = [",", ";", "\t", "|"];
 /** Excel's own first line, which says what does. */
 const declaration = /^"?sep=(.)"?$/i;
-/** So many lines tell the separator. */
-const sampleLines = 20;
 
 export interface CsvOptions {
   name: string;
@@ -104,11 +101,6 @@ export async function* csvRecords(
   }
 }
 
-/** A character a byte, which is enough to find those that matter. */
-export function latin1(data: Uint8Array): string {
-  return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("latin1");
-}
-
 /** Whether a line is only right if a backslash in it makes a quotation mark one of the text. `columns`: of the first record. */
 function escapes(text: string, dialect: Dialect, columns: number): boolean {
   const escaped = { ...dialect, hasEscapes: true };
@@ -117,63 +109,4 @@ function escapes(text: string, dialect: Dialect, columns: number): boolean {
   return plainly === "whole"
     ? otherwise === "whole" && columnsIn(text, dialect) !== columns && columnsIn(text, escaped) === columns
     : otherwise === "whole" || (plainly === "broken" && otherwise === "open");
-}
-
-/** What gives the most lines the same number of columns. */
-function separatorOf(lines: readonly Line[], { name, table, say }: Omit<CsvOptions, "maxBytes">): string {
-  const { likely, wanted, isCsv } = table;
-  const sample = lines.slice(0, sampleLines).map(({ data }) => latin1(data));
-  if (likely !== undefined && sample.some((text) => text.includes(likely))) {
-    return likely;
-  }
-  const all = separators.flatMap((separator) => {
-    const counts = sample.map((text) => columnsIn(text, { separator })).filter((columns) => columns > 1);
-    return [...new Set(counts)].map((columns) => ({
-      separator,
-      columns,
-      alike: counts.filter((count) => count === columns).length,
-    }));
-  });
-  const most = Math.max(...all.map(({ alike }) => alike));
-  let best = all.filter(({ alike }) => alike === most);
-  const named = best.filter(({ separator }) => wanted !== undefined && hasColumn(lines, separator, wanted));
-  if (named.length > 0) {
-    best = named;
-  }
-  // Commas may be those of numbers, and are then in cells of the other separator.
-  const others = best.filter(
-    ({ separator }) => separator !== "," && sample.some((text) => hasDecimals(text, separator)),
-  );
-  const [first, ...rest] = (others.length > 0 ? others : best).toSorted((a, b) => b.columns - a.columns);
-  const separator = first?.separator ?? ",";
-  const other = [...rest, ...best].find((one) => one.separator !== separator)?.separator;
-  if (isCsv && other !== undefined) {
-    say(
-      `the columns of ${name} may be separated by ${shown(separator)} or ${shown(other)}: ${shown(separator)} it is, unless --separator says otherwise`,
-    );
-  }
-  return separator;
-}
-
-const shown = (separator: string) => (separator === "\t" ? "tabs" : `"${separator}"`);
-
-function hasColumn([header]: readonly Line[], separator: string, wanted: string): boolean {
-  try {
-    return header !== undefined && placeOf(quotedCells(Buffer.from(header.data).toString(), { separator }), wanted) > 0;
-  } catch {
-    return false;
-  }
-}
-
-function hasDecimals(text: string, separator: string): boolean {
-  return text.split(separator).some((cell) => /^\s*"?[-+]?\d[\d.]*,\d+"?\s*$/.test(cell));
-}
-
-/** Of a line whose quotes do not end: none that can be told. */
-function columnsIn(text: string, dialect: Dialect): number {
-  try {
-    return quotedCells(text, dialect).length;
-  } catch {
-    return 0;
-  }
 }

@@ -1,5 +1,6 @@
+import { endOfString } from "../../lib/json.ts";
+
 const blanks = /\s*/y;
-const string = /"[^"\\]*(?:\\.[^"\\]*)*"/y;
 const scalar = /[^\s,\]}]+/y;
 
 /** A member of an object or an element of an array, in a text. */
@@ -11,8 +12,8 @@ interface Member {
   readonly to: number;
 }
 
-/** A text of JSON without the member that a path leads to, and otherwise as it is written. Both must be right. */
-export function withoutMember(text: string, path: readonly string[]): string {
+/** The member that `path` leads to, among its siblings. The text must be valid JSON, and have that member. */
+function locate(text: string, path: readonly string[]): { members: Member[]; index: number } {
   let at = skip(text, 0, blanks);
   let members: Member[] = [];
   let index = -1;
@@ -22,16 +23,23 @@ export function withoutMember(text: string, path: readonly string[]): string {
     index = members.findLastIndex(({ name }) => name === step);
     at = (members[index] as Member).value;
   }
+  return { members, index };
+}
+
+/** A text of JSON without the member that a path leads to, and otherwise as it is written. */
+export function withoutMember(text: string, path: readonly string[]): string {
+  const { members, index } = locate(text, path);
   const { from, to } = members[index] as Member;
   const before = members[index - 1];
   const next = members[index + 1];
   return next ? text.slice(0, from) + text.slice(next.from) : text.slice(0, before?.to ?? from) + text.slice(to);
 }
 
-/** A member of an object as it is written, if there is one. The text must be right. */
-export function memberText(text: string, name: string): string | undefined {
-  const member = membersAt(text, skip(text, 0, blanks)).findLast((one) => one.name === name);
-  return member && text.slice(member.value, member.to);
+/** The member that a path leads to, as it is written. */
+export function memberText(text: string, path: readonly string[]): string {
+  const { members, index } = locate(text, path);
+  const { value, to } = members[index] as Member;
+  return text.slice(value, to);
 }
 
 function membersAt(text: string, begin: number): Member[] {
@@ -42,7 +50,7 @@ function membersAt(text: string, begin: number): Member[] {
     const from = at;
     let name = String(members.length);
     if (isObject) {
-      const end = skip(text, from, string);
+      const end = endOfString(text, from);
       name = JSON.parse(text.slice(from, end)) as string;
       // Behind the colon.
       at = skip(text, skip(text, end, blanks) + 1, blanks);
@@ -59,7 +67,7 @@ function membersAt(text: string, begin: number): Member[] {
 
 function endOf(text: string, begin: number): number {
   if (text[begin] === '"') {
-    return skip(text, begin, string);
+    return endOfString(text, begin);
   }
   if (text[begin] !== "{" && text[begin] !== "[") {
     return skip(text, begin, scalar);
@@ -68,7 +76,7 @@ function endOf(text: string, begin: number): number {
   let depth = 0;
   do {
     depth += "[{".includes(text[at] as string) ? 1 : "]}".includes(text[at] as string) ? -1 : 0;
-    at = text[at] === '"' ? skip(text, at, string) : at + 1;
+    at = text[at] === '"' ? endOfString(text, at) : at + 1;
   } while (depth > 0);
   return at;
 }

@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
+import { endOfString, parseJson } from "../../lib/json.ts";
 import { tooLong } from "../input.ts";
+import { notJson } from "./line-values.ts";
 import type { Line } from "./lines.ts";
 
 const quote = 0x22;
@@ -111,17 +113,17 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
 
 function complaint(data: Uint8Array): Error | undefined {
   try {
-    JSON.parse(strict.decode(data));
+    parseJson(strict.decode(data));
     return undefined;
   } catch (cause) {
-    return new Error(`it is no JSON: ${(cause as Error).message}`, { cause });
+    return notJson(cause);
   }
 }
 
 /** Whether a line is JSON that the next ones go on with, as in an indented file, or several values of it, as AWS Firehose writes them. */
 export function jsonOfOtherLines(line: string): "goes on" | "several" | undefined {
-  const bare = line.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, '""').trim();
-  if (!/^[[{]/.test(bare) || !/^(?:""|true|false|null|[-+\d.eE\s[\]{}:,])*$/.test(bare)) {
+  const bare = /^\s*[[{]/.test(line) ? withEmptyStrings(line)?.trim() : undefined;
+  if (bare === undefined || bare.replace(/""|true|false|null|[-+\d.eE\s[\]{}:,]+/g, "") !== "") {
     return undefined;
   }
   let depth = 0;
@@ -135,4 +137,18 @@ export function jsonOfOtherLines(line: string): "goes on" | "several" | undefine
     }
   }
   return "goes on";
+}
+
+/** `undefined` if a string does not end. */
+function withEmptyStrings(line: string): string | undefined {
+  let bare = "";
+  let at = 0;
+  for (let open = line.indexOf('"'); open >= 0; open = line.indexOf('"', at)) {
+    bare += `${line.slice(at, open)}""`;
+    at = endOfString(line, open);
+    if (at > line.length) {
+      return undefined;
+    }
+  }
+  return bare + line.slice(at);
 }

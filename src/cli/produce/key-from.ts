@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { UsageError } from "../usage.ts";
 import { columnOf, missing, only, quotedCell, type Table } from "./columns.ts";
-import { latin1 } from "./csv-records.ts";
-import { withoutMember } from "./json-member.ts";
+import { memberText, withoutMember } from "./json-member.ts";
+import { latin1 } from "./lines.ts";
 
 /** The place of a key in the text of a line. */
 interface Found {
@@ -189,15 +189,13 @@ function inJson(text: string, path: string, steps: string[]): Omit<Found, "rest"
   if (typeof value === "object") {
     missing(`${path} is ${Array.isArray(value) ? "an array" : "an object"}`);
   }
-  return { key: String(value) };
+  // As it is written: an ID of 64 bits has more digits than a number holds.
+  return { key: typeof value === "number" ? memberText(text, steps) : String(value) };
 }
 
-/** Numbers as they are written: an id of 64 bits has more digits than a number holds. */
 function parseJson(text: string): unknown {
-  const asWritten = (_: string, value: unknown, context?: { source: string }) =>
-    typeof value === "number" ? (context?.source ?? String(value)) : value;
   try {
-    return JSON.parse(text, asWritten);
+    return JSON.parse(text);
   } catch {
     return missing("it is no JSON");
   }

@@ -1,12 +1,13 @@
 import type { RegisteredSchema } from "../../registry/schemas.ts";
 import type { AvroEncoding } from "../../schema/avro/avro.ts";
 import { json } from "../../schema/json/json.ts";
+import { LongNumber, parseExact } from "../../schema/long-numbers.ts";
 import { ownSchema } from "../../schema/own-schema.ts";
 import { bytes, double, int64, text } from "../../schema/plain.ts";
 import type { Register, Schema, SchemaVersion } from "../../schema/schema.ts";
 import { withPackage } from "../optional-package.ts";
 import { UsageError } from "../usage.ts";
-import { digits64, exactly64, jsonIn, numberIn, ofLines, textIn, wholeNumberIn, withoutMark } from "./line-values.ts";
+import { jsonIn, numberIn, ofLines, textIn, wholeNumberIn, withoutMark } from "./line-values.ts";
 import { asRegistered } from "./registered.ts";
 
 interface Wanted {
@@ -16,6 +17,8 @@ interface Wanted {
   definition: string | undefined;
   encoding: AvroEncoding | undefined;
   strict: boolean | undefined;
+  /** Whether the lines were written by `danube consume --json`. */
+  isDump: boolean;
   /** The name of a Protobuf message. */
   message: string | undefined;
   /** What the registry has of the subject. */
@@ -50,14 +53,14 @@ export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<
       return unchecked((error as Error).message);
     }
   },
-  async avro({ subject, options, definition, encoding = "container", strict, found }) {
+  async avro({ subject, options, definition, encoding = "container", strict, found, isDump }) {
     const source =
       definition === undefined
         ? asRegistered(found ?? unknown("avro", subject), "avro")
         : { ...options, schema: definition };
     const { avroOfJson } = await withPackage("avsc", "--schema avro:SUBJECT needs", () => import("./avro-lines.ts"));
     const { schema, fromJson } = avroOfJson(subject, { ...source, encoding, strict });
-    return ofLines(schema, (line) => fromJson(jsonIn(line, exactly64)));
+    return ofLines(schema, (line) => jsonIn(line, (text) => fromJson(text, isDump ? "dump" : "any")));
   },
   async protobuf({ subject, options, definition, message, found }) {
     const { schema, ...source } =
@@ -67,7 +70,7 @@ export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<
     const { protobufJson } = await import("../protobuf-json.ts");
     const { encode } = await protobufJson(schema, message);
     return ofLines(ownSchema({ subject, type: "protobuf", definition: schema, ...source, encode }), (line) =>
-      jsonIn(line, digits64),
+      jsonIn(line, (text) => parseExact(text, (digits) => new LongNumber(digits))),
     );
   },
 };

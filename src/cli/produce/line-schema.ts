@@ -40,6 +40,7 @@ export const schemaOptions = {
       container: "with its schema, so that everybody can read it, and brokers can validate it (default)",
       datum: "smaller; readers need the same schema",
       json: "Avro's own JSON",
+      "plain-json": "JSON without union wrappers",
     },
   },
   strict: {
@@ -71,17 +72,19 @@ export interface SchemaContext {
   schemas: Pick<Schemas, "latest" | "get" | "subjects">;
   /** Tells people something. */
   say(text: string): void;
+  /** Whether the lines were written by `danube consume --json`. */
+  isDump?: boolean;
 }
 
 /** Of lines, as the options want it; `undefined` where they want none. */
 export async function lineSchema(
   given: SchemaValues,
-  { schemas, say }: SchemaContext,
+  { schemas, say, isDump = false }: SchemaContext,
 ): Promise<Schema<Uint8Array> | undefined> {
   const { schema: spec, "schema-file": file, "schema-version": version, strict } = given;
   const { kind, subject } = spec === undefined ? { kind: "", subject: "" } : kindOf(spec);
   checkTogether(given, kind);
-  const encoding = oneOf("avro-encoding", given["avro-encoding"], ["container", "datum", "json"]);
+  const encoding = oneOf("avro-encoding", given["avro-encoding"], ["container", "datum", "json", "plain-json"]);
   const options = { version: versionOf(version), register: registerOf(given.register) };
   const definition = file === undefined ? undefined : await withOtherFiles(kind, await read(file), file, given.include);
   if (spec === undefined) {
@@ -96,6 +99,7 @@ export async function lineSchema(
       definition,
       encoding,
       strict,
+      isDump,
       message: given["protobuf-message"],
       found,
       say,

@@ -1,3 +1,4 @@
+import { parseJson } from "../../lib/json.ts";
 import type { Schema } from "../../schema/schema.ts";
 
 // What a line of text says. Where it says nothing of the kind, an Error tells why, without naming the line.
@@ -36,7 +37,7 @@ export function textIn(line: Uint8Array): string {
 export function wholeNumberIn(line: Uint8Array): bigint {
   const text = decoded(unmarked, line).trim();
   if (!/^[+-]?\d+$/.test(text)) {
-    throw new Error(`${quoted(text)} is no whole number`);
+    throw new Error("expected an integer, such as -12");
   }
   return BigInt(text);
 }
@@ -50,39 +51,29 @@ export function numberIn(line: Uint8Array): number {
   if (/^[+-]?inf(inity)?$/i.test(text)) {
     return text.startsWith("-") ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   }
-  if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
-    throw new Error(`${quoted(text)} is no number`);
+  if (!/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
+    throw new Error("expected a number, such as -12.5");
   }
   const value = Number(text);
   if (!Number.isFinite(value)) {
-    throw new Error(`${quoted(text)} is too large for 64 bits`);
+    throw new Error("the number is too large for 64 bits");
   }
   return value;
 }
 
-/** `revive`: as of JSON.parse. */
-export function jsonIn(line: Uint8Array, revive?: Revive): unknown {
+/** `parse` throws a `SyntaxError` for invalid JSON. */
+export function jsonIn(line: Uint8Array, parse: (text: string) => unknown = parseJson): unknown {
   const text = decoded(unmarked, line);
   try {
-    return JSON.parse(text, revive);
+    return parse(text);
   } catch (cause) {
-    throw new Error(`it is no JSON: ${(cause as Error).message}`, { cause });
+    throw cause instanceof SyntaxError ? notJson(cause) : cause;
   }
 }
 
-type Revive = (name: string, value: unknown, context?: { source?: string }) => unknown;
-
-/** Whole numbers that JavaScript's own would round, as bigints. */
-export const exactly64: Revive = (_, value, context) =>
-  typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(context?.source ?? "")
-    ? BigInt(context?.source as string)
-    : value;
-
-/** The same as their digits, which is how Protobuf's JSON has them. */
-export const digits64: Revive = (name, value, context) => {
-  const exact = exactly64(name, value, context);
-  return typeof exact === "bigint" ? String(exact) : exact;
-};
+export function notJson(cause: unknown): Error {
+  return new Error(`it is no JSON: ${(cause as Error).message}`, { cause });
+}
 
 /** The line without a byte order mark. */
 export function withoutMark(line: Uint8Array): Uint8Array {
@@ -96,8 +87,4 @@ function decoded(decoder: TextDecoder, line: Uint8Array): string {
   } catch (cause) {
     throw new Error("it is no UTF-8", { cause });
   }
-}
-
-function quoted(text: string): string {
-  return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
 }

@@ -155,3 +155,8 @@ function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(len
     },
   };
 }
+
+/** A character a byte, which is enough to find those that matter. */
+export function latin1(data: Uint8Array): string {
+  return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("latin1");
+}

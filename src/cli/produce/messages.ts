@@ -1,6 +1,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { decoded } from "../encoding.ts";
 import type { Input } from "../input.ts";
+import { conventionOf } from "./cell-numbers.ts";
 import { placeOf, quotedCells, type Table } from "./columns.ts";
 import { consumedMessage } from "./consumed-message.ts";
 import { csvRecords } from "./csv-records.ts";
@@ -103,6 +104,8 @@ async function* recordsOf(
         blank.sent += isBlank ? 1 : 0;
         notes.check(line);
         kept.push(line);
+      } else if (table.wantsNames) {
+        noteConventions(line, table);
       }
     }
     yield kept;
@@ -137,6 +140,19 @@ function look(name: string, { data, number }: Line, table: Table): boolean {
 function isBlankLine({ data, problem }: Line, separator: string | undefined): boolean {
   const others = separator?.length === 1 ? separator.charCodeAt(0) : 0x20;
   return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === others);
+}
+
+/** A run that resumes must read 1.250 as the first run would have. */
+function noteConventions({ data }: Line, table: Table): void {
+  const { separator = ",", hasEscapes } = table;
+  table.skippedConventions ??= [];
+  try {
+    for (const [i, cell] of quotedCells(Buffer.from(data).toString(), { separator, hasEscapes }).entries()) {
+      table.skippedConventions[i] ??= conventionOf(cell.trim());
+    }
+  } catch {
+    // A malformed record may be the reason for resuming after it.
+  }
 }
 
 function readHeader(name: string, { data, number, problem }: Line, table: Table): void {

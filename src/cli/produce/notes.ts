@@ -1,7 +1,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { isConsumed } from "./consumed-message.ts";
-import { latin1 } from "./csv-records.ts";
 import type { Line } from "./lines.ts";
+import { latin1 } from "./lines.ts";
 
 /** What is odd about lines that are sent all the same. */
 export interface Notes {
@@ -61,7 +61,7 @@ function opensCell({ data }: Line): boolean {
     return false;
   }
   const quotes = data.reduce((sum, byte) => (byte === 0x22 ? sum + 1 : sum), 0);
-  return quotes % 2 === 1 && /(?:^|[,;\t|])"(?:[^"]|"")*$/.test(latin1(data));
+  return quotes % 2 === 1 && /(?:^|[,;\t|])"[^"]*$/.test(latin1(data).replaceAll('""', ""));
 }
 
 function isJsonText({ data, problem }: Line): boolean {

@@ -1,6 +1,7 @@
 import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 import { describeError } from "../describe.ts";
+import { printError } from "../output.ts";
 import { count, type Progress, summary } from "../progress.ts";
 import type { Source } from "./source.ts";
 
@@ -55,7 +56,7 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
       // After the first failure the rest is given up; that is one thing to tell, not one for each line.
       if (!stopsAtFirst || counts.failed === 0) {
         progress.clear();
-        console.error(`danube: ${unit} ${line}: ${describeError(error)}`);
+        printError(`danube: ${unit} ${line}: ${describeError(error)}`);
       }
       if (stopsAtFirst) {
         const wasTried = counts.failed === 0 || !isDanubeError(error) || error.outcome !== "not-sent";
@@ -66,7 +67,7 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
     broken(error) {
       isBroken = true;
       progress.clear();
-      console.error(`danube: ${describeError(error)}`);
+      printError(`danube: ${describeError(error)}`);
     },
     tell(topic, interrupted) {
       const { skipped, sent } = source.blank;
@@ -77,9 +78,9 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
         sent > 0 && `${count(sent, "blank line")} sent, too (--blank-lines skip)`,
         interrupted && `interrupted after ${count(outcome.read, unit)}`,
       ];
-      console.error(`${name} to ${topic}: ${notes.filter(Boolean).join("; ")}`);
+      printError(`${name} to ${topic}: ${notes.filter(Boolean).join("; ")}`);
       if (source.canGoOn && (interrupted || isBroken || (stopsAtFirst && counts.failed > 0))) {
-        console.error(`danube: ${whereToGoOn()}`);
+        printError(`danube: ${whereToGoOn()}`);
       }
     },
     get isFailure() {

@@ -29,6 +29,7 @@ export async function publish(
   { attributes, keyOf, producerOf, keepsTime, quiet, keepGoing, anyOrder }: PublishOptions,
 ): Promise<number> {
   let producer = usual;
+  const used = new Set([usual]);
   const progress = createProgress(quiet ? { write() {} } : process.stderr);
   const outcome = createOutcome(source, progress, !keepGoing);
   using interrupt = onInterrupt();
@@ -71,8 +72,11 @@ export async function publish(
         const next = line.schema && producerOf ? await producerOf(line.schema) : usual;
         if (next !== producer) {
           // There is no order between producers.
-          await producer.flush();
+          if (!anyOrder) {
+            await producer.flush();
+          }
           producer = next;
+          used.add(next);
         }
         await producer.ready();
         if (stop.signal.aborted) {
@@ -84,7 +88,7 @@ export async function publish(
   } catch (error) {
     outcome.broken(error);
   }
-  await producer.flush();
+  await Promise.all([...used].map((one) => one.flush()));
   progress.clear();
   if (!quiet) {
     outcome.tell(producer.topic, interrupt.signal.aborted);

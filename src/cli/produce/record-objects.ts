@@ -1,24 +1,33 @@
 import { Buffer } from "node:buffer";
+import { DanubeError } from "../../errors.ts";
+import { parseJson } from "../../lib/json.ts";
+import { learnConvention, type NumberState, numberOf } from "./cell-numbers.ts";
+import { isTimeType, timeOf } from "./cell-times.ts";
 import type { ColumnTypes } from "./column-types.ts";
 import { quotedCells, type Table } from "./columns.ts";
 import { textIn } from "./line-values.ts";
 
-/** Turns the records of one table into JSON objects, by its header. A cell that is not of its type stays text, for the schema to judge. */
+interface Column {
+  readonly name: string;
+  readonly types: readonly string[];
+  /** Whether a space follows the separator before it. */
+  readonly isSpaced: boolean;
+  /** Whether its cells are read as numbers. */
+  readonly isNumeric: boolean;
+}
+
+/** Turns the records of one table into JSON objects, by its header. Throws for a cell that cannot be converted exactly. */
 export function recordObjects(table: Table, typesOf: ColumnTypes): (record: Uint8Array) => Uint8Array {
-  let columns: { name: string; types: readonly string[]; isSpaced: boolean }[] | undefined;
+  let columns: Column[] | undefined;
+  const numbers: NumberState = {};
   return (record) => {
-    const { names = [], separator = ",", hasEscapes } = table;
-    const twice = columns ? undefined : names.find((name, i) => name !== "" && names.indexOf(name) !== i);
-    if (twice !== undefined) {
-      throw new Error(`the header has the column ${JSON.stringify(twice)} twice`);
+    const { names = [], separator = ",", hasEscapes, skippedConventions } = table;
+    if (!columns) {
+      columns = columnsOf(names, typesOf);
+      numbers.convention = columns
+        .map(({ isNumeric }, i) => (isNumeric ? skippedConventions?.[i] : undefined))
+        .find(Boolean);
     }
-    columns ??= names.map((given) => {
-      const name =
-        [given, given.trim(), given.trim().toLowerCase()].find(
-          (one) => typesOf(one).length > 0 && (one === given || !names.includes(one)),
-        ) ?? given;
-      return { name, types: typesOf(name), isSpaced: name !== given && given.startsWith(" ") };
-    });
     const cells = quotedCells(textIn(record), { separator, hasEscapes });
     // Spreadsheets leave empty columns without a name.
     const unnamed = cells.findIndex((cell, i) => cell !== "" && !names[i]);
@@ -29,18 +38,52 @@ export function recordObjects(table: Table, typesOf: ColumnTypes): (record: Uint
           : `it has ${cells.length} columns, and the header ${names.length}`,
       );
     }
+    // First, so that 12,5 also decides what 1.250 in the same record is.
+    for (const [i, { name, isNumeric }] of columns.entries()) {
+      if (isNumeric) {
+        inColumn(name, () => learnConvention(numbers, (cells[i] as string).trim()));
+      }
+    }
     const members = columns.flatMap(({ name, types, isSpaced }, i) => {
       const cell = cells[i] as string;
-      const value = name && jsonOf(isSpaced ? cell.replace(/^ /, "") : cell, types, separator);
+      const value = name && inColumn(name, () => jsonOf(isSpaced ? cell.replace(/^ /, "") : cell, types, numbers));
       return value ? [`${JSON.stringify(name)}:${value}`] : [];
     });
     return Buffer.from(`{${members.join()}}`);
   };
 }
 
+const numericTypes: readonly string[] = ["number", "integer", "decimal"];
+
+function columnsOf(names: readonly string[], typesOf: ColumnTypes): Column[] {
+  const all = new Set<string>();
+  for (const name of names) {
+    if (name !== "" && all.has(name)) {
+      throw new Error(`the header has the column ${JSON.stringify(name)} twice`);
+    }
+    all.add(name);
+  }
+  return names.map((given) => {
+    const spellings = [given, given.trim(), given.trim().toLowerCase()];
+    const name = spellings.find((one) => typesOf(one).length > 0 && (one === given || !all.has(one))) ?? given;
+    const types = typesOf(name);
+    const isNumeric = name !== "" && !types.includes("string") && types.some((type) => numericTypes.includes(type));
+    return { name, types, isSpaced: name !== given && given.startsWith(" "), isNumeric };
+  });
+}
+
+function inColumn<T>(name: string, convert: () => T): T {
+  try {
+    return convert();
+  } catch (error) {
+    const message = `column ${JSON.stringify(name)}: ${(error as Error).message}`;
+    throw new DanubeError("SCHEMA_REJECTED", message, { outcome: "not-sent" });
+  }
+}
+
 /** As text, so that numbers keep all their digits. `undefined`: the field is left out. */
-function jsonOf(cell: string, types: readonly string[], separator: string): string | undefined {
-  const takes = (...some: string[]) => some.some((type) => types.includes(type));
+function jsonOf(cell: string, types: readonly string[], numbers: NumberState): string | undefined {
+  const takes = (...some: readonly string[]) => some.some((type) => types.includes(type));
   const text = cell.trim();
   if (types.length === 0 || takes("string")) {
     return cell === "" && takes("null") ? "null" : JSON.stringify(cell);
@@ -48,22 +91,35 @@ function jsonOf(cell: string, types: readonly string[], separator: string): stri
   if (text === "") {
     return takes("null") ? "null" : undefined;
   }
-  // 1,234 may be a thousand.
-  const isDecimalComma = separator !== "," && !/^[-+]?[1-9]\d{0,2},\d{3}$/.test(text);
-  const [, sign, digits] =
-    /^(?:\+|(-))?0*(\d+(?:\.\d+)?(?:e[-+]?\d+)?)$/i.exec(
-      (isDecimalComma ? text.replace(",", ".") : text).replace(/^([-+]?)\./, "$10."),
-    ) ?? [];
-  if (digits && takes("number", "integer", "decimal")) {
-    return takes("decimal") ? `"${sign ?? ""}${digits}"` : `${sign ?? ""}${digits}`;
+  const number = takes(...numericTypes) ? numberOf(numbers, text, !takes("number")) : undefined;
+  if (number !== undefined) {
+    return takes("decimal") ? `"${number}"` : number;
   }
-  if (takes("boolean") && /^(true|false|1|0)$/i.test(text)) {
+  if (takes("boolean") && /^(true|false|t|f|1|0)$/i.test(text)) {
     return String(/^[t1]/i.test(text));
   }
   if (takes("object", "array") && /^[[{]/.test(text)) {
     // Throws, so that a cell cannot add members.
-    JSON.parse(text);
+    parseJson(text);
     return text;
   }
-  return JSON.stringify(text);
+  const timeType = types.find(isTimeType);
+  if (timeType) {
+    return timeOf(text, timeType);
+  }
+  if (takes("symbol") || (takes("number") && /^(NaN|-?Infinity)$/.test(text))) {
+    return JSON.stringify(text);
+  }
+  const expected = types.flatMap((type) => acceptedForms[type] ?? []);
+  throw new Error(`expected ${[...new Set(expected)].join(" or ")}`);
 }
+
+const acceptedForms: Readonly<Record<string, string>> = {
+  integer: "an integer such as 1250",
+  number: "a number such as 1250.5",
+  decimal: "a number such as 1250.5",
+  boolean: "true or false",
+  object: "a JSON object",
+  array: "a JSON array",
+  null: "an empty cell",
+};

@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Compatibility, RegisteredSchema, Schemas } from "../../registry/schemas.ts";
 import { type Command, command, type Listed } from "../command.ts";
-import { toJson } from "../output.ts";
+import { print, printError, toJson } from "../output.ts";
 import { plain } from "../table.ts";
 import { type Given, readDefinition, typeOption } from "./definition.ts";
 import { compare } from "./evolution/compare.ts";
@@ -42,13 +42,13 @@ the latest version only. What else speaks against the definition is told on stan
           : { compatible, errors: await explained(errors, schemas, subject, given, compatibility), warnings: [] };
       });
       const lines = (texts: readonly string[]) => texts.map((text) => `\n  ${plain(text)}`).join("");
-      console.log(
+      print(
         values.json
           ? toJson({ subject, compatible, errors, ...(warnings.length > 0 && { warnings }) })
           : `${subject}: ${compatible ? "" : "not "}compatible${lines(errors)}`,
       );
       if (warnings.length > 0 && !values.json) {
-        console.error(`danube: brokers do not look at everything. This speaks against it:${lines(warnings)}`);
+        printError(`danube: brokers do not look at everything. This speaks against it:${lines(warnings)}`);
       }
       return compatible && !(strict && warnings.length > 0) ? 0 : 1;
     },

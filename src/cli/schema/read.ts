@@ -3,7 +3,7 @@ import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { maxVersion } from "../../schema/schema.ts";
 import { self } from "../called.ts";
 import { type Command, command, type Listed } from "../command.ts";
-import { toJson, writeText } from "../output.ts";
+import { print, printError, toJson, writeText } from "../output.ts";
 import { plain, table } from "../table.ts";
 import { wholeNumber } from "../usage.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
@@ -70,7 +70,7 @@ export const versions: Listed<Command> = {
         description,
       ]);
       const headings = ["VERSION", "REGISTERED", "BY", "FINGERPRINT", "DESCRIPTION"];
-      console.log(values.json ? toJson(found) : table(headings, rows));
+      print(values.json ? toJson(found) : table(headings, rows));
       return 0;
     },
   }),
@@ -93,7 +93,7 @@ export const subjects: Listed<Command> = {
         tags.join(", "),
       ]);
       const headings = ["SUBJECT", "TYPE", "LATEST", "COMPATIBILITY", "SCHEMA ID", "TAGS"];
-      console.log(values.json ? toJson(found) : table(headings, rows));
+      print(values.json ? toJson(found) : table(headings, rows));
       return 0;
     },
   }),
@@ -115,10 +115,10 @@ ${aboutOutput}`,
         throw new DanubeError("SCHEMA_NOT_FOUND", `${name} has no schema; ${self} schema attach gives it one`);
       }
       if (values.json) {
-        console.log(toJson(found));
+        print(toJson(found));
         return 0;
       }
-      console.error(plain(`${found.subject}: ${found.type}`));
+      printError(plain(`${found.subject}: ${found.type}`));
       writeText(found.definition);
       return 0;
     },
@@ -127,7 +127,7 @@ ${aboutOutput}`,
 
 function show(schema: RegisteredSchema, asJson: boolean | undefined): void {
   if (asJson) {
-    console.log(toJson(schema));
+    print(toJson(schema));
     return;
   }
   const { subject, version, type, schemaId, compatibility, createdAtMs, createdBy, description, tags } = schema;
@@ -137,7 +137,7 @@ function show(schema: RegisteredSchema, asJson: boolean | undefined): void {
     ...(description ? [description] : []),
     ...(tags.length > 0 ? [`tags: ${tags.join(", ")}`] : []),
   ];
-  console.error(lines.map(plain).join("\n"));
+  printError(lines.map(plain).join("\n"));
   writeText(schema.definition);
 }
 

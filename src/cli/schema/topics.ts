@@ -2,7 +2,7 @@ import type { TopicSchemaConfig, ValidationPolicy } from "../../registry/schemas
 import type { SchemaType } from "../../schema/schema.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import type { Values } from "../options.ts";
-import { toJson } from "../output.ts";
+import { print, printError, toJson } from "../output.ts";
 import { plain } from "../table.ts";
 import { oneOf } from "../usage.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
@@ -100,7 +100,7 @@ const limits: { readonly [type in SchemaType]?: string } = {
 function tell(topic: string, config: TopicSchemaConfig & { type: SchemaType | undefined }, asJson = false): void {
   const { subject, schemaId, policy, payloadValidation, type } = config;
   const isValidated = payloadValidation && policy !== "none";
-  console.log(
+  print(
     asJson
       ? toJson({ topic, subject, schemaId, policy, payloadValidation })
       : plain(
@@ -109,6 +109,6 @@ function tell(topic: string, config: TopicSchemaConfig & { type: SchemaType | un
   );
   const limit = type && limits[type];
   if (isValidated && limit) {
-    console.error(`danube: ${limit}`);
+    printError(`danube: ${limit}`);
   }
 }

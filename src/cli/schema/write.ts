@@ -3,7 +3,7 @@ import type { Schemas } from "../../registry/schemas.ts";
 import { maxVersion } from "../../schema/schema.ts";
 import { type Command, command, type Listed } from "../command.ts";
 import { confirmOptions, isConfirmed } from "../confirm.ts";
-import { toJson } from "../output.ts";
+import { print, printError, toJson } from "../output.ts";
 import { oneOf, wholeNumber } from "../usage.ts";
 import { explainedError, modes } from "./check.ts";
 import { readDefinition, typeOption } from "./definition.ts";
@@ -47,13 +47,13 @@ it yet, or not at all. \`danube schema check\` tells before what speaks against 
           }
         },
       );
-      console.log(
+      print(
         values.json
           ? toJson({ subject, schemaId, version, isNewVersion, fingerprint })
           : `${subject}: version ${version} (${isNewVersion ? "new" : "had it already"}), schema id ${schemaId}`,
       );
       if (isDeleted) {
-        console.error(
+        printError(
           `danube: version ${version} was deleted, and brokers do not bring it back. With any change, as of a description in it, the definition is a new version.`,
         );
       }
@@ -83,7 +83,7 @@ export const compatibility: Listed<Command> = {
         await schemas.setCompatibility(subject, mode);
         return mode;
       });
-      console.log(values.json ? toJson({ subject, compatibility: is }) : `${subject}: ${is}`);
+      print(values.json ? toJson({ subject, compatibility: is }) : `${subject}: ${is}`);
       return 0;
     },
   }),
@@ -114,9 +114,7 @@ Brokers up to 0.15.1 still give a deleted version as the latest, and do not regi
         return true;
       });
       if (isDone) {
-        console.log(
-          values.json ? toJson({ subject, version, deleted: true }) : `${subject}: version ${version} deleted`,
-        );
+        print(values.json ? toJson({ subject, version, deleted: true }) : `${subject}: version ${version} deleted`);
       }
       return isDone ? 0 : 1;
     },

@@ -37,9 +37,9 @@ test("what consume prints is what produce reads: decimals, whatever their bytes 
     const value = `${cents / 100n}` === "0" && cents < 0n ? "-0.53" : String(Number(cents) / 100);
     const sent = { total: value, plain: Buffer.from("12"), maybe: value, list: [{ bytes: value }, { string: "5" }] };
     const printed = text.decode?.(datum.encode(sent)) as string;
-    const copied = text.decode?.(datum.encode(fromJson(JSON.parse(printed))));
+    const copied = text.decode?.(datum.encode(fromJson(printed, "any")));
     expect([cents, copied]).toEqual([cents, printed]);
-    const [read, again] = [sent, fromJson(JSON.parse(printed))].map((one) => datum.decode?.(datum.encode(one)));
+    const [read, again] = [sent, fromJson(printed, "any")].map((one) => datum.decode?.(datum.encode(one)));
     expect(again).toEqual(read);
   }
 });

@@ -3,6 +3,7 @@ import { hintAtContext, withContext } from "../../../src/cli/contexts.ts";
 import { table } from "../../../src/cli/table.ts";
 import { run } from "../support/command.ts";
 import { folderWith } from "../support/folder.ts";
+import { world } from "../support/world.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
 afterEach(() => void vi.unstubAllEnvs());
@@ -33,4 +34,19 @@ test("a table fits the screen, and loses nothing", () => {
   const lines = table(["TOPIC", "BROKERS"], [["t".repeat(70), "1234567890, ".repeat(9)]], 80).split("\n");
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
   expect([/t/g, /1234567890/g].map((part) => lines.join().match(part)?.length)).toEqual([70, 9]);
+});
+
+test.each([
+  ["an inline table", (url: string) => `[contexts]\ndev = { endpoint = "${url}", tls = false }`],
+  ["spaces in a header", (url: string) => `[ contexts . dev ]\nendpoint = "${url}"`],
+  ["dotted keys and a byte order mark", (url: string) => `\ufeffcontexts.dev.endpoint = '''${url}'''`],
+  [
+    "other tables",
+    (url: string) => `[[aliases]]\nat = 2026-07-01\n[contexts.dev]\nendpoint = "${url}"\ntags = [\n1,\n]`,
+  ],
+])("reads a contexts.toml with %s", async (_, toml) => {
+  const { broker } = await world();
+  const environment = { DANUBE_CONFIG_DIR: folderWith({ "contexts.toml": toml(broker.adminUrl) }) };
+  const { code, stderr } = await run(["produce", "/default/t", "-m", "a", "-r", "--context", "dev"], "", environment);
+  expect([code, broker.messages("/default/t").length], stderr).toEqual([0, 1]);
 });

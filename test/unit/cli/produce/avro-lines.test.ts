@@ -4,7 +4,7 @@ import { avroOfJson } from "../../../../src/cli/produce/avro-lines.ts";
 /** What is sent for a line, in Avro's JSON encoding. */
 function sent(definition: unknown, json: unknown): unknown {
   const { schema, fromJson } = avroOfJson("s", { schema: JSON.stringify(definition), encoding: "json" });
-  return JSON.parse(new TextDecoder().decode(schema.encode(fromJson(json))));
+  return JSON.parse(new TextDecoder().decode(schema.encode(fromJson(JSON.stringify(json), "any"))));
 }
 
 const record = (...fields: [name: string, type: unknown, initial?: unknown][]) => ({
@@ -64,7 +64,7 @@ describe("what does not fit is rejected, and the place named", () => {
     [record(["a", ["null", "string"]]), { a: 5 }, "a is number"],
     [record(["a", ["null", "string"]]), { a: { string: 5 } }, "a is number"],
     [record(["a", "bytes"]), { a: "€" }, "a is string"],
-    [record(["a", "long"]), { a: 2 ** 60 }, "a is another kind of number"],
+    [record(["a", "long"]), { a: 1e21 }, "a is another kind of number"],
     [record(["a", "int"]), null, "the value is null"],
     [record(["a", "int"]), [1], "the value is an array"],
     [{ type: "array", items: "int" }, { 0: 1 }, "the value is"],

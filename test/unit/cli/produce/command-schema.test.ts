@@ -105,7 +105,7 @@ describe("--schema", () => {
     const { code, stderr } = await produce(topic, ["--schema", `int64:${newSubject()}`, "--keep-going"], lines);
     expect(code).toBe(1);
     expect(stderr.match(/^danube: line \d+: SCHEMA_REJECTED: .*\(not-sent\)$/gm)).toHaveLength(3);
-    expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*"two" is no whole number/m);
+    expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*expected an integer/m);
     expect(broker.messages(topic).map(({ payload }) => [...payload].at(-1))).toEqual([1, 0xfd]);
   });
 

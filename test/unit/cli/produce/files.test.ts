@@ -348,7 +348,7 @@ describe("what danube consume --json wrote", () => {
   });
 
   test.each([
-    ["no JSON", "it is no message of danube consume --json: Unexpected"],
+    ["no JSON", "it is no message of danube consume --json: invalid JSON"],
     ["{}", "it has no payload"],
     ["null", "it has no payload"],
     ['{"key":5,"payload":"x"}', "its key is no text"],

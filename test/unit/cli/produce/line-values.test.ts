@@ -36,7 +36,7 @@ describe("wholeNumberIn", () => {
   });
 
   test.each(["", " ", "x", "1.0", "1e3", "0x10", "1 2", "--1", "7n", "1_000", "١"])("%j is none", (text) => {
-    expect(() => wholeNumberIn(bytes(text))).toThrow(`${JSON.stringify(text.trim())} is no whole number`);
+    expect(() => wholeNumberIn(bytes(text))).toThrow(/^expected an integer, such as -12$/);
   });
 });
 
@@ -65,12 +65,12 @@ describe("numberIn", () => {
   test.each(["", " ", ".", "x", "0x10", "1,5", "1 2", "e5", "1e", "infinit", "info", "nano", "--1", "1n", "toString"])(
     "%j is none",
     (text) => {
-      expect(() => numberIn(bytes(text))).toThrow(`${JSON.stringify(text.trim())} is no number`);
+      expect(() => numberIn(bytes(text))).toThrow(/^expected a number, such as -12.5$/);
     },
   );
 
   test("what is too large is not taken for infinite", () => {
-    expect(() => numberIn(bytes("-1e999"))).toThrow('"-1e999" is too large');
+    expect(() => numberIn(bytes("-1e999"))).toThrow("too large for 64 bits");
   });
 
   test("a long line is not told in full", () => {

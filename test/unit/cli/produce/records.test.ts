@@ -58,7 +58,7 @@ test.each(["json", "avro", "protobuf"])("tables with a header each become %s", a
 });
 
 test.each([
-  ["id;total\n1;1,250", "#/total"],
+  ["id;total\n1;1,250", 'column "total": the comma may be a decimal or a thousands separator'],
   ["id,total\n1,12,5", "column 3 has no name"],
   ["id,total\n1", "it has 1 columns"],
   ["id,id\n1,2", "twice"],

@@ -98,6 +98,9 @@ const edition = (text: string, options = "") =>
 const twins = (type: string) =>
   `${message(`${type} a = 1;`)} message A { message S { string x = 1; } } message B { message S { int32 x = 1; } } message C { enum S { Z = 0; } }`;
 
+const entries = (key: string, value: string) =>
+  message(`message Entry { ${key} key = 1; ${value} value = 2; } repeated Entry a = 1;`);
+
 test.each<[string, string, string, boolean]>([
   [
     "two oneofs become one",
@@ -114,6 +117,11 @@ test.each<[string, string, string, boolean]>([
   ["a oneof is taken apart", message("bool a = 1; bool b = 2;"), message("oneof x { bool a = 1; bool b = 2; }"), true],
   ["a message of the same short name", twins("B.S"), twins("A.S"), false],
   ["an enum of the same short name", twins("C.S"), twins("A.S"), false],
+  ["a map becomes a list of its entries", entries("string", "int32"), message("map<string, int32> a = 1;"), true],
+  ["a list of entries becomes a map", message("map<string, int64> a = 1;"), entries("string", "int32"), true],
+  ["a map becomes a list with other keys", entries("int32", "int32"), message("map<string, int32> a = 1;"), false],
+  ["a map becomes a list with other values", entries("string", "string"), message("map<string, int32> a = 1;"), false],
+  ["a map becomes a list of its values", message("repeated int32 a = 1;"), message("map<string, int32> a = 1;"), false],
   ["one becomes a list", message("repeated string a = 1;"), message("string a = 1;"), true],
   ["required", edition("bool a = 1 [features.field_presence = LEGACY_REQUIRED];"), edition("bool a = 1;"), false],
   ["delimited", edition("Line a = 1 [features.message_encoding = DELIMITED];"), edition("Line a = 1;"), false],

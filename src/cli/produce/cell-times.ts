@@ -1,0 +1,64 @@
+// Dates and times as spreadsheets and databases export them.
+
+/** ISO 8601, also with a space for its T, and with the zones of PostgreSQL (+02), Oracle (+0200) and BigQuery (UTC). */
+const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d{1,9}))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
+
+/** Whether a column type is a date or a timestamp. */
+export function isTimeType(type: string): boolean {
+  return type === "date" || type.includes("timestamp");
+}
+
+/** A cell as JSON for a field of a time type. Throws if it is not one, or is ambiguous. */
+export function timeOf(text: string, type: string): string {
+  const isLocal = type.startsWith("local");
+  const example = type === "date" ? "2026-07-01" : `2026-07-01T10:00:00${isLocal ? "" : "Z"}`;
+  const rejected = (problem: string) => new Error(`${problem}; expected ISO 8601, such as ${example}`);
+  const perSecond = unitsPerSecond[type.replace(/^.*-/, "")];
+  if (perSecond !== undefined && /^-?\d{1,19}$/.test(text)) {
+    if (looksLikeOtherUnit(Number(text), perSecond)) {
+      throw rejected(`as ${type} the number is a time in 1970, so it is probably in another unit`);
+    }
+    return String(BigInt(text));
+  }
+
+  const [, day, minutes, seconds = ":00", fraction = "", zone] = form.exec(text) ?? [];
+  if (day === undefined) {
+    throw rejected(whyNoTime(text));
+  }
+  if (new Date(day).toJSON()?.startsWith(day) !== true) {
+    throw rejected("there is no such day");
+  }
+  if (type === "date") {
+    if (zone !== undefined || /[1-9]/.test(`${minutes}${seconds}${fraction}`)) {
+      throw rejected("the time of day would be lost");
+    }
+    return `"${day}"`;
+  }
+  if (isLocal === (zone !== undefined)) {
+    throw rejected(isLocal ? "the time zone would be lost" : "the time has no time zone");
+  }
+  return `"${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${isoZone(zone)}"`;
+}
+
+const unitsPerSecond: Readonly<Record<string, number>> = { millis: 1e3, micros: 1e6, nanos: 1e9 };
+
+/** Whether a count is a recent time in a coarser unit, or a spreadsheet's number of days since 1900. */
+function looksLikeOtherUnit(count: number, perSecond: number): boolean {
+  const isRecentIn = (unit: number) => unit < perSecond && count >= 1e9 * unit && count < 4e9 * unit;
+  return [1, 1e3, 1e6].some(isRecentIn) || (count >= 36_526 && count < 73_051);
+}
+
+function whyNoTime(text: string): string {
+  if (/^\d\d?[/.-]\d\d?[/.-]\d{2,4}\b/.test(text)) {
+    return "the order of day and month is ambiguous";
+  }
+  // Spreadsheets count days from 1900, and Avro from 1970.
+  return /^[\d.,]+$/.test(text) ? "a number is ambiguous as a time" : "not a date or time";
+}
+
+function isoZone(zone: string | undefined): string {
+  if (zone === undefined) {
+    return "";
+  }
+  return /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : "00"}` : "Z";
+}

@@ -1,0 +1,73 @@
+import { type DescField, type DescMessage, type Registry, ScalarType } from "@bufbuild/protobuf";
+import { isWrapperDesc } from "@bufbuild/protobuf/wkt";
+import { isPlain } from "../lib/cross-realm.ts";
+import { LongNumber } from "../schema/long-numbers.ts";
+
+const { INT64, UINT64, SINT64, FIXED64, SFIXED64, FLOAT, DOUBLE, BOOL, STRING, BYTES } = ScalarType;
+const longTypes: readonly (ScalarType | undefined)[] = [INT64, UINT64, SINT64, FIXED64, SFIXED64];
+
+/** What a scalar is in JSON. */
+export function jsonTypeOf(scalar: ScalarType): "boolean" | "string" | "number" | "integer" {
+  if (scalar === STRING || scalar === BYTES) {
+    return "string";
+  }
+  return scalar === BOOL ? "boolean" : scalar === FLOAT || scalar === DOUBLE ? "number" : "integer";
+}
+
+/**
+ * The result of `parseExact` as protobuf-es takes it: 64-bit integers as strings. Throws for one that has lost digits.
+ * `message` is `undefined` for JSON without a type, as in a `Struct`.
+ */
+export function withExactIntegers(message: DescMessage | undefined, json: unknown, registry: Registry): unknown {
+  function ofMessage(type: DescMessage | undefined, value: unknown): unknown {
+    if (type && isWrapperDesc(type)) {
+      return ofField(type.fields[0], value);
+    }
+    if (!isPlain(value)) {
+      return Array.isArray(value) ? value.map((item) => ofMessage(undefined, item)) : ofScalar(undefined, value);
+    }
+    const packed = type?.typeName === "google.protobuf.Any" && String(value["@type"]).replace(/^.*\//, "");
+    const fields = (packed ? registry.getMessage(packed) : type)?.fields ?? [];
+    return mapValues(value, (inner, name) => {
+      const field = fields.find((one) => one.name === name || one.jsonName === name);
+      return field && !isJsonType(field.parent) ? ofField(field, inner) : ofMessage(undefined, inner);
+    });
+  }
+
+  function ofField(field: DescField, value: unknown): unknown {
+    const single = (item: unknown) =>
+      field.scalar === undefined || isPlain(item) ? ofMessage(field.message, item) : ofScalar(field, item);
+    if (field.fieldKind === "list" && Array.isArray(value)) {
+      return value.map(single);
+    }
+    return field.fieldKind === "map" && isPlain(value) ? mapValues(value, single) : single(value);
+  }
+
+  return ofMessage(message, json);
+}
+
+/** Types whose JSON is any JSON, whatever their fields are called. */
+function isJsonType({ typeName }: DescMessage): boolean {
+  return typeName === "google.protobuf.Struct" || typeName === "google.protobuf.Value";
+}
+
+function ofScalar(field: DescField | undefined, value: unknown): unknown {
+  if (typeof value === "bigint") {
+    // Also for a string or a Struct, where a double would lose digits.
+    return String(value);
+  }
+  const number = value instanceof LongNumber ? Number(value.text) : value;
+  if (
+    field &&
+    longTypes.includes(field.scalar) &&
+    typeof number === "number" &&
+    Math.abs(number) > Number.MAX_SAFE_INTEGER
+  ) {
+    throw new Error(`${field.name} has a fraction or an exponent, and may be rounded; write all digits of the integer`);
+  }
+  return number;
+}
+
+function mapValues(object: object, change: (value: unknown, name: string) => unknown): object {
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value, name)]));
+}

@@ -1,0 +1,84 @@
+import { expect, test } from "vitest";
+import { avro } from "../../../src/entries/avro.ts";
+import type { Compatibility } from "../../../src/entries/main.ts";
+import { run } from "../support/command.ts";
+import { world } from "../support/world.ts";
+
+const topic = "/default/users";
+const definitionOf = (version: number, hasDefaults: boolean) => ({
+  type: "record",
+  name: "User",
+  fields: Array.from({ length: version }, (_, i) => ({
+    name: `f${i}`,
+    type: "int",
+    ...(hasDefaults && { default: 0 }),
+  })),
+});
+
+/** The output of `consume --json` for a subject with three versions, and messages of these. */
+async function dump(versions: number[], mode: Compatibility = "backward"): Promise<string> {
+  const { broker, danube } = await world();
+  const producers = [];
+  for (const version of [1, 2, 3]) {
+    const schema = avro("users", {
+      schema: definitionOf(version, mode === "backward"),
+      encoding: "datum",
+      register: "evolve",
+    });
+    producers.push(await danube.createProducer({ topic, name: `v${version}`, dispatch: "reliable", schema }));
+    await danube.schemas.setCompatibility("users", mode);
+  }
+  for (const version of versions) {
+    await producers[version - 1]?.send({ f0: 1, f1: 2, f2: 3 });
+  }
+  const args = ["consume", topic, "--from", "beginning", "--count", `${versions.length}`, "--json"];
+  return (await run([...args, "-b", broker.adminUrl])).stdout;
+}
+
+async function restore(lines: string, ...args: string[]) {
+  const { broker, danube } = await world();
+  await broker.createTopic(topic);
+  const { code, stderr } = await run(["produce", topic, "--json", "-r", "-q", "-b", broker.adminUrl, ...args], lines);
+  const { definition, compatibility } = await danube.schemas.latest("users");
+  const versions = broker.messages(topic).map(({ schemaVersion }) => schemaVersion);
+  return { code, stderr, latest: JSON.parse(definition).fields.length, compatibility, versions };
+}
+
+/** As commit 1631781 wrote them. */
+function withoutHistory(lines: string): string {
+  const parsed = lines
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  return parsed
+    .map(({ schema: { earlier: _, compatibility: __, ...schema }, ...rest }) => JSON.stringify({ ...rest, schema }))
+    .join("\n");
+}
+
+test.each<[number[], Compatibility]>([
+  [[3, 1, 2, 3], "backward"],
+  [[2, 3, 1], "forward"],
+])("a copy of the versions %j keeps their order, and the mode %s", async (versions, compatibility) => {
+  const expected = { code: 0, stderr: "", latest: 3, compatibility, versions };
+  expect(await restore(await dump(versions, compatibility))).toEqual(expected);
+});
+
+test("with --order none, messages of all versions arrive", async () => {
+  const { code, versions } = await restore(await dump([3, 1, 3, 1, 2, 1]), "--order", "none");
+  expect([code, versions.toSorted()]).toEqual([0, [1, 1, 1, 2, 3, 3]]);
+});
+
+test("a dump without the history is copied, with a warning that the latest version may be older", async () => {
+  expect(await restore(withoutHistory(await dump([2, 1, 2])))).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("version 2 is now the latest of users, but may be older than version 1"),
+    versions: [1, 2, 1],
+  });
+});
+
+test("an incompatible version names the command that sets the mode", async () => {
+  expect(await restore(withoutHistory(await dump([1, 2], "forward")))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("schema compatibility users none"),
+  });
+});

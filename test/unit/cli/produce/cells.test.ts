@@ -1,0 +1,151 @@
+import { describe, expect, test } from "vitest";
+import { avroOfJson } from "../../../../src/cli/produce/avro-lines.ts";
+import type { Table } from "../../../../src/cli/produce/columns.ts";
+import { messagesOf } from "../../../../src/cli/produce/messages.ts";
+import { recordObjects } from "../../../../src/cli/produce/record-objects.ts";
+
+/** The records of a CSV file with a header. */
+async function read(text: string, fromLine = 1): Promise<{ records: Uint8Array[]; table: Table }> {
+  async function* chunks() {
+    yield Buffer.from(text);
+  }
+  const table: Table = { hasHeader: true, wantsNames: true };
+  const reading = { format: "csv", header: true, skipLines: 0, fromLine, isData: true, table, maxBytes: 1e6, say() {} };
+  const input = { name: "a.csv", chunks: chunks(), size: undefined };
+  const records: Uint8Array[] = [];
+  for await (const group of messagesOf(input, reading as never, { skipped: 0, sent: 0 })) {
+    records.push(...group.map(({ data }) => Uint8Array.from(data)));
+  }
+  return { records, table };
+}
+
+/** The JSON of each cell of a column of that type, or its error. */
+async function convert(type: string, cells: readonly string[], fromLine?: number): Promise<string[]> {
+  const { records, table } = await read(["n;x", ...cells.map((cell) => `${cell};`)].join("\n"), fromLine);
+  const objectOf = recordObjects(table, (name) => [name === "n" ? type : "null"]);
+  return records.map((record) => {
+    try {
+      return Buffer.from(objectOf(record)).toString().slice('{"n":'.length, -',"x":null}'.length);
+    } catch (error) {
+      return (error as Error).message;
+    }
+  });
+}
+
+const error = (problem: string) => expect.stringMatching(new RegExp(`^column "n": .*${problem}`));
+
+describe("numbers", () => {
+  test.each<[string[], unknown[]]>([
+    [
+      ["12.5", "-.5", "+007", "1e3", "−2"],
+      ["12.5", "-0.5", "7", "1e3", "-2"],
+    ],
+    [
+      ["1,250.00", "1,250", "1.250", "1,250,000"],
+      ["1250.00", "1250", "1.250", "1250000"],
+    ],
+    [
+      ["12,5", "1.250", "1,250", "1.250,75", "1 250,5"],
+      ["12.5", "1250", "1.250", "1250.75", "1250.5"],
+    ],
+    [
+      ["1'250.50", "1\u202f250"],
+      ["1250.50", "1250"],
+    ],
+    [
+      ["0,125", "1,5E+03"],
+      ["0.125", "1.5e+03"],
+    ],
+    [
+      ["1.250", "1,250", "12,5"],
+      ["1.250", error("decimal or a thousands"), error("such as 1.250 were read with a decimal point")],
+    ],
+    [["1,250"], [error("decimal or a thousands separator")]],
+    [
+      ["12,5", "12.5"],
+      ["12.5", error("has a decimal point, but the file has shown a decimal comma")],
+    ],
+    [
+      ["12.5", "12,5"],
+      ["12.5", error("has a decimal comma, but the file has shown a decimal point")],
+    ],
+  ])("%j follow one convention", async (cells, expected) => {
+    expect(await convert("number", cells)).toEqual(expected);
+  });
+
+  test("a run that resumes knows the convention of the lines that it skips", async () => {
+    expect(await convert("number", ["12,5", "1.250"], 3)).toEqual(["1250"]);
+  });
+
+  test.each(["N/A", "NULL", "-", "$5", "5%", "(5)", "5-", "0x10", "1,25,000", "#VALUE!"])(
+    "%s is not a number",
+    async (cell) => {
+      for (const type of ["number", "integer", "decimal"]) {
+        expect(await convert(type, [cell])).toEqual([error("expected an? \\w+ such as 1250")]);
+      }
+    },
+  );
+
+  test.each(["1.23457E+11", "1.2345678901234568e+18", "1,23457E+18"])("%s was rounded", async (cell) => {
+    expect(await convert("integer", [cell])).toEqual([error("was rounded")]);
+    expect(await convert("decimal", [cell])).toEqual([error("was rounded")]);
+    expect(Number(await convert("number", [cell]))).toBe(Number(cell.replace(",", ".")));
+  });
+});
+
+test.each<[string, string, unknown]>([
+  ["timestamp-millis", "2026-07-01 10:00:00+02", '"2026-07-01T10:00:00+02:00"'],
+  ["timestamp-micros", "2026-07-01 10:00:00.123456 UTC", '"2026-07-01T10:00:00.123456Z"'],
+  ["timestamp", "2026-07-01 10:00 -0530", '"2026-07-01T10:00:00-05:30"'],
+  ["timestamp-millis", "1782900000000", "1782900000000"],
+  ["local-timestamp-millis", "2026-07-01 10:00:00", '"2026-07-01T10:00:00"'],
+  ["date", "2026-07-01 00:00:00", '"2026-07-01"'],
+  ["timestamp-millis", "2026-07-01 10:00:00", error("no time zone; expected ISO 8601")],
+  ["local-timestamp-millis", "2026-07-01T10:00:00Z", error("time zone would be lost")],
+  ["timestamp-millis", "1782900000", error("another unit")],
+  ["timestamp-micros", "1782900000000", error("another unit")],
+  ["timestamp-millis", "46204", error("another unit")],
+  ["timestamp", "2026-02-30T10:00:00Z", error("no such day")],
+  ["date", "46204", error("a number is ambiguous")],
+  ["date", "01/07/2026", error("day and month is ambiguous")],
+  ["date", "2026-07-01 10:00:00", error("time of day would be lost")],
+])("%s: %s", async (type, cell, expected) => {
+  expect(await convert(type, [cell])).toEqual([expected]);
+});
+
+describe("an Avro decimal in JSON", () => {
+  const schema = JSON.stringify({ type: "bytes", logicalType: "decimal", precision: 20, scale: 2 });
+  const { schema: codec, fromJson } = avroOfJson("s", { schema, encoding: "plain-json" });
+  const sent = (text: string, origin: "any" | "dump" = "any") =>
+    JSON.parse(Buffer.from(codec.encode(fromJson(text, origin))).toString());
+
+  test.each([
+    ["123456789012345678.91", "123456789012345678.91"],
+    ['"12.3"', "12.30"],
+    ['"\\u0004Î"', "12.30"],
+  ])("%s is exact", (text, expected) => {
+    expect(sent(text)).toBe(expected);
+  });
+
+  test.each(["N/A", "NULL", "$5", "12,5", "12.345", "1,250.00", "", "more than twenty digits"])(
+    "%j is rejected",
+    (text) => {
+      expect(() => sent(JSON.stringify(text))).toThrow("no more than 2 digits after the point");
+    },
+  );
+
+  test("is always bytes in a dump", () => {
+    expect(sent('"$5"', "dump")).toBe("92.69");
+  });
+});
+
+test.each([
+  ["id;name;text", '1;Ada;"Hello,\nit is late.\nRegards,\nAda"'],
+  ["id,level,trace", '1,error,"IOException\n\tat a\n\tat b"'],
+  ["id,user,query", '1,ada,"begin;\nselect ""a"";\ncommit;"'],
+  ["id|note", '1|"a, b\nc, d\ne, f"'],
+  ["id;note", `1;"${"a,b\n".repeat(50)}"`],
+])("text in quotes does not decide the separator of %s", async (header, record) => {
+  const { records } = await read([header, ...Array(10).fill(record)].join("\r\n"));
+  expect(records.map((one) => Buffer.from(one).toString())).toEqual(Array(10).fill(record));
+});
