@@ -1,0 +1,18 @@
+// Runs the inputs of one target, in a thread that can be ended and has a heap limit of its own.
+import { parentPort, workerData } from "node:worker_threads";
+import { seeded } from "../unit/support/random.ts";
+import type { FuzzJob, FuzzResult } from "./fuzz.ts";
+import { type Target, targets } from "./targets.ts";
+
+const { target, first, inputs, seconds, current } = workerData as FuzzJob & { current: Uint32Array };
+const run = targets[target] as Target;
+const end = performance.now() + seconds * 1_000;
+const result: FuzzResult = { inputs: 0, accepted: 0, slowestMs: 0 };
+
+for (let start = performance.now(); result.inputs < inputs && start < end; start = performance.now()) {
+  const seed = first + result.inputs++;
+  Atomics.store(current, 0, seed);
+  result.accepted += Number(await run(seeded(seed)));
+  result.slowestMs = Math.max(result.slowestMs, Math.round(performance.now() - start));
+}
+parentPort?.postMessage(result);
