@@ -76,9 +76,8 @@ const contractRuns: Run[] = [
   ...onEachRuntime({ generation: "0.15", brokers: 1 }),
   ...onEachRuntime({ generation: "0.15", brokers: 3, transport: "node" }),
   ...onEachRuntime({ generation: "0.19", brokers: 3 }),
-  ...onEachRuntime({ generation: "0.4", brokers: 3 }),
-  // The runtime affects the transport, not the protocol: the versions in between run on Node unless requested.
-  ...(["0.17", "0.7", "0.6", "0.5"] as const).flatMap((generation) =>
+  // The runtime affects the transport, not the protocol: the other versions run on Node unless requested.
+  ...(["0.17", "0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
     runtimes.map(
       (runtime): Run => ({
         run: { runtime, generation, brokers: generation === "0.17" ? 1 : 3 },
@@ -139,7 +138,10 @@ export const suites: Readonly<Record<string, Suite>> = {
       ...onEachRuntime({ ...cluster, proxy: "envoy" }),
       { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
       ...onEachRuntime(overGrpcWeb),
-      ...onEachRuntime({ generation: "0.15", brokers: 1, proxy: "nghttpx" }),
+      // Our own HTTP/2 talks to nghttpx, and Envoy covers each runtime's sockets.
+      ...onNodeByDefault.map(
+        ({ run, ...rest }): Run => ({ run: { ...run, generation: "0.15", brokers: 1, proxy: "nghttpx" }, ...rest }),
+      ),
     ],
   },
   browser: { stage: 3, test: { include: ["test/browser/*.test.ts"] }, runs: once },

@@ -64,7 +64,7 @@ test.concurrent.each([
 );
 
 test.concurrent("a dead letter tells why the message failed last", async () => {
-  await using world = await start("event_stream", { redeliveryMs: 60 });
+  await using world = await start("event_stream", { redeliveryMs: 2_000 });
   const { broker, consumer } = world;
   const stream = consumer.receive();
   await broker.publish(topic, "late");
@@ -112,7 +112,7 @@ test.concurrent("nor does a message get lost whose dead letters cannot have thei
 });
 
 test.concurrent("audit_log: the subscription stops at a message that fails, after eleven deliveries", async () => {
-  await using world = await start("audit_log", { redeliveryMs: 60 });
+  await using world = await start("audit_log");
   const { broker, consumer } = world;
   const stream = await refuse(broker, consumer, 11);
   await broker.publish(topic, "next");
