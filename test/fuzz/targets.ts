@@ -151,6 +151,9 @@ const grpcWeb: Target = (random) => {
   return expected !== "rejected";
 };
 
+/** By default the CLI stops at the first. */
+const maxProblems = 100;
+
 /** The records of a file as the CLI reads them. `undefined` is one that it rejects. */
 async function recordsOf(
   chunks: Uint8Array[],
@@ -174,6 +177,7 @@ async function recordsOf(
     say() {},
   };
   const records: (Buffer | undefined)[] = [];
+  let problems = 0;
   try {
     for await (const group of messagesOf({ name: "file", chunks: stream(), size: undefined }, reading, {
       skipped: 0,
@@ -181,6 +185,9 @@ async function recordsOf(
     })) {
       for (const { data, problem } of group) {
         records.push(problem ? undefined : Buffer.from(data));
+        if (problem && ++problems === maxProblems) {
+          return records;
+        }
       }
     }
   } catch (error) {

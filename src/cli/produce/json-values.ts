@@ -31,8 +31,12 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
   // Whether the value is too long, and told so.
   let passing = false;
   let found: Line[] = [];
+  let hasFailed = false;
 
-  const fail = (problem: Error) => found.push({ data: new Uint8Array(), number: ++count, end: "\n", problem });
+  const fail = (problem: Error) => {
+    found.push({ data: new Uint8Array(), number: ++count, end: "\n", problem });
+    hasFailed = true;
+  };
   const add = (byte: number) => {
     if (size === value.length) {
       value = Buffer.concat([value], value.length * 2);
@@ -99,6 +103,12 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
   for await (const chunk of chunks) {
     for (const byte of chunk) {
       read(byte);
+      // The caller may stop at the first error, and a chunk can have one for each byte.
+      if (hasFailed) {
+        yield found;
+        found = [];
+        hasFailed = false;
+      }
     }
     yield found;
     found = [];
