@@ -28,7 +28,7 @@ export interface Stall {
 
 /**
  * Something that needs your attention, although the call continues. A client raises each warning once. Only these come
- * back: an outage or a stall, each time that it begins, and the number of dead letters, once a minute.
+ * back: an outage or a stall, each time that it begins; the number of dead letters, once a minute; and those about one job or task.
  */
 export interface WarningEvent {
   /** The kind of event. */
@@ -58,6 +58,11 @@ export interface WarningEvent {
     | "MESSAGES_DROPPED"
     | "MESSAGES_EXPIRED"
     | "CHECKPOINT_NOT_KEPT"
+    | "ATTRIBUTES_FORWARDED"
+    | "REQUEST_DROPPED"
+    | "REPLIES_BEHIND"
+    | "CANCEL_UNCONFIRMED"
+    | "JOB_EXPIRED"
     | "SUBSCRIPTION_BEHIND"
     | "SUBSCRIPTION_MISSING"
     | "SUBSCRIPTION_LEFT"
@@ -258,6 +263,9 @@ const kept = 100;
 const recurring: ReadonlySet<WarningEvent["code"]> = new Set([
   "NO_BROKER_ANSWERS",
   "DEAD_LETTERED",
+  "CHECKPOINT_NOT_KEPT",
+  "CANCEL_UNCONFIRMED",
+  "JOB_EXPIRED",
   "SEND_STALLED",
   "SEND_QUEUE_GROWING",
   "RUN_FAILED",

@@ -164,7 +164,7 @@ export interface AdminSubscriptions {
    */
   seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
   /**
-   * Publishes the messages in the subscription's dead-letter topic to `topic` again, for all its subscriptions. They also stay where they are: pass
+   * Publishes the messages in the subscription's dead-letter topic to `topic` again, for all its subscriptions, with their keys and schemas. They also stay where they are: pass
    * `next` as `from` the next time. From Danube 0.17 on.
    */
   replayDeadLetters(topic: string, subscription: string, options?: ReplayOptions): Promise<ReplayResult[]>;

@@ -7,13 +7,14 @@ import { checkInteger, checkNonEmptyString, checkOptions } from "../lib/check.ts
 import { readStored, storedRangeOf } from "../protocol/stored-log.ts";
 import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 import { hasConsumers, recordOf, toDiagnosis } from "../protocol/topic-admin.ts";
-import type { AdminSubscriptions, AdminTopics, PeekedMessage, ReplayResult } from "./admin.ts";
+import type { AdminSubscriptions, AdminTopics, PeekedMessage } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { type OwnedPart, ownedParts } from "./owners.ts";
+import { replay } from "./replay.ts";
 import { checkPosition, offsetOfPartitions, publishTimeOf, seek } from "./seek.ts";
 
-const { getSubscriptionFailurePolicy, replayDlq } = TopicAdmin.method;
+const { getSubscriptionFailurePolicy } = TopicAdmin.method;
 /** Messages in one call, at most. */
 const pageSize = 100;
 
@@ -131,30 +132,6 @@ export function createSubscriptionMoves(
     return failurePolicy.deadLetterTopic;
   }
 
-  async function replay(
-    topic: string,
-    subscription: string,
-    { topic: dlqTopic, ask, url }: OwnedPart,
-    from: number,
-    limit: number,
-  ): Promise<ReplayResult> {
-    // Messages that fail again are added meanwhile.
-    const { first, end } = await storedRangeOf(ask, dlqTopic);
-    const result = { topic, replayed: 0, next: Math.max(from, first) };
-    while (result.next < end && result.replayed < limit) {
-      const maxMessages = Math.min(pageSize, limit - result.replayed, end - result.next);
-      const request = { topic, subscription, dlqTopic, maxMessages, startOffset: BigInt(result.next) };
-      const about = `${dlqTopic} from offset ${result.next}`;
-      const { replayedCount, lastReplayedOffset } = await calls.call(replayDlq, request, about, url);
-      if (replayedCount === 0) {
-        throw new DanubeError("UNAVAILABLE", `the broker could not read ${about}`);
-      }
-      result.replayed += replayedCount;
-      result.next = Number(lastReplayedOffset) + 1;
-    }
-    return result;
-  }
-
   return {
     async explain(topic, subscription) {
       checkNonEmptyString("subscription", subscription);
@@ -186,7 +163,7 @@ export function createSubscriptionMoves(
         const words = `${sources[0]} has the dead letters of all partitions, and brokers would send all of them to each`;
         throw new DanubeError("TOPIC_CONFLICT", `${words}: name one partition, or send them again by a producer`);
       }
-      const results = parts.map(async ({ topic }, i) => {
+      const results = parts.map(async (target, i) => {
         const [letters] = await logsOf(calls, sources[i] as string, from).catch((error) => {
           // Brokers create it for the first dead letter.
           if (has(error, "TOPIC_NOT_FOUND") && !deadLetterTopic) {
@@ -194,7 +171,8 @@ export function createSubscriptionMoves(
           }
           throw error;
         });
-        return letters ? replay(topic, subscription, letters, from, limit) : { topic, replayed: 0, next: from };
+        const request = { subscription, from, limit, isOfBrokers: deadLetterTopic === undefined };
+        return letters ? replay(calls, letters, target, request) : { topic: target.topic, replayed: 0, next: from };
       });
       return Promise.all(results);
     },

@@ -121,7 +121,7 @@ export function createClient(setup: ClientSetup): Client {
     createProducer,
     subscribe: consumers.subscribe,
     createRequester: requesters.create,
-    cancel: (cancelOptions) => build.cancel(context, cancelOptions),
+    cancel: (cancelOptions) => build.cancel(context, cancelOptions).then(requesters.cancel),
     schemas: build.createSchemas(context),
     ready,
     health: build.createHealth({ ready, status }, consumers, cluster.stalls),

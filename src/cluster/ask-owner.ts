@@ -2,7 +2,7 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { detailsOf, type ErrorDetails, withDetails } from "../lib/error-details.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Internal, NotFound } from "../wire/code.ts";
-import type { Ask } from "../wire/rpc.ts";
+import type { RpcMethod } from "../wire/rpc.ts";
 import { atOwner } from "./at-owner.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Target } from "./connection-pool.ts";
@@ -49,13 +49,15 @@ export function isUnavailableFeature(error: unknown): boolean {
   return isDanubeError(error) && ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"].includes(error.code);
 }
 
+export type TimedAsk = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
+
 /** Does `work` at the owner of a topic or partition, and again until it succeeds or its failure is final. Other brokers would answer by their own logs. */
 export function askOwner<T>(
   cluster: Cluster,
   feature: NewFeature,
   topic: string,
   signal: AbortSignal,
-  work: (ask: Ask, target: Target) => Promise<T>,
+  work: (ask: TimedAsk, target: Target) => Promise<T>,
 ): Promise<T> {
   let call = "TopicLookup";
   return atOwner(cluster, {
@@ -65,9 +67,9 @@ export function askOwner<T>(
       if (!assigned) {
         throw new CallFailure("refused", `no broker serves ${topic} at the moment`);
       }
-      const ask: Ask = (rpc, request) => {
+      const ask: TimedAsk = (rpc, request, timeoutMs = cluster.attemptTimeoutMs) => {
         call = rpc.name;
-        return cluster.brokers.unary(target, rpc, request, { timeoutMs: cluster.attemptTimeoutMs, signal });
+        return cluster.brokers.unary(target, rpc, request, { timeoutMs, signal });
       };
       return work(ask, target);
     },

@@ -18,7 +18,8 @@ export async function callHandler<T>(
   let stopTimer: (() => void) | undefined;
   const context: HandlerContext = {
     // A late checkpoint would overwrite those of the next attempt.
-    checkpoint: (value) => (timeout ? Promise.reject(tooLate(timeout)) : one.tasks.checkpoint(one.delivery, value)),
+    checkpoint: (value) =>
+      timeout ? Promise.reject(tooLate(timeout)) : one.tasks.checkpoint(one.delivery, one.controller.signal, value),
     get signal() {
       return one.controller.signal;
     },

@@ -1,5 +1,8 @@
+import { jsonable } from "../lib/bigint-json.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { attribute } from "../wire/attributes.ts";
+import { deadLetterAttribute as names, originalAttributes } from "../wire/attributes.ts";
+import { attributesOn } from "../wire/control-attributes.ts";
+import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "./delivery.ts";
 
 /** Where a dead letter comes from, and why. */
@@ -16,22 +19,12 @@ export interface DeadLetter {
   readonly attempts: number;
   /** What the last attempt failed with. */
   readonly reason?: string | undefined;
-  /** The attributes that the message had, for a program that sends it again. */
+  /** The attributes for a replay: those of the message, without its deadline. */
   readonly attributes: Readonly<Record<string, string>>;
+  /** The schema that the message was written with, for `danube.schemas.get`. Absent in dead letters that brokers write. */
+  readonly schema?: { readonly schemaId: bigint; readonly version: number } | undefined;
 }
 
-/** Brokers write the same attributes, where their own failure policy moves a message. */
-const names = {
-  topic: "x-original-topic",
-  subscription: "x-original-subscription",
-  offset: "x-original-topic-offset",
-  producerId: "x-original-producer-id",
-  attempts: "x-delivery-attempt",
-  reason: "x-failure-reason",
-} as const;
-
-/** All that a message may have more as a dead letter. */
-const added: readonly string[] = [...Object.values(names), "x-original-broker-addr", "x-poison-policy"];
 /** Enough to find the error by, in a message that may be as large as brokers allow. */
 const maxReasonLength = 1_000;
 
@@ -39,10 +32,9 @@ const maxReasonLength = 1_000;
 export function deadLetterAttributes(delivery: Delivery, subscription: string, error: unknown): Record<string, string> {
   const { message, attempts } = delivery;
   const { topicName = "", producerId = 0n } = message.msgId ?? {};
-  // With its deadline it would be skipped.
-  const { [attribute.deadline]: _, ...lasting } = message.attributes;
   return {
-    ...lasting,
+    ...attributesOn("deadLetter", message.attributes),
+    ...(message.schemaId !== undefined && { [names.schema]: `${message.schemaId}:${message.schemaVersion ?? 0}` }),
     [names.topic]: topicName,
     [names.subscription]: subscription,
     [names.offset]: String(offsetOf(message)),
@@ -54,7 +46,7 @@ export function deadLetterAttributes(delivery: Delivery, subscription: string, e
 }
 
 /** What the attributes say of a dead letter; `undefined` for other messages. */
-export function readDeadLetter(attributes: Readonly<Record<string, string>>): DeadLetter | undefined {
+export function readDeadLetter({ attributes, schemaId, schemaVersion = 0 }: DeliveredMessage): DeadLetter | undefined {
   const { [names.topic]: name, [names.subscription]: subscription, [names.reason]: reason } = attributes;
   if (name === undefined || subscription === undefined) {
     return undefined;
@@ -67,7 +59,8 @@ export function readDeadLetter(attributes: Readonly<Record<string, string>>): De
     subscription,
     attempts: numberIn(attributes[names.attempts]) ?? 1,
     reason,
-    attributes: Object.fromEntries(Object.entries(attributes).filter(([one]) => !added.includes(one))),
+    attributes: attributesOn("replay", originalAttributes(attributes)),
+    ...(schemaId !== undefined && { schema: jsonable({ schemaId, version: schemaVersion }) }),
   };
 }
 

@@ -1,5 +1,6 @@
 import { closedError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
 import { delay } from "../lib/sleep.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Producer } from "../producer/producer.ts";
@@ -15,7 +16,7 @@ import type { Subscribe } from "./subscription.ts";
 /** Takes care of messages that could not be handled, as the option `deadLetter` has it. */
 export interface DeadLetters<T> {
   /** Rejects where it could not. */
-  take(message: Message<T>, delivery: Delivery, error: unknown): unknown;
+  take(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown;
   close?(): Promise<void>;
 }
 
@@ -71,7 +72,7 @@ export function createDeadLetters<T>(
   }
 
   return {
-    async take(_, delivery, error) {
+    async take(_, delivery, error, signal) {
       if (isClosed) {
         throw closedError(`the subscription ${subscription}`);
       }
@@ -80,7 +81,8 @@ export function createDeadLetters<T>(
       const producer = producers.get(key) ?? createProducer(key, message);
       producers.set(key, producer);
       const attributes = deadLetterAttributes(delivery, subscription, error);
-      await (await producer).send(message.payload, { attributes, key: message.routingKey });
+      const { send } = await unlessAborted(producer, signal);
+      await send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal });
       stopCounting ??= delay(count, countEveryMs);
       if (++total === 1) {
         const words = `message ${publicId(delivery)} could not be handled (${errorText(error)}), and was sent to ${topic}`;

@@ -12,7 +12,6 @@ import { type InFlightListener, InFlightMessage } from "./in-flight-message.ts";
 import type { NackOptions } from "./message.ts";
 import { Reader } from "./reader.ts";
 import { ReceiveQueue } from "./receive-queue.ts";
-import { ReceivedMessage } from "./received-message.ts";
 import type { ReadOptions } from "./subscription.ts";
 import { skipExpired } from "./tasks/deadlines.ts";
 import type { Tasks } from "./tasks/tasks.ts";
@@ -28,7 +27,7 @@ export function retryDelayMs(attempt: number): number {
 /** The subscription, as its dispatcher sees it. */
 export interface DispatcherHost<T> {
   readonly events: EventLog;
-  readonly context: { readonly tasks: Tasks };
+  readonly tasks: Tasks;
   readonly options: { readonly topic: string; readonly ack: "auto" | "manual" };
   readonly deadLetters?: DeadLetters<T> | undefined;
   /** A reader begins; `isAgain`: after `stop()`. Throws where it must not. */
@@ -148,7 +147,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
 
   hand(delivery: Delivery): InFlightMessage<T> {
     delivery.attempts++;
-    const one = new InFlightMessage(delivery, this, this.host.context.tasks);
+    const one = new InFlightMessage(delivery, this, this.host.tasks);
     // As the ledger does with its map.
     if (delivery.place % 1_024 === 0) {
       this.inFlight = new Set(this.inFlight);
@@ -171,26 +170,42 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.host.events.emit({ ...kind, topic: delivery.source.topic, id, error });
   }
 
-  /** Tells its requester of the error, and gives the message to the dead letters, as it came. Resolves with whether it is over by that. */
-  async giveUp(one: InFlightMessage<T>, error: unknown): Promise<boolean> {
-    const { deadLetters, events } = this.host;
-    this.inFlight.add(one);
+  /**
+   * Reports the error to the message's requester, and passes the message to the dead letters. `"open"`: it is still to be handled.
+   * `"aborted"`: the same, because `stop()`, `close()` or another consumer has ended the attempt.
+   */
+  async giveUp(one: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
+    const { deadLetters, events, tasks } = this.host;
+    const { delivery } = one;
+    // A fresh copy of the message, with a signal of its own: `handlerTimeoutMs` may have aborted that of `one`.
+    const last = new InFlightMessage(delivery, this, tasks);
+    last.outcome = "failed";
+    const { signal } = last.controller;
+    this.inFlight.add(last);
     try {
-      const isAnswered = await one.tasks.replies.refuse(one.delivery, error);
+      const request = await tasks.replies.fail(delivery, signal, error);
+      signal.throwIfAborted();
       if (deadLetters) {
-        await callAs({ messages: [one] }, () => deadLetters.take(new ReceivedMessage(one), one.delivery, error));
-        this.tellFailed(one.delivery, error, "dead-lettered");
+        await callAs({ messages: [last] }, () => deadLetters.take(last.message, delivery, error, signal));
+        this.tellFailed(delivery, error, "dead-lettered");
         this.onAck(one, "deadLettered");
-      } else if (isAnswered) {
-        one.delivery.source.handled(one.delivery);
+      } else if (request) {
+        // Set aside, the requests of one caller would fill the window, and stop the service for all.
+        delivery.source.handled(delivery);
+        if (request === "unanswered") {
+          const problem = `request ${publicId(delivery)} failed, and its requester could not be notified (${errorText(error)})`;
+          events.warn("REQUEST_DROPPED", `${problem}; it was acknowledged: set "deadLetter" to keep such requests`);
+        }
       }
     } catch (reason) {
-      const words = `message ${publicId(one.delivery)} could not be handled, and could not be given to "deadLetter" either`;
-      events.warn("DEAD_LETTER_FAILED", `${words}: ${errorText(reason)}`);
+      if (!signal.aborted) {
+        const words = `message ${publicId(delivery)} could not be handled, and could not be given to "deadLetter" either`;
+        events.warn("DEAD_LETTER_FAILED", `${words}: ${errorText(reason)}`);
+      }
     }
-    this.inFlight.delete(one);
+    this.inFlight.delete(last);
     this.#look();
-    return one.delivery.isHandled;
+    return delivery.isHandled ? "settled" : signal.aborted ? "aborted" : "open";
   }
 
   onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
@@ -287,7 +302,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.#refusals.set(delivery, count);
     // Nothing is awaited without need: the next message must not overtake one without a delay.
     const isLastTry = this.host.deadLetters && count > defaultRetries && !delivery.isLost;
-    if (isLastTry && (await this.giveUp(one, new Error(reason)))) {
+    if (isLastTry && (await this.giveUp(one, new Error(reason))) === "settled") {
       return;
     }
     if (delayMs !== 0) {

@@ -1,5 +1,5 @@
-import { deduplicationAttribute, givenIdAttributeName } from "../producer/deduplication-id.ts";
 import { getsAll } from "../protocol/subscription-type.ts";
+import { attribute } from "../wire/attributes.ts";
 import type { Delivery, DeliverySource } from "./delivery.ts";
 import { HandledIds } from "./handled-ids.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
@@ -32,11 +32,11 @@ export class Duplicates {
   admit(delivery: Delivery): void {
     const { source, message } = delivery;
     // A program that sends the attributes on must not make another message a copy of this one.
-    if (deduplicationAttribute in message.attributes) {
-      delete message.attributes[deduplicationAttribute];
+    if (attribute.sentId in message.attributes) {
+      delete message.attributes[attribute.sentId];
     }
-    if (givenIdAttributeName in message.attributes) {
-      delete message.attributes[givenIdAttributeName];
+    if (attribute.givenId in message.attributes) {
+      delete message.attributes[attribute.givenId];
     }
     const id = this.isPaused ? undefined : this.#handled.keyOf(delivery);
     const claim = id && claims.get(id);

@@ -43,7 +43,10 @@ export interface Message<T = Uint8Array> {
   readonly deadLetter?: DeadLetter | undefined;
   /** What an earlier attempt has kept by `checkpoint()`, here or in another process. */
   readonly checkpoint?: Contents | undefined;
-  /** Answers a request, unless its time is over. Rejects as `send` does, and with `TOPIC_NOT_FOUND` where there is no reply topic. */
+  /**
+   * Answers a request. Resolves without a reply once the request's deadline has passed. Rejects as `send` does, with
+   * `TOPIC_NOT_FOUND` if there is no reply topic, and with `CANCELED` when the handler's `signal` aborts.
+   */
   readonly reply: <R>(payload: R, options?: ReplyOptions<R>) => Promise<void>;
   /**
    * The message is handled: the broker will not send it again. Loops and `run` do this by themselves, unless the subscription has

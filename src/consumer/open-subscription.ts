@@ -12,6 +12,7 @@ import { lockstepStream } from "../lib/lockstep-stream.ts";
 import { delay } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
+import { noteReceived } from "../producer/forwarded-attributes.ts";
 import type { Producers } from "../producer/producers.ts";
 import { prepare } from "../schema/encode.ts";
 import { messagesOfCaller } from "./caller-context.ts";
@@ -35,6 +36,7 @@ import { run } from "./run.ts";
 import type { StopSubscriptionOptions, Subscribe, Subscription, SubscriptionStatus } from "./subscription.ts";
 import type { CancelWatch } from "./tasks/cancel-watch.ts";
 import { forgetCheckpoint } from "./tasks/checkpoint.ts";
+import { noReplies } from "./tasks/replies.ts";
 import type { Tasks } from "./tasks/tasks.ts";
 import { TemporarySubscription } from "./temporary-subscription.ts";
 import { TopicConsumers } from "./topic-consumers.ts";
@@ -97,6 +99,11 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.deadLetters = createDeadLetters<T>(context, this.events, options);
     this.temporary = options.temporary ? new TemporarySubscription(context.cluster, options) : undefined;
     this.#writers = createWriterSchemas(context.cluster, options.schema);
+  }
+
+  get tasks(): Tasks {
+    const { tasks } = this.context;
+    return this.options.replies === false ? { ...tasks, replies: noReplies } : tasks;
   }
 
   /** Resolves when the streams of all partitions are open. */
@@ -195,6 +202,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
 
   onDelivery(delivery: Delivery): void {
     this.#arrived++;
+    noteReceived(delivery.message.attributes);
     this.#cancels ??= this.context.tasks.createCancelWatch();
     this.#cancels.add(delivery);
     if (this.#writers) {

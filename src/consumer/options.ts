@@ -76,6 +76,11 @@ export interface SubscribeOptions<T = Uint8Array> {
    */
   deadLetter?: string | ((message: Message<T>, error: unknown) => unknown) | undefined;
   /**
+   * Whether this subscription answers requests. With `false`, as for an audit log beside the service, `reply` sends nothing, and
+   * requesters never see its failures. Default `true`.
+   */
+  replies?: boolean | undefined;
+  /**
    * What `connectAdmin` gives, for a reliable topic: against what brokers up to 0.15.1 do wrong with subscriptions. A new one gets a time for
    * acknowledgements that suits long work. One that gets nothing more, though messages are published, is deleted and made anew, which the event
    * `"subscription-repaired"` tells; not a key-shared one. From Danube 0.17 on nothing is repaired.
@@ -118,6 +123,7 @@ export function resolveSubscribeOptions<T>(
     schema,
     ack = "auto",
     deadLetter,
+    replies = true,
     from = "next",
     temporary = false,
     admin,
@@ -136,6 +142,7 @@ export function resolveSubscribeOptions<T>(
     schema,
     ack,
     deadLetter,
+    replies,
     from,
     temporary,
     admin,
@@ -156,6 +163,7 @@ export function resolveSubscribeOptions<T>(
   checkPartitions(partitions);
   checkPosition("from", from);
   checkBoolean("temporary", temporary);
+  checkBoolean("replies", replies);
   if (deadLetter !== undefined && typeof deadLetter !== "function") {
     checkDeadLetter(deadLetter, topic);
   }

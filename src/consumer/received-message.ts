@@ -1,7 +1,7 @@
 import { toBase64 } from "../lib/base64.ts";
 import { checkInteger, checkOptions, checkString } from "../lib/check.ts";
 import { parseJson } from "../lib/json.ts";
-import { attribute } from "../wire/attributes.ts";
+import { attributesOn } from "../wire/control-attributes.ts";
 import { type DeadLetter, readDeadLetter } from "./dead-letter.ts";
 import type { DecodePayload } from "./decoding/payload-decoder.ts";
 import { type Delivery, offsetOf, publicId } from "./delivery.ts";
@@ -16,6 +16,7 @@ export interface Attempt<T> {
   /** Without it, the payload is the bytes. */
   readonly decode: DecodePayload<T> | undefined;
   readonly tasks: Tasks;
+  readonly controller: AbortController;
   onAck(): void;
   onNack(options: NackOptions): void;
 }
@@ -63,14 +64,13 @@ export class ReceivedMessage<T> implements Message<T> {
     this.producer = message.producerName;
     this.publishedAt = new Date(message.publishTime);
     this.attempt = delivery.attempts;
-    this.deadLetter = readDeadLetter(message.attributes);
+    this.deadLetter = readDeadLetter(message);
     this.bytes = message.payload.slice();
     const checkpoint = checkpointOf(delivery);
     if (checkpoint) {
       // A program that sends the attributes on must not give another message this checkpoint.
-      const { [attribute.checkpoint]: _, ...others } = this.attributes;
       this.checkpoint = checkpoint;
-      this.attributes = others;
+      this.attributes = attributesOn("forward", this.attributes);
     }
     try {
       this.payload = decode ? decode(this.id, message, this.bytes) : (this.bytes as T);
@@ -98,7 +98,9 @@ export class ReceivedMessage<T> implements Message<T> {
   }
 
   get reply(): Message["reply"] {
-    return (payload, options) => this.#inFlight.tasks.replies.send(this.#inFlight.delivery, payload, options);
+    const attempt = this.#inFlight;
+    return (payload, options) =>
+      attempt.tasks.replies.send(attempt.delivery, attempt.controller.signal, payload, options);
   }
 
   get ack(): () => void {

@@ -84,9 +84,14 @@ export async function run<T>(
         // The message is not at fault.
         break;
       }
-      const delayMs = delayOf(retries, error, attempt);
+      // Another attempt would repeat the work, and fail at the same reply.
+      const delayMs = !one.tasks.replies.isUnreachable(delivery) && delayOf(retries, error, attempt);
       if (delayMs === false) {
-        return (await dispatcher.giveUp(one, error)) ? void givenUp++ : putAside(delivery, error);
+        const outcome = await dispatcher.giveUp(one, error);
+        if (outcome === "aborted") {
+          break;
+        }
+        return outcome === "settled" ? void givenUp++ : putAside(delivery, error);
       }
       await sleep(nack?.delayMs ?? delayMs, over.signal);
     }

@@ -31,7 +31,10 @@ export interface HandlerContext {
    * consumer takes over the message, or when its task is cancelled.
    */
   readonly signal: AbortSignal;
-  /** Keeps up to 64 KiB of bytes, text or JSON for `message.checkpoint` of the next attempt. Rejects with `CANCELED` if the message is no longer this consumer's. */
+  /**
+   * Stores up to 64 KiB of bytes, text or JSON as `message.checkpoint` of the next attempt. If the broker cannot persist it, it is
+   * kept in this process, with a warning. Rejects with `CANCELED` if the message is no longer this consumer's, or `signal` aborts.
+   */
   readonly checkpoint: (value: unknown) => Promise<void>;
 }
 

@@ -1,23 +1,19 @@
-/** The attribute by which consumers recognize what a producer with `deduplicate` sends twice. */
-export const deduplicationAttribute = "x-deduplication-id";
+import { attribute } from "../wire/attributes.ts";
 
 /** The attribute of a message: its session, its number there, and when it was sent, by which another message with a copy of the attribute is told apart. */
 export function sentIdAttribute(session: string, sequence: number, publishTime: number): Record<string, string> {
-  return { [deduplicationAttribute]: `${session}-${sequence}-${publishTime}` };
+  return { [attribute.sentId]: `${session}-${sequence}-${publishTime}` };
 }
 
 /** `session-sequence` of a message that has the attribute, unless another client has copied it from another message. */
 export function readDeduplicationId(attributes: Record<string, string>, publishTime: number): string | undefined {
-  const match = attributes[deduplicationAttribute]?.match(/^([0-9a-f]{16}-\d{1,15})-(\d{1,15})$/);
+  const match = attributes[attribute.sentId]?.match(/^([0-9a-f]{16}-\d{1,15})-(\d{1,15})$/);
   return match && Number(match[2]) === publishTime ? match[1] : undefined;
 }
 
-/** The attribute for `SendOptions.deduplicationId`. Consumers that do not know it treat it like any other. */
-export const givenIdAttributeName = "x-application-deduplication-id";
-
 /** Binds the ID to its message, so that an application that forwards attributes does not make a duplicate of another one. */
 export function givenIdAttribute(id: string, topic: string, publishTime: number): Record<string, string> {
-  return { [givenIdAttributeName]: `${publishTime} ${topic} ${id}` };
+  return { [attribute.givenId]: `${publishTime} ${topic} ${id}` };
 }
 
 /** The `deduplicationId` that a message was sent with. `topic` has no partition suffix. */
@@ -26,7 +22,7 @@ export function readGivenId(
   topic: string,
   publishTime: number,
 ): string | undefined {
-  const value = attributes[givenIdAttributeName];
+  const value = attributes[attribute.givenId];
   if (value === undefined) {
     return undefined;
   }

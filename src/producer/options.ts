@@ -152,6 +152,12 @@ export interface SendOptions {
   /** Strings that consumers get with the payload. */
   attributes?: Readonly<Record<string, string>> | undefined;
   /**
+   * What happens to a deadline, reply address, correlation ID or task in `attributes`. Use `"drop"` to pass the attributes of a
+   * received message on to a new one, and `"keep"` to forward a request. Default: keep them, with the warning
+   * `ATTRIBUTES_FORWARDED` if they come from a received message.
+   */
+  controlAttributes?: "keep" | "drop" | undefined;
+  /**
    * The routing key. It decides the partition, and which messages the order `"key"` and KeyShared subscriptions keep
    * together.
    */
@@ -318,6 +324,7 @@ const maxDeduplicationIdLength = 256;
 
 const sendOptionNames: readonly (keyof SendOptions)[] = [
   "attributes",
+  "controlAttributes",
   "key",
   "signal",
   "timeoutMs",
@@ -330,7 +337,10 @@ const sendOptionNames: readonly (keyof SendOptions)[] = [
 /** `withTaskAttributes` validates `ttlMs`, `task` and `parent`. */
 export function checkSendOptions(options: SendOptions): void {
   checkOptions("the options of send()", options, sendOptionNames);
-  const { attributes, key, signal, timeoutMs, deduplicationId } = options;
+  const { attributes, controlAttributes, key, signal, timeoutMs, deduplicationId } = options;
+  if (controlAttributes !== undefined) {
+    checkOneOf("controlAttributes", controlAttributes, ["keep", "drop"]);
+  }
   if (attributes !== undefined) {
     // What is iterable (a Map, Headers, an array) would lose its entries in silence.
     if (typeof attributes !== "object" || attributes === null || Symbol.iterator in attributes) {

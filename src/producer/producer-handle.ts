@@ -4,6 +4,7 @@ import { syncResult } from "../lib/user-callbacks.ts";
 import type { Codec } from "../schema/encode.ts";
 import { encode } from "../schema/encode.ts";
 import { givenIdAttribute, sentIdAttribute } from "./deduplication-id.ts";
+import { givenAttributes } from "./forwarded-attributes.ts";
 import { encodeMessage, type MessageId, NewMessageId } from "./message.ts";
 import { encodedSize, type MessageFields, noAttributes, releaseAddress } from "./message-encoder.ts";
 import {
@@ -102,7 +103,7 @@ export function createProducerHandle<T>(
       checkSendOptions(sendOptions);
     }
     const { key, signal, deduplicationId, timeoutMs = sendTimeoutMs } = sendOptions;
-    const attributes = withTaskAttributes(sendOptions);
+    const attributes = withTaskAttributes(givenAttributes(sendOptions, cluster.events), sendOptions);
     throwIfClosedOrAborted(signal);
     const partition = partitions === 0 ? undefined : partitionOf({ key, attributes: attributes ?? noAttributes });
     const topicProducer = topicProducers[partition ?? 0] as TopicProducer;

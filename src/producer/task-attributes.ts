@@ -9,7 +9,10 @@ export function taskId(task: unknown): string {
 }
 
 /** Returns the attributes of a message, including those that carry `ttlMs`, `task` and `parent`. */
-export function withTaskAttributes({ attributes: given, ttlMs, task, parent }: SendOptions): SendOptions["attributes"] {
+export function withTaskAttributes(
+  given: SendOptions["attributes"],
+  { ttlMs, task, parent }: SendOptions,
+): SendOptions["attributes"] {
   if (ttlMs === undefined && task === undefined && parent === undefined) {
     return given;
   }

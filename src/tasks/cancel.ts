@@ -1,5 +1,6 @@
 import { cancelTaskTree } from "../../gen/danube/danube_api_wire.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { checkTopic } from "../cluster/topic-name.ts";
 import { namesAtBrokers } from "../cluster/topic-shape.ts";
@@ -8,6 +9,8 @@ import type { ClientContext } from "../context.ts";
 import { DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { taskId } from "../producer/task-attributes.ts";
+import { unlessBlocked } from "../protocol/blocked-dispatcher.ts";
+import { noteCancelled } from "../protocol/cancelled-tasks.ts";
 
 /** Options of `cancel`. */
 export interface CancelOptions {
@@ -23,11 +26,11 @@ const feature: NewFeature = {
   instead: 'without it, "ttlMs" limits how long messages wait',
 };
 
-/** See `Danube.cancel`. */
+/** See `Danube.cancel`. Resolves with the ID of the task. */
 export async function cancel(
   { cluster, options: defaults, closing }: ClientContext,
   options: CancelOptions,
-): Promise<void> {
+): Promise<string> {
   checkOptions("the options of cancel()", options, ["topics", "task"]);
   const topics = options.topics;
   const task = taskId(options.task);
@@ -44,16 +47,25 @@ export async function cancel(
         throw new DanubeError("TOPIC_NOT_FOUND", `there is no topic ${name}`);
       }
       const parts = namesAtBrokers(name, shape.kind === "plain" ? 0 : shape.partitions);
-      await Promise.all(
-        parts.map((topic) =>
-          askOwner(cluster, feature, topic, signal, (ask) =>
-            ask(cancelTaskTree, { topicName: topic, rootMsgId: task }),
-          ),
-        ),
-      );
+      await Promise.all(parts.map((topic) => cancelAt(cluster, topic, task, signal)));
     });
     // One topic that fails does not keep the task going in the others.
     await Promise.allSettled(all);
     await Promise.all(all);
   });
+  return task;
+}
+
+/** The broker notes the task before it asks the subscriptions, so its queued messages are skipped even if one of them is blocked. */
+async function cancelAt(cluster: Cluster, topic: string, task: string, signal: AbortSignal): Promise<void> {
+  noteCancelled(topic, task);
+  const response = await askOwner(cluster, feature, topic, signal, (ask, target) =>
+    unlessBlocked(cluster, { target, topic, signal }, ({ timeoutMs }) =>
+      ask(cancelTaskTree, { topicName: topic, rootMsgId: task }, timeoutMs),
+    ),
+  );
+  if (response === "blocked") {
+    const problem = `the broker of ${topic} has not confirmed the cancellation of ${task}: a subscription of an idle topic can block until the next publish`;
+    cluster.events.warn("CANCEL_UNCONFIRMED", `${problem}; handlers in other processes may continue until then`);
+  }
 }

@@ -2,93 +2,191 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { deleteSubscription } from "../consumer/delete-subscription.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscribe, Subscription } from "../consumer/subscription.ts";
+import { DanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { attribute } from "../wire/attributes.ts";
+import { ReplyLag } from "./reply-lag.ts";
+import { RequestSlots } from "./request-slots.ts";
 
-/** Brokers up to 0.17 lose messages of a subscription that is more than 256 behind. */
-const maxUnderWay = 200;
+/** Danube 0.17 and earlier lose the messages of a subscription that is further behind. */
+const maxBacklog = 256;
 
 interface PendingRequest {
+  readonly topic: string;
+  /** The IDs by which `cancel` reaches it. */
+  readonly tasks: readonly string[];
   answer(reply: Message): void;
   fail(error: unknown): void;
 }
 
-/** The one subscription of a client to a reply topic, and the requests that wait for it, by their correlation ids. */
+interface InboxOptions {
+  readonly topic: string;
+  readonly subscription: string;
+  /** Whether the application has chosen the name, so that it expects no further subscriptions. */
+  readonly isNamed: boolean;
+  /** The end of an inbox of the same name, which deletes the subscription. */
+  readonly before: Promise<unknown>;
+}
+
+/** A subscription to the reply topic. */
+interface ReplyReader {
+  readonly opened: Promise<Subscription>;
+  readonly lag: ReplyLag;
+}
+
+/** The subscription of a client to a reply topic, and the requests that wait for it, by their correlation IDs. */
 export class ReplyInbox {
   /** The requesters that use it. */
   users = 0;
+  /** Number of replies so far that no request of this client waited for. */
+  foreignReplies = 0;
   readonly opened: Promise<Subscription>;
   readonly #cluster: Cluster;
-  readonly #underWay = new Map<string, PendingRequest>();
-  readonly #waiting = new Map<string, PendingRequest & { start(): void }>();
+  readonly #subscribe: Subscribe;
+  readonly #options: InboxOptions;
+  readonly #pending = new Map<string, PendingRequest>();
+  readonly #slots = new RequestSlots();
   readonly #closing = new AbortController();
-  #current: Promise<Subscription>;
+  #current: ReplyReader;
+  /** The subscription before a skip, and the requests whose replies may be in its backlog. */
+  #previous: { reader: ReplyReader; requests: Set<string>; removed?: Promise<unknown> } | undefined;
+  /** Until the subscription after a skip is open. */
+  #skipping: Promise<unknown> | undefined;
+  #maySkip: boolean;
   #failure: unknown;
 
-  /** `before`: the end of an inbox of the same name, which deletes the subscription. */
-  constructor(cluster: Cluster, subscribe: Subscribe, topic: string, subscription: string, before: Promise<unknown>) {
+  constructor(cluster: Cluster, subscribe: Subscribe, options: InboxOptions) {
     this.#cluster = cluster;
-    // Shared, since an exclusive subscription would warn of the late replies that brokers skip.
-    const { signal } = this.#closing;
-    const open = (name: string) =>
-      subscribe({ topic, subscription: name, name, create: { dispatch: "reliable" }, signal });
-    this.opened = before.then(() => open(subscription));
-    this.#current = this.opened;
-    this.#read(() => open(`${subscription}-${crypto.randomUUID().slice(0, 8)}`)).catch((error) => {
-      this.#failure = error;
-      for (const one of [...this.#waiting.values(), ...this.#underWay.values()]) {
-        one.fail(error);
-      }
+    this.#subscribe = subscribe;
+    this.#options = options;
+    this.#maySkip = !options.isNamed;
+    this.#current = this.#read(options.before.then(() => this.#open(options.subscription)));
+    this.opened = this.#current.opened;
+  }
+
+  /** Shared, since an exclusive subscription would warn of the late replies that brokers skip. */
+  #open(name: string = `${this.#options.subscription}-${crypto.randomUUID().slice(0, 8)}`): Promise<Subscription> {
+    const { topic } = this.#options;
+    return this.#subscribe({
+      topic,
+      subscription: name,
+      name,
+      create: { dispatch: "reliable" },
+      signal: this.#closing.signal,
     });
   }
 
-  /** Passes replies to their requests, and replaces a subscription that a failover may have stranded. */
-  async #read(openAnother: () => Promise<Subscription>): Promise<void> {
-    const take = (reply: Message) => this.#underWay.get(reply.attributes[attribute.correlation] ?? "")?.answer(reply);
-    for (;;) {
-      const subscription = await this.#current;
-      try {
-        await subscription.run(take);
-        return;
-      } catch (error) {
-        if (!detailsOf(error).isStranded || this.#closing.signal.aborted) {
-          throw error;
-        }
-        void subscription.close();
-        this.#current = openAnother();
+  /** Passes replies to their requests. */
+  #read(opened: Promise<Subscription>): ReplyReader {
+    const reader = { opened, lag: new ReplyLag() };
+    const take = (reply: Message) => {
+      const request = this.#pending.get(reply.attributes[attribute.correlation] ?? "");
+      reader.lag.onReply(reply.publishedAt, request !== undefined);
+      this.foreignReplies += request ? 0 : 1;
+      request?.answer(reply);
+    };
+    opened.then(({ run }) => run(take)).catch((error) => this.#onFailure(reader, error));
+    return reader;
+  }
+
+  /** Replaces a subscription that a failover may have stranded. */
+  #onFailure(reader: ReplyReader, error: unknown): void {
+    if (reader !== this.#current) {
+      return;
+    }
+    if (detailsOf(error).isStranded && !this.#closing.signal.aborted) {
+      reader.opened.then(({ close }) => close()).catch(() => {});
+      this.#current = this.#read(this.#open());
+      return;
+    }
+    this.#failure = error;
+    for (const request of this.#pending.values()) {
+      request.fail(error);
+    }
+  }
+
+  /** Returns what the request has to wait for before it is sent, if anything. */
+  add(id: string, request: PendingRequest): Promise<unknown> | undefined {
+    if (this.#failure) {
+      throw this.#failure;
+    }
+    if (this.#current.lag.isBehind()) {
+      this.#onBehind();
+    }
+    this.#pending.set(id, request);
+    const turn = this.#slots.acquire(request.topic, id);
+    return this.#skipping ? Promise.all([turn, this.#skipping]) : turn;
+  }
+
+  delete(id: string): void {
+    const request = this.#pending.get(id);
+    if (request) {
+      this.#pending.delete(id);
+      this.#slots.release(request.topic, id);
+      this.#previous?.requests.delete(id);
+      this.#removePreviousIfUnused();
+    }
+  }
+
+  cancel(task: string): void {
+    for (const request of this.#pending.values()) {
+      if (request.tasks.includes(task)) {
+        request.fail(new DanubeError("CANCELED", `the request to ${request.topic} was cancelled with its task`));
       }
     }
   }
 
-  /** Gives what the request has to wait for before it is sent, if anything. */
-  add(id: string, request: PendingRequest): Promise<void> | undefined {
-    if (this.#failure) {
-      throw this.#failure;
-    }
-    if (this.#underWay.size >= maxUnderWay) {
-      return new Promise((start) => this.#waiting.set(id, { ...request, start }));
-    }
-    this.#underWay.set(id, request);
-    return undefined;
+  /** Whether replies for others may have delayed or displaced one, since {@link foreignReplies} was `before`. */
+  isCrowded(before: number): boolean {
+    return this.#current.lag.isBehind() || this.#previous !== undefined || this.foreignReplies - before >= maxBacklog;
   }
 
-  delete(id: string): void {
-    this.#waiting.delete(id);
-    const [next] = this.#waiting;
-    if (this.#underWay.delete(id) && next) {
-      this.#waiting.delete(next[0]);
-      this.#underWay.set(...next);
-      next[1].start();
+  #onBehind(): void {
+    const problem = `this client is behind on ${this.#options.topic}, where it has to read the replies for other clients`;
+    this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; give its requesters a "replyTopic" of their own`);
+    if (this.#maySkip && !this.#previous && !this.#skipping) {
+      this.#skipping = this.#skipBacklog().finally(() => (this.#skipping = undefined));
+    }
+  }
+
+  /** A new subscription begins after the backlog. */
+  async #skipBacklog(): Promise<void> {
+    const earlier = [...this.#pending.keys()];
+    const opening = this.#open();
+    try {
+      await opening;
+    } catch {
+      this.#maySkip = false;
+      return;
+    }
+    this.#previous = { reader: this.#current, requests: new Set(earlier.filter((id) => this.#pending.has(id))) };
+    this.#current = this.#read(opening);
+    this.#removePreviousIfUnused();
+  }
+
+  #removePreviousIfUnused(): void {
+    const previous = this.#previous;
+    if (previous?.requests.size === 0) {
+      previous.removed ??= this.#remove(previous.reader).then((failure) => {
+        // Each further skip would leave one more subscription behind.
+        this.#maySkip &&= !failure;
+        this.#previous = undefined;
+      });
     }
   }
 
   /** Never rejects: without Danube 0.17 and the permission ManageTopic the subscription stays, as the manual says. */
+  async #remove({ opened }: ReplyReader): Promise<Error | undefined> {
+    const subscription = await opened.catch(() => undefined);
+    await subscription?.close();
+    return subscription && deleteSubscription(this.#cluster, subscription, [subscription]);
+  }
+
   async close(): Promise<void> {
     this.#closing.abort();
-    const opened = await this.#current.catch(() => {});
-    if (opened) {
-      await opened.close();
-      await deleteSubscription(this.#cluster, opened, [opened]);
-    }
+    await this.#skipping;
+    this.#previous?.requests.clear();
+    this.#removePreviousIfUnused();
+    await Promise.all([this.#previous?.removed, this.#remove(this.#current)]);
   }
 }

@@ -1,11 +1,15 @@
 import type { Message } from "../consumer/message.ts";
 import { closedError, DanubeError } from "../errors.ts";
+import type { EventLog } from "../events.ts";
 import { checkOptions } from "../lib/check.ts";
 import { expireAfter } from "../lib/expiry.ts";
 import { onAbort } from "../lib/on-abort.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { checkSendOptions } from "../producer/options.ts";
+import { givenAttributes } from "../producer/forwarded-attributes.ts";
+import { checkSendOptions, type SendOptions } from "../producer/options.ts";
 import type { Producer } from "../producer/producer.ts";
+import { withTaskAttributes } from "../producer/task-attributes.ts";
+import { tasksOf } from "../protocol/cancelled-tasks.ts";
 import type { PayloadDecoder } from "../schema/schema.ts";
 import { attribute } from "../wire/attributes.ts";
 import type { ReplyInbox } from "./reply-inbox.ts";
@@ -16,9 +20,20 @@ export interface RequestRoute<T, R> {
   readonly producer: Producer<T>;
   readonly inbox: ReplyInbox;
   readonly replyTopic: string;
+  readonly events: EventLog;
   readonly decode: PayloadDecoder<R>["decode"] | undefined;
   readonly closed: AbortSignal;
 }
+
+const optionNames: readonly (keyof RequestOptions)[] = [
+  "timeoutMs",
+  "signal",
+  "key",
+  "attributes",
+  "controlAttributes",
+  "task",
+  "parent",
+];
 
 /** See `Requester.request`. */
 export async function request<T, R>(
@@ -26,30 +41,48 @@ export async function request<T, R>(
   payload: T,
   options: RequestOptions = {},
 ): Promise<Reply<R>> {
-  checkOptions("the options of request()", options, ["timeoutMs", "signal", "key", "attributes", "task", "parent"]);
-  const { timeoutMs = 30_000, signal, attributes: given } = options;
-  checkSendOptions({ timeoutMs, signal, attributes: given });
-  const { producer, inbox, replyTopic, closed } = route;
+  checkOptions("the options of request()", options, optionNames);
+  const { timeoutMs = 30_000, signal, key, controlAttributes } = options;
+  checkSendOptions({ timeoutMs, signal, attributes: options.attributes, controlAttributes });
+  const { producer, inbox, replyTopic, closed, events } = route;
   const { topic } = producer;
   const id = crypto.randomUUID();
   const deadline = Date.now() + timeoutMs;
   const attributes = {
-    ...given,
+    ...(options.attributes && inherited(options, events)),
+    ...withTaskAttributes(undefined, options),
     [attribute.correlation]: id,
     [attribute.replyTo]: replyTopic,
     [attribute.deadline]: String(deadline),
     [attribute.acceptsError]: "1",
   };
+  const foreignReplies = inbox.foreignReplies;
   const stops: ((() => void) | undefined)[] = [];
-  let stage = "it waited behind other requests";
+  let isOver = false;
+  let stage: "waiting" | "sending" | "published" = "waiting";
 
-  async function send(turn: Promise<void> | undefined): Promise<void> {
+  async function send(turn: Promise<unknown> | undefined): Promise<void> {
     if (turn) {
       await turn;
     }
-    stage = "no broker has acknowledged the request";
-    await producer.send(payload, { ...options, attributes, timeoutMs: Math.max(1, deadline - Date.now()) });
-    stage = "the request was published; check that a consumer runs, and calls message.reply()";
+    if (isOver) {
+      return;
+    }
+    stage = "sending";
+    const leftMs = Math.max(1, deadline - Date.now());
+    await producer.send(payload, { attributes, controlAttributes: "keep", key, signal, timeoutMs: leftMs });
+    stage = "published";
+  }
+
+  function timedOut(): DanubeError {
+    const reasons = {
+      waiting: "it waited behind other requests",
+      sending: "no broker has acknowledged the request",
+      published: inbox.isCrowded(foreignReplies)
+        ? `the request was published, but its reply may be behind those for other clients in ${replyTopic}; set a "replyTopic"`
+        : "the request was published; check that a consumer runs, and calls message.reply()",
+    };
+    return new DanubeError("TIMEOUT", `no reply from ${topic} within ${timeoutMs} ms: ${reasons[stage]}`);
   }
 
   try {
@@ -57,19 +90,24 @@ export async function request<T, R>(
       stops.push(
         onAbort(closed, () => fail(closedError(`the requester of ${topic}`))),
         onAbort(signal, () => fail(new DanubeError("CANCELED", "the request was given up", { cause: signal?.reason }))),
-        expireAfter(timeoutMs, () =>
-          fail(new DanubeError("TIMEOUT", `no reply from ${topic} within ${timeoutMs} ms: ${stage}`)),
-        ),
+        expireAfter(timeoutMs, () => fail(timedOut())),
       );
-      send(inbox.add(id, { answer, fail })).catch(fail);
+      send(inbox.add(id, { topic, tasks: tasksOf(attributes), answer, fail })).catch(fail);
     });
     return replyOf(route, reply);
   } finally {
+    isOver = true;
     for (const stop of stops) {
       stop?.();
     }
     inbox.delete(id);
   }
+}
+
+/** The given attributes. A request has a deadline and a reply address of its own, so only a forwarded task is worth a warning. */
+function inherited(options: RequestOptions, events: EventLog): SendOptions["attributes"] {
+  const { [attribute.deadline]: _, [attribute.replyTo]: __, ...attributes } = options.attributes ?? {};
+  return givenAttributes({ ...options, attributes }, events);
 }
 
 function replyOf<T, R>(

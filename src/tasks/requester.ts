@@ -17,7 +17,8 @@ export interface RequesterOptions<T = unknown, R = Uint8Array> {
 }
 
 /** Options of `request`. */
-export interface RequestOptions extends Pick<SendOptions, "key" | "attributes" | "task" | "parent"> {
+export interface RequestOptions
+  extends Pick<SendOptions, "key" | "attributes" | "controlAttributes" | "task" | "parent"> {
   /** How long to wait for the reply, in milliseconds. After that, consumers skip the request. Default 30,000. */
   timeoutMs?: number | undefined;
   /** Ends the wait with `CANCELED`. */
@@ -35,8 +36,8 @@ export interface Reply<R = Uint8Array> extends Contents {
 /** Sends requests to a topic, and waits for their replies. Its functions do not use `this`, so you can destructure it. */
 export interface Requester<T = unknown, R = Uint8Array> {
   /**
-   * Resolves with the first reply. Rejects as `send` does, and with `TIMEOUT`, with `HANDLER_FAILED` if the handler has failed each time, and with
-   * `SCHEMA_REJECTED` for a reply that does not fit.
+   * Resolves with the first reply. Rejects as `send` does, and with `TIMEOUT`, with `HANDLER_FAILED` if the handler has failed each time, with
+   * `SCHEMA_REJECTED` for a reply that does not fit, and with `CANCELED` when this client cancels its task.
    */
   readonly request: (payload: T, options?: RequestOptions) => Promise<Reply<R>>;
   /** Rejects the requests that wait, with `CLOSED`. You can call it again. */

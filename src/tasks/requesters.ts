@@ -14,7 +14,7 @@ import { ReplyInbox } from "./reply-inbox.ts";
 import { type RequestRoute, request } from "./request.ts";
 import type { Requester, RequesterOptions } from "./requester.ts";
 
-const anyValue: Schema<unknown, unknown> = { subject: undefined, encode: (value) => bytesOf("a request", value) };
+const anyValue: Schema<unknown, unknown> = { subject: undefined, encode: (value) => bytesOf("request", value) };
 
 /** Clusters look for owners by parts of names, so neither name may contain the other. */
 function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "replyTopic">): string {
@@ -32,6 +32,8 @@ function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "r
 /** The requesters of one client. */
 export interface Requesters {
   readonly create: <T, R>(options: RequesterOptions<T, R>) => Promise<Requester<T, R>>;
+  /** Rejects the pending requests of a task that was cancelled. */
+  readonly cancel: (task: string) => void;
   /** Returns a promise only if there is something to wait for. */
   close(): Promise<unknown> | undefined;
 }
@@ -52,7 +54,9 @@ export function createRequesters(
   async function producerOf<T>(topic: string, schema: Schema<T, unknown>): Promise<Producer<T>> {
     const limits = { name: `createRequester for ${topic}`, timeoutMs: client.options.createTimeoutMs, closing };
     const { kind } = await withinTime(cluster, limits, (signal) => findShape(cluster, topic, signal));
-    return createProducer({ topic, schema, order: "none", dispatch: kind === "none" ? "reliable" : undefined });
+    const dispatch = kind === "none" ? "reliable" : undefined;
+    // A request that has to be resent keeps its ID, and a service handles it once.
+    return createProducer({ topic, schema, order: "none", dispatch, deduplicate: true });
   }
 
   async function createRequester<T, R>(options: RequesterOptions<T, R>): Promise<Requester<T, R>> {
@@ -74,7 +78,9 @@ export function createRequesters(
     }
     const producer = await producerOf<T>(topic, schema);
     const key = `${replyTopic} ${replySubscription}`;
-    const inbox = inboxes.get(key) ?? new ReplyInbox(cluster, subscribe, replyTopic, replySubscription, inboxesClosed);
+    const isNamed = replySubscription !== ownName;
+    const inboxOptions = { topic: replyTopic, subscription: replySubscription, isNamed, before: inboxesClosed };
+    const inbox = inboxes.get(key) ?? new ReplyInbox(cluster, subscribe, inboxOptions);
     inboxes.set(key, inbox);
     inbox.users++;
     const closed = new AbortController();
@@ -103,12 +109,24 @@ export function createRequesters(
       cluster.events.warn(code, `a reply from ${topic} ${text}`),
     );
     const { decode } = warned ?? replySchema ?? {};
-    const route = { producer, inbox, replyTopic, decode, closed: closed.signal } as RequestRoute<T, R>;
+    const route = {
+      producer,
+      inbox,
+      replyTopic,
+      events: cluster.events,
+      decode,
+      closed: closed.signal,
+    } as RequestRoute<T, R>;
     return { request: (payload, given) => request(route, payload, given), close, [Symbol.asyncDispose]: close };
   }
 
   return {
     create: createRequester,
+    cancel(task) {
+      for (const inbox of inboxes.values()) {
+        inbox.cancel(task);
+      }
+    },
     close() {
       isClosing = true;
       return open.size > 0 ? Promise.all([...open].map((close) => close())) : undefined;

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { DatabaseSync } from "node:sqlite";
 import { connect, type Danube, type SendOptions } from "@danube-messaging/client";
+import { avro } from "@danube-messaging/client/avro";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Brokers, startBrokers } from "./brokers.ts";
 
@@ -106,6 +107,35 @@ test("dead-letters: sends what could not be handled to where it comes from", asy
   const again: unknown[] = [];
   await repairs.run(({ text, key, attributes }) => again.push([text(), key, attributes]), { limit: 3 });
   expect(again.sort()).toEqual(numbered(3).map((text, i) => [text, `key ${i}`, { number: String(i) }]));
+});
+
+test("dead-letters: keeps the schema version of each message", async () => {
+  const topic = "/default/typed-repairs";
+  const field = (name: string) => ({ name, type: "int", default: 0 });
+  const schemaOf = (...names: string[]) =>
+    avro("repairs", {
+      schema: { type: "record", name: "Repair", fields: names.map(field) },
+      encoding: "datum",
+      register: "evolve",
+    });
+  const create = { dispatch: "reliable" } as const;
+  const repairs = await danube.subscribe({
+    topic,
+    subscription: "workers",
+    schema: schemaOf("b", "a"),
+    deadLetter: "/default/dead-typed",
+    create,
+  });
+  await (await danube.createProducer({ topic, name: "old", schema: schemaOf("a") })).send({ a: 1 });
+  await (await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") })).send({ a: 1, b: 2 });
+  await repairs.run(() => Promise.reject("no tools"), { limit: 2, retries: 0 });
+  await start("dead-letters", "/default/dead-typed").end();
+  const again: unknown[] = [];
+  await repairs.run(({ payload }) => again.push(payload), { limit: 2 });
+  expect(again).toEqual([
+    { a: 1, b: 0 },
+    { a: 1, b: 2 },
+  ]);
 });
 
 test("database: has each message once, also of two runs", async () => {

@@ -1,6 +1,7 @@
 import process from "node:process";
 import { unlessAborted } from "../../lib/single-flight.ts";
 import type { Producer } from "../../producer/producer.ts";
+import { attributesOn } from "../../wire/control-attributes.ts";
 import { interrupted, onInterrupt } from "../interrupt.ts";
 import { createProgress } from "../progress.ts";
 import type { Keyed } from "./key-from.ts";
@@ -56,7 +57,10 @@ export async function publish(
       const { key = own.key, data } = keyOf(given);
       const time = keepsTime && own.time ? { "x-original-publish-time": own.time } : undefined;
       producer
-        .send(data, { attributes: own.attributes ? { ...time, ...own.attributes, ...attributes } : attributes, key })
+        .send(data, {
+          attributes: own.attributes ? { ...time, ...attributesOn("copy", own.attributes), ...attributes } : attributes,
+          key,
+        })
         .then(
           () => outcome.acknowledged(number, data.length),
           (error: unknown) => fail(number, error),

@@ -35,7 +35,11 @@ export function publishOnlyBuild(transports: TransportTable, fullEntry: string):
       opening: [],
       close: () => undefined,
     }),
-    createRequesters: () => ({ create: async () => unsupported("createRequester"), close: () => undefined }),
+    createRequesters: () => ({
+      create: async () => unsupported("createRequester"),
+      cancel() {},
+      close: () => undefined,
+    }),
     createHealth: () => () => unsupported("health"),
     cancel: async () => unsupported("cancel"),
   };

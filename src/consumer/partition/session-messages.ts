@@ -1,5 +1,6 @@
 import { getsAll } from "../../protocol/subscription-type.ts";
 import { offsetOf } from "../delivery.ts";
+import { continuesExpired } from "../tasks/expired-jobs.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
 import { createLeases } from "./leases.ts";
 import { Ledger } from "./ledger.ts";
@@ -31,7 +32,7 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
       closing.during((signal) => driver.extend(stream().owner, message, ms, { signal, timeoutMs })),
     onGone(delivery) {
       // A consumer that gets all messages gets the copy, if there is one. Of a non-reliable topic the answer means nothing.
-      if (!getsAll(type) && ledger.hasOffsets() && !delivery.isHandled) {
+      if (!getsAll(type) && ledger.hasOffsets() && !delivery.isHandled && !continuesExpired(delivery, driver.events)) {
         session.lose(true, [delivery]);
       }
     },

@@ -1,6 +1,5 @@
+import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { hasSubscription } from "../../protocol/known-subscription.ts";
-import { CallFailure } from "../../transport/call-failure.ts";
-import * as Code from "../../wire/code.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { unsubscribe } from "./probe-subscription.ts";
 import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
@@ -35,11 +34,6 @@ async function isUnanswered({ cluster, options }: RepairContext, signal: AbortSi
     await hasSubscription(cluster.brokers, target, topicName, subscription, { timeoutMs: answerMs, signal });
     return false;
   } catch (reason) {
-    return reason instanceof CallFailure && (reason.kind === "deadline" || isTimeoutStatus(reason));
+    return isTimeout(reason);
   }
-}
-
-/** The broker may enforce the deadline before the client does. */
-function isTimeoutStatus({ status }: CallFailure): boolean {
-  return status === Code.DeadlineExceeded || status === Code.Canceled;
 }

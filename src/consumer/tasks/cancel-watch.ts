@@ -1,9 +1,12 @@
 import type { ClientContext } from "../../context.ts";
 import { delay } from "../../lib/sleep.ts";
+import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
+import { wasCancelledHere } from "../../protocol/cancelled-tasks.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { attribute } from "../../wire/attributes.ts";
 import type { Delivery } from "../delivery.ts";
 import { isUnkept } from "./checkpoint.ts";
+import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
 
 const askEveryMs = 2_000;
 const maxCalls = 64;
@@ -61,14 +64,20 @@ export class CancelWatch {
     const { cluster, closing: signal } = this.#client;
     const { source, message } = delivery;
     const holds = source.holds(delivery);
-    if (holds === undefined) {
+    if (holds === undefined || isExpiredJob(delivery)) {
       return false;
     }
     const { target } = await cluster.ownership.owner(message.msgId?.topicName ?? "", signal);
-    const answer = await extendLease(cluster.brokers, target, message, source.subscription, 0, {
-      timeoutMs: askEveryMs,
-      signal,
-    });
+    const limits = { timeoutMs: askEveryMs, signal };
+    const answer = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits).catch(
+      (reason) => {
+        // A blocked subscription does not respond, and only this process' own cancellations are known.
+        if (isTimeout(reason) && wasCancelledHere(message)) {
+          return "gone" as const;
+        }
+        throw reason;
+      },
+    );
     if (answer === "unsupported" || (answer === "gone" && (await isUnkept(cluster, target, delivery)))) {
       this.#open.delete(delivery);
     }
@@ -77,6 +86,6 @@ export class CancelWatch {
       this.#open.set(delivery, answer === "gone");
     }
     // A new owner may not have come to the message yet.
-    return answer === "gone" && (holds || wasGone === true);
+    return answer === "gone" && (holds || wasGone === true) && !continuesExpired(delivery, cluster.events);
   }
 }

@@ -1,5 +1,5 @@
 import { reportProgress } from "../../../gen/danube/danube_api_wire.ts";
-import { askOwner, type NewFeature } from "../../cluster/ask-owner.ts";
+import { askOwner, type NewFeature, type TimedAsk } from "../../cluster/ask-owner.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connection-pool.ts";
 import { withinTime } from "../../cluster/within-time.ts";
@@ -9,11 +9,16 @@ import { fromBase64, toBase64 } from "../../lib/base64.ts";
 import { setNewest } from "../../lib/bounded-map.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { sleep } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
+import { type DispatcherCall, unlessBlocked } from "../../protocol/blocked-dispatcher.ts";
+import { extendLease } from "../../protocol/extend-visibility.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, offsetOf, publicId } from "../delivery.ts";
 import { bytesOf, type Contents, contentsOf } from "./contents.ts";
+import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
+import { limitsOfCall } from "./handler-calls.ts";
 
 const maxBytes = 65_536;
 const feature: NewFeature = { name: "checkpoint()", permission: "Consume", instead: "the work would begin anew" };
@@ -56,33 +61,99 @@ export async function isUnkept(
   );
 }
 
+/** Why a checkpoint is kept only in this process. */
+type Unkept = "unsupported" | "blocked" | "expired";
+
+/** A blocked subscription queues only 32 commands, acknowledgements included, so it is not sent every checkpoint. */
+const blockedRetryMs = 10_000;
+
 /** See `HandlerContext.checkpoint`. */
 export function createCheckpoints({
   cluster,
   options,
   closing,
-}: ClientContext): (delivery: Delivery, value: unknown) => Promise<void> {
+}: ClientContext): (delivery: Delivery, handler: AbortSignal, value: unknown) => Promise<void> {
   const inOrder = createKeyedLock();
+  /** When the broker last left a checkpoint of each message unanswered. */
+  const blockedAt = new WeakMap<Delivery, number>();
+  let hasWarnedUnsupported = false;
 
-  /** Gives whether the broker keeps it. */
-  function report(delivery: Delivery, checkpoint: Uint8Array, signal: AbortSignal): Promise<boolean> {
-    const { msgId } = delivery.message;
-    return askOwner(cluster, feature, msgId?.topicName ?? "", signal, async (ask, target) => {
+  async function report(delivery: Delivery, checkpoint: Uint8Array, signal: AbortSignal): Promise<Unkept | undefined> {
+    const topic = delivery.message.msgId?.topicName ?? "";
+    const isRunning = !delivery.isLost && !delivery.isHandled;
+    if (isRunning && isExpiredJob(delivery)) {
+      return "expired";
+    }
+    if (isRunning && now() - (blockedAt.get(delivery) ?? Number.NEGATIVE_INFINITY) < blockedRetryMs) {
+      return "blocked";
+    }
+    return askOwner<Unkept | undefined>(cluster, feature, topic, signal, async (ask, target) => {
       if (await isUnkept(cluster, target, delivery)) {
-        return false;
+        return "unsupported";
       }
-      // Brokers take a checkpoint from any consumer, so the client has to know that the message is its own.
-      const request = { msgId, subscriptionName: delivery.source.subscription, checkpoint };
-      if (!((await isOwn(delivery, signal)) && (await ask(reportProgress, request)).accepted)) {
-        delivery.source.abandon(delivery);
-        const words = `message ${publicId(delivery)} has gone to another consumer, or was cancelled or acknowledged`;
-        throw new DanubeError("CANCELED", `${words}: the checkpoint was not kept`);
+      const isAccepted = await offer(delivery, checkpoint, { target, topic, signal }, ask);
+      if (isAccepted === "blocked") {
+        onBlocked(delivery);
+        return "blocked";
       }
-      return true;
-    }).catch((error) => (isDanubeError(error) && error.code === "UNSUPPORTED" ? false : Promise.reject(error)));
+      blockedAt.delete(delivery);
+      return isAccepted ? undefined : onRejected(delivery);
+    }).catch((error) => (isDanubeError(error) && error.code === "UNSUPPORTED" ? "unsupported" : Promise.reject(error)));
   }
 
-  return async (delivery, value) => {
+  /** Resolves with whether the broker has accepted it. Brokers take a checkpoint from any consumer, so the client checks that the message is its own. */
+  async function offer(
+    delivery: Delivery,
+    checkpoint: Uint8Array,
+    call: DispatcherCall,
+    ask: TimedAsk,
+  ): Promise<boolean | "blocked"> {
+    const { message, source } = delivery;
+    for (;;) {
+      const isOwned = await isOwn(delivery, call.signal);
+      if (isOwned) {
+        const request = { msgId: message.msgId, subscriptionName: source.subscription, checkpoint };
+        return unlessBlocked(
+          cluster,
+          call,
+          async ({ timeoutMs }) => (await ask(reportProgress, request, timeoutMs)).accepted,
+        );
+      }
+      if (delivery.isLost || delivery.isHandled) {
+        return false;
+      }
+      // A blocked subscription extends no lease and opens no stream, but neither does it pass the message to another consumer.
+      const answer = await unlessBlocked(cluster, call, (limits) =>
+        extendLease(cluster.brokers, call.target, message, source.subscription, 0, limits),
+      );
+      if (answer === "blocked") {
+        return answer;
+      }
+      if (isOwned === false) {
+        return false;
+      }
+    }
+  }
+
+  function onBlocked(delivery: Delivery): void {
+    if (!blockedAt.has(delivery)) {
+      const problem = `the checkpoints of message ${publicId(delivery)} are kept only in this process: the broker does not respond to them`;
+      const cause = "a subscription of an idle topic can block until the next publish";
+      cluster.events.warn("CHECKPOINT_NOT_KEPT", `${problem}, as ${cause}`);
+    }
+    blockedAt.set(delivery, now());
+  }
+
+  function onRejected(delivery: Delivery): Unkept {
+    if (continuesExpired(delivery, cluster.events)) {
+      return "expired";
+    }
+    delivery.source.abandon(delivery);
+    const words = `message ${publicId(delivery)} has gone to another consumer, or was cancelled or acknowledged`;
+    throw new DanubeError("CANCELED", `${words}: the checkpoint was not kept`);
+  }
+
+  return async (delivery, handler, value) => {
     const bytes = bytesOf("checkpoint", value);
     if (bytes.length > maxBytes) {
       const words = `the checkpoint has ${bytes.length} bytes, and brokers keep ${maxBytes}`;
@@ -90,29 +161,36 @@ export function createCheckpoints({
     }
     const key = keyOf(delivery);
     const text = toBase64(bytes);
-    const limits = { name: feature.name, timeoutMs: options.sendTimeoutMs, closing };
-    const isKept = await withinTime(cluster, limits, (signal) =>
+    const limits = { name: feature.name, closing, ...limitsOfCall(handler, options.sendTimeoutMs) };
+    const unkept = await withinTime(cluster, limits, (signal) =>
       inOrder(key, signal, () => report(delivery, bytes, signal)),
     );
     delivery.message.attributes = { ...delivery.message.attributes, [attribute.checkpoint]: text };
     inProcess.delete(key);
-    if (!isKept) {
+    if (unkept) {
+      setNewest(inProcess, key, text, maxInProcess);
+    }
+    if (unkept === "unsupported" && !hasWarnedUnsupported) {
+      hasWarnedUnsupported = true;
       const words = "checkpoints last as long as this process: only reliable topics of Danube 0.17 and later keep them";
       cluster.events.warn("CHECKPOINT_NOT_KEPT", words);
-      setNewest(inProcess, key, text, maxInProcess);
     }
   };
 }
 
-/** Waits while that is open: between two streams, and until the copies on a new one have come. */
-async function isOwn(delivery: Delivery, signal: AbortSignal): Promise<boolean> {
-  for (let missingMs = 0; missingMs < copiesMs && !delivery.isHandled; await sleep(lookMs, signal)) {
+/** Waits until the copies on a new stream have come. `undefined`: there has been no stream for a while. */
+async function isOwn(delivery: Delivery, signal: AbortSignal): Promise<boolean | undefined> {
+  let missingMs = 0;
+  let detachedMs = 0;
+  while (missingMs < copiesMs && !delivery.isHandled) {
     signal.throwIfAborted();
     const holds = delivery.source.holds(delivery);
-    if (holds) {
-      return true;
+    if (holds || detachedMs >= copiesMs) {
+      return holds || undefined;
     }
     missingMs = holds === false ? missingMs + lookMs : 0;
+    detachedMs += holds === undefined ? lookMs : 0;
+    await sleep(lookMs, signal);
   }
   return false;
 }

@@ -3,11 +3,11 @@ import type { CreateProducer } from "../../producer/producer.ts";
 import type { Delivery } from "../delivery.ts";
 import { CancelWatch } from "./cancel-watch.ts";
 import { createCheckpoints } from "./checkpoint.ts";
-import { Replies } from "./replies.ts";
+import { createReplies, type Replies } from "./replies.ts";
 
 /** What the subscriptions of a client need for long-running jobs and for requests. */
 export interface Tasks {
-  checkpoint(delivery: Delivery, value: unknown): Promise<void>;
+  checkpoint(delivery: Delivery, signal: AbortSignal, value: unknown): Promise<void>;
   readonly replies: Replies;
   /** Each subscription has its own. */
   createCancelWatch(): CancelWatch;
@@ -16,7 +16,7 @@ export interface Tasks {
 export function createTasks(client: ClientContext, createReplyProducer: CreateProducer): Tasks {
   return {
     checkpoint: createCheckpoints(client),
-    replies: new Replies(createReplyProducer),
+    replies: createReplies(createReplyProducer),
     createCancelWatch: () => new CancelWatch(client),
   };
 }

@@ -117,7 +117,12 @@ describe("in time", () => {
     }
     const send = async (count: number) => {
       for (let i = 0; i < count; i++) {
-        await letters.take({} as Message<unknown>, fakePartition().give(7), new Error("boom"));
+        await letters.take(
+          {} as Message<unknown>,
+          fakePartition().give(7),
+          new Error("boom"),
+          new AbortController().signal,
+        );
       }
     };
     await send(3);

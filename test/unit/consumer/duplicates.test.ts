@@ -7,9 +7,9 @@ import {
   type SubscribeOptions,
   type Subscription,
 } from "../../../src/entries/main.ts";
-import { deduplicationAttribute } from "../../../src/producer/deduplication-id.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";
+import { attribute } from "../../../src/wire/attributes.ts";
 
 const topic = "/default/t";
 
@@ -127,7 +127,7 @@ test("a message that has the attributes of another one is not taken for it", asy
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });
   await send("a");
   const attributes = broker.messages(topic)[0]?.attributes ?? {};
-  expect(Object.keys(attributes)).toEqual([deduplicationAttribute]);
+  expect(Object.keys(attributes)).toEqual([attribute.sentId]);
   // By another client, which has copied them.
   await expect.poll(() => Date.now()).toBeGreaterThan(Number(broker.messages(topic)[0]?.publishTime));
   await broker.publish(topic, "b", { attributes });

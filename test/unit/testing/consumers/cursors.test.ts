@@ -3,6 +3,7 @@ import { connectAdmin } from "../../../../src/entries/admin.ts";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
+import { denied } from "../../support/world.ts";
 import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./world.ts";
 
 useBroker();
@@ -94,8 +95,14 @@ test.each([
 ] as const)("with the faults %j, a replayed dead letter has the key %s", async (faults, key) => {
   await using broker = await startBroker({ generation: "0.17", faults });
   await using admin = connectAdmin(broker.adminUrl);
+  // Without the permission to peek, the client leaves all letters to ReplayDlq.
+  broker.fault({ rpc: "PeekMessages", ...denied });
   await Promise.all([topic, "/default/dead"].map((name) => broker.createTopic(name)));
   await broker.publish("/default/dead", "order", { key: "customer" });
-  await admin.subscriptions.replayDeadLetters(topic, "s", { deadLetterTopic: "/default/dead" });
+  await admin.subscriptions.setFailurePolicy(topic, "s", {
+    poisonPolicy: "dead-letter",
+    deadLetterTopic: "/default/dead",
+  });
+  await admin.subscriptions.replayDeadLetters(topic, "s");
   expect(broker.messages(topic)).toMatchObject([{ text: "order", key }]);
 });

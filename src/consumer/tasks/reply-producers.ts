@@ -1,0 +1,43 @@
+import { unlessAborted } from "../../lib/single-flight.ts";
+import type { CreateProducer, Producer } from "../../producer/producer.ts";
+
+/** Requests name their reply topics, so there may be any number. Those in use are never closed. */
+const maxProducers = 100;
+
+type WithProducer = <T>(topic: string, signal: AbortSignal, use: (producer: Producer) => Promise<T>) => Promise<T>;
+
+/** Keeps a producer for each of the most recently used reply topics. It never creates a topic. */
+export function replyProducers(createProducer: CreateProducer): WithProducer {
+  /** The most recently used one comes last. */
+  const entries = new Map<string, { readonly producer: Promise<Producer>; users: number }>();
+
+  function closeIdle(): void {
+    for (const [topic, { producer, users }] of entries) {
+      if (entries.size <= maxProducers) {
+        return;
+      }
+      if (users === 0) {
+        entries.delete(topic);
+        producer.then(({ close }) => close()).catch(() => {});
+      }
+    }
+  }
+
+  return async (topic, signal, use) => {
+    let entry = entries.get(topic);
+    if (!entry) {
+      const created = { producer: createProducer({ topic, create: false, order: "none" }), users: 0 };
+      created.producer.catch(() => entries.get(topic) === created && entries.delete(topic));
+      entry = created;
+    }
+    entries.delete(topic);
+    entries.set(topic, entry);
+    entry.users++;
+    try {
+      return await use(await unlessAborted(entry.producer, signal));
+    } finally {
+      entry.users--;
+      closeIdle();
+    }
+  };
+}

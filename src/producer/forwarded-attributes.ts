@@ -1,0 +1,62 @@
+import type { EventLog } from "../events.ts";
+import { RecentSet } from "../lib/recent-set.ts";
+import { attribute } from "../wire/attributes.ts";
+import { attributesOn } from "../wire/control-attributes.ts";
+import type { SendOptions } from "./options.ts";
+
+// Applications copy and merge attributes, so forwarded ones are recognized by their values, in all clients of the process.
+
+type Attributes = Readonly<Record<string, string>>;
+
+const remembered = 2_000;
+const received = /* @__PURE__ */ new RecentSet<string>(remembered);
+/** A value that the application has set by hand may come back to it, and be set again. */
+const setByHand = /* @__PURE__ */ new RecentSet<string>(remembered);
+
+/** The attributes by which a message would expire, be cancelled, or be taken for a request. */
+function riskyValues(attributes: Attributes): string[] | undefined {
+  const { [attribute.deadline]: deadline, [attribute.root]: task, [attribute.replyTo]: replyTo } = attributes;
+  if (deadline === undefined && task === undefined && replyTo === undefined) {
+    return undefined;
+  }
+  const request = replyTo && (attributes[attribute.correlation] ?? replyTo);
+  return [deadline && `deadline ${deadline}`, task && `task ${task}`, request && `reply ${request}`].filter(
+    (one) => one,
+  ) as string[];
+}
+
+export function noteReceived(attributes: Attributes): void {
+  for (const value of riskyValues(attributes) ?? []) {
+    received.add(value);
+  }
+}
+
+/** The `attributes` option after `controlAttributes`. Warns if that is missing, and they come from a received message. */
+export function givenAttributes(options: SendOptions, events: EventLog): Attributes | undefined {
+  const { attributes, controlAttributes } = options;
+  if (attributes === undefined || controlAttributes === "keep") {
+    return attributes;
+  }
+  if (controlAttributes === "drop") {
+    return attributesOn("drop", attributes);
+  }
+  for (const value of riskyValues(attributes) ?? []) {
+    if (!received.has(value) || setByHand.has(value)) {
+      setByHand.add(value);
+    } else if (!isReplaced(value, options)) {
+      const problem =
+        "a message was sent with the deadline, reply address or task of a received one, and may expire or be dropped with it";
+      events.warn(
+        "ATTRIBUTES_FORWARDED",
+        `${problem}; set "controlAttributes" to "drop", or to "keep" if that is intended`,
+      );
+    }
+  }
+  return attributes;
+}
+
+function isReplaced(value: string, { ttlMs, task, parent }: SendOptions): boolean {
+  return value.startsWith("deadline")
+    ? ttlMs !== undefined
+    : value.startsWith("task") && (task ?? parent) !== undefined;
+}

@@ -1,0 +1,42 @@
+import { topicLookup } from "../../gen/danube/danube_api_wire.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Target } from "../cluster/connection-pool.ts";
+import { CallFailure } from "../transport/call-failure.ts";
+import * as Code from "../wire/code.ts";
+
+// A workaround for `redelivery-waits-for-publish` and `new-subscription-waits-for-publish`: a subscription of an idle topic may
+// execute no command until the next publish. ReportProgress, ExtendVisibility and CancelTaskTree then get no response.
+
+const responseMs = 3_000;
+
+export interface DispatcherCall {
+  readonly target: Target;
+  readonly topic: string;
+  readonly signal: AbortSignal;
+}
+
+/** Makes such a call with a short time limit. Resolves with `"blocked"` if only that call goes unanswered, and not the broker. */
+export async function unlessBlocked<T>(
+  { brokers, attemptTimeoutMs }: Cluster,
+  { target, topic, signal }: DispatcherCall,
+  call: (options: { timeoutMs: number; signal: AbortSignal }) => Promise<T>,
+): Promise<T | "blocked"> {
+  const options = { timeoutMs: Math.min(responseMs, attemptTimeoutMs), signal };
+  try {
+    return await call(options);
+  } catch (reason) {
+    if (!isTimeout(reason) || signal.aborted) {
+      throw reason;
+    }
+    await brokers.unary(target, topicLookup, { topic }, options);
+    return "blocked";
+  }
+}
+
+/** The broker may enforce the deadline before the client does. */
+export function isTimeout(reason: unknown): boolean {
+  return (
+    reason instanceof CallFailure &&
+    (reason.kind === "deadline" || reason.status === Code.DeadlineExceeded || reason.status === Code.Canceled)
+  );
+}

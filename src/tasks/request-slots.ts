@@ -1,0 +1,65 @@
+// Danube 0.17 and earlier lose the messages of a subscription that is more than 256 behind, so few requests are in flight.
+// A service that is down holds its slots until they time out; the later tiers keep room for the others.
+
+/** A request may start if its topic has fewer than `ofTopic` in flight, and all topics fewer than `total`. */
+const tiers = [
+  { ofTopic: 200, total: 200 },
+  { ofTopic: 50, total: 250 },
+  { ofTopic: 5, total: Number.POSITIVE_INFINITY },
+] as const;
+
+interface TopicSlots {
+  readonly inFlight: Set<string>;
+  /** What starts each waiting request, the oldest first. */
+  readonly waiting: Map<string, () => void>;
+}
+
+/** Limits the requests in flight of one reply subscription. */
+export class RequestSlots {
+  readonly #topics = new Map<string, TopicSlots>();
+  #total = 0;
+
+  /** Returns a promise only if the request has to wait. */
+  acquire(topic: string, id: string): Promise<void> | undefined {
+    const slots = this.#topics.get(topic) ?? { inFlight: new Set<string>(), waiting: new Map<string, () => void>() };
+    this.#topics.set(topic, slots);
+    if (!this.#hasRoom(slots)) {
+      return new Promise((start) => slots.waiting.set(id, start));
+    }
+    this.#occupy(slots, id);
+    return undefined;
+  }
+
+  release(topic: string, id: string): void {
+    const slots = this.#topics.get(topic);
+    slots?.waiting.delete(id);
+    if (!slots?.inFlight.delete(id)) {
+      return;
+    }
+    this.#total--;
+    if (slots.inFlight.size + slots.waiting.size === 0) {
+      this.#topics.delete(topic);
+    }
+    const waiting = [...this.#topics.values()].filter((one) => one.waiting.size > 0);
+    // The topic with the fewest in flight first.
+    for (const one of waiting.sort((a, b) => a.inFlight.size - b.inFlight.size)) {
+      for (const [next, start] of one.waiting) {
+        if (!this.#hasRoom(one)) {
+          break;
+        }
+        one.waiting.delete(next);
+        this.#occupy(one, next);
+        start();
+      }
+    }
+  }
+
+  #hasRoom({ inFlight }: TopicSlots): boolean {
+    return tiers.some(({ ofTopic, total }) => inFlight.size < ofTopic && this.#total < total);
+  }
+
+  #occupy({ inFlight }: TopicSlots, id: string): void {
+    inFlight.add(id);
+    this.#total++;
+  }
+}

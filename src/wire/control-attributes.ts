@@ -1,0 +1,63 @@
+import { attribute } from "./attributes.ts";
+
+// Control attributes tell brokers and clients how to treat one particular message. docs/tasks.md has the same table.
+
+export type ControlKind =
+  | "deadline"
+  | "replyAddress"
+  | "correlation"
+  | "task"
+  | "checkpoint"
+  | "deduplication"
+  | "trace";
+export type ControlOperation = "forward" | "drop" | "retry" | "reply" | "deadLetter" | "replay" | "copy";
+
+const names: Readonly<Record<ControlKind, readonly string[]>> = {
+  deadline: [attribute.deadline],
+  replyAddress: [attribute.replyTo, attribute.acceptsError],
+  correlation: [attribute.correlation, attribute.error],
+  task: [attribute.root, attribute.parent],
+  checkpoint: [attribute.checkpoint],
+  deduplication: [attribute.sentId, attribute.givenId],
+  trace: ["traceparent", "tracestate"],
+};
+
+/** The control attributes that a message keeps in each operation. It loses the others. */
+// biome-ignore format: a table
+export const keptOn: Readonly<Record<ControlOperation, readonly ControlKind[]>> = {
+  /** `message.attributes`, and so `send` with them. */
+  forward:    ["deadline", "replyAddress", "correlation", "task",               "trace"],
+  /** `send` with `controlAttributes: "drop"`. */
+  drop:       [                                                                 "trace"],
+  retry:      ["deadline", "replyAddress", "correlation", "task", "checkpoint", "trace", "deduplication"],
+  reply:      ["deadline",                 "correlation",                       "trace"],
+  deadLetter: [            "replyAddress", "correlation", "task", "checkpoint", "trace"],
+  replay:     [            "replyAddress", "correlation", "task", "checkpoint", "trace"],
+  /** `danube consume --json`, and `danube produce --json` of that. */
+  copy:       ["deadline", "replyAddress", "correlation", "task",               "trace"],
+};
+
+const kinds: ReadonlyMap<string, ControlKind> = new Map(
+  Object.entries(names).flatMap(([kind, all]) => all.map((name) => [name, kind as ControlKind] as const)),
+);
+
+/** Whether a message keeps the attribute. The application's own attributes are always kept. */
+export function isKeptOn(operation: ControlOperation, name: string): boolean {
+  const kind = kinds.get(name);
+  return kind === undefined || keptOn[operation].includes(kind);
+}
+
+/** A copy with the attributes that `operation` keeps. */
+export function attributesOn(
+  operation: ControlOperation,
+  attributes: Readonly<Record<string, string>>,
+): Record<string, string> {
+  // A spread also copies symbols, with which telemetry marks a message.
+  const kept = { ...attributes };
+  for (const name of kinds.keys()) {
+    if (name in kept && !isKeptOn(operation, name)) {
+      delete kept[name];
+    }
+  }
+  return kept;
+}

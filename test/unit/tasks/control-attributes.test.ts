@@ -1,0 +1,224 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { avro } from "../../../src/entries/avro.ts";
+import type { Message, SendOptions } from "../../../src/entries/main.ts";
+import { type ControlKind, type ControlOperation, keptOn } from "../../../src/wire/control-attributes.ts";
+import { run } from "../support/command.ts";
+import { denied, failure, soon, warningsOf, world } from "../support/world.ts";
+
+const topic = "/default/orders";
+const [events, replies, dead] = ["/default/events", "/default/answers", "/default/dead"];
+const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
+const reject = () => Promise.reject(new Error("no"));
+type Attributes = Readonly<Record<string, string>>;
+
+const marks: Record<ControlKind, string> = {
+  deadline: "x-danube-deadline-ms",
+  replyAddress: "x-danube-reply-to",
+  correlation: "x-danube-correlation-id",
+  task: "x-danube-root-msg-id",
+  checkpoint: "x-danube-checkpoint-b64",
+  deduplication: "x-application-deduplication-id",
+  trace: "traceparent",
+};
+
+/** A topic with one request that has every control attribute, and a subscription that has not read it yet. */
+async function withRequest() {
+  const context = await world({ generation: "0.17", faults: ["replay-drops-key-and-schema"] });
+  const { broker, danube } = context;
+  await Promise.all([events, replies].map((name) => broker.createTopic(name)));
+  const orders = await danube.subscribe({ ...service, deadLetter: dead });
+  const attributes = {
+    tenant: "north",
+    [marks.replyAddress]: replies,
+    [marks.correlation]: crypto.randomUUID(),
+    [marks.checkpoint]: btoa("page 2"),
+    [marks.trace]: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
+  };
+  const options = { attributes, ttlMs: 60_000, task: crypto.randomUUID(), deduplicationId: "row 1" };
+  await (await danube.createProducer({ topic })).send("order", { ...options, controlAttributes: "keep" });
+  const last = (name: string) => broker.messages(name).at(-1)?.attributes ?? {};
+  const handle = (handler: (message: Message) => unknown, retries = 0) => orders.run(handler, { limit: 1, retries });
+  async function forward(more: (message: Message) => SendOptions): Promise<Attributes> {
+    const { send } = await danube.createProducer({ topic: events });
+    await handle((message) => send("event", { attributes: { ...message.attributes }, ...more(message) }));
+    return last(events);
+  }
+  return { ...context, last, handle, forward };
+}
+
+const operations: Record<ControlOperation, (context: Awaited<ReturnType<typeof withRequest>>) => Promise<Attributes>> =
+  {
+    forward: ({ forward }) => forward(() => ({ controlAttributes: "keep" })),
+    drop: ({ forward }) => forward(() => ({ controlAttributes: "drop" })),
+    async retry({ handle }) {
+      let seen: Attributes = {};
+      await handle(({ attempt, attributes, checkpoint, id }) => {
+        // These two are members of the message.
+        const members = {
+          ...(checkpoint && { [marks.checkpoint]: "" }),
+          ...(id === "row 1" && { [marks.deduplication]: "" }),
+        };
+        seen = { ...attributes, ...members };
+        return attempt === 1 && reject();
+      }, 1);
+      return seen;
+    },
+    async reply({ handle, last }) {
+      await handle(({ reply, attributes }) => reply("done", { attributes }));
+      return last(replies);
+    },
+    async deadLetter({ handle, last }) {
+      await handle(reject);
+      return last(dead);
+    },
+    async replay({ handle, last, admin }) {
+      await handle(reject);
+      await admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead });
+      return last(topic);
+    },
+    async copy({ broker, last }) {
+      const { stdout } = await run([
+        "consume",
+        topic,
+        "--from",
+        "beginning",
+        "--count",
+        "1",
+        "--json",
+        "-b",
+        broker.adminUrl,
+      ]);
+      await run(["produce", events, "--json", "-b", broker.adminUrl], stdout);
+      return last(events);
+    },
+  };
+
+describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) => {
+  test("keeps the application's attributes, and the control attributes of its column", async () => {
+    const context = await withRequest();
+    const attributes = await operations[operation](context);
+    const kept = Object.entries(marks).flatMap(([kind, name]) => (name in attributes ? [kind] : []));
+    expect([attributes["tenant"], kept.sort()]).toEqual(["north", keptOn[operation].toSorted()]);
+    expect(warningsOf(context.danube)).not.toContain("ATTRIBUTES_FORWARDED");
+  });
+});
+
+test("docs/tasks.md has the same table", () => {
+  const [, section = ""] = readFileSync("docs/tasks.md", "utf8").split("## Control attributes");
+  const rows = section.split("\n").filter((line) => /\| (kept|dropped) \|/.test(line));
+  const columns = Object.values(keptOn);
+  expect(
+    rows.map((row) =>
+      row
+        .split(" | ")
+        .slice(2)
+        .map((cell) => cell.startsWith("kept")),
+    ),
+  ).toEqual((Object.keys(marks) as ControlKind[]).map((kind) => columns.map((kept) => kept.includes(kind))));
+});
+
+describe("without controlAttributes", () => {
+  test("forwarded attributes are sent, with one warning", async () => {
+    const { forward, danube } = await withRequest();
+    expect(await forward(() => ({}))).toHaveProperty([marks.deadline]);
+    expect(warningsOf(danube)).toEqual(["ATTRIBUTES_FORWARDED"]);
+  });
+
+  test("attributes that are set by hand cause no warning, even after they were received", async () => {
+    const { danube } = await world();
+    const orders = await danube.subscribe(service);
+    const { send } = await danube.createProducer({ topic });
+    const attributes = {
+      [marks.deadline]: String(Date.now() + 77_777),
+      [marks.task]: "by hand",
+      [marks.replyAddress]: replies,
+    };
+    for (let i = 0; i < 2; i++) {
+      await send("order", { attributes });
+      await orders.run(() => {}, { limit: 1 });
+    }
+    expect(warningsOf(danube)).toEqual([]);
+  });
+
+  test("a reply that is written by hand causes no warning", async () => {
+    const { forward, danube } = await withRequest();
+    await forward(({ attributes }) => ({
+      attributes: { [marks.correlation]: attributes[marks.correlation] as string },
+    }));
+    expect(warningsOf(danube)).toEqual([]);
+  });
+});
+
+test('"drop" leaves the message its own time to live and parent', async () => {
+  const { forward, broker } = await withRequest();
+  const attributes = await forward((parent) => ({ controlAttributes: "drop", ttlMs: 600_000, parent }));
+  expect(Number(attributes[marks.deadline])).toBeGreaterThan(Date.now() + 500_000);
+  expect(attributes[marks.task]).toBe(broker.messages(topic)[0]?.attributes[marks.task]);
+});
+
+describe("replayDeadLetters on a broker that drops keys and schemas", () => {
+  const options = { generation: "0.17", faults: ["replay-drops-key-and-schema"] } as const;
+  const schemaOf = (...names: string[]) => {
+    const fields = names.map((name) => ({ name, type: "int", default: 0 }));
+    return avro("orders", { schema: { type: "record", name: "Order", fields }, encoding: "datum", register: "evolve" });
+  };
+
+  test.each([1, 3])("keeps order, keys and schema versions, on %i brokers", async (brokers) => {
+    const { danube, admin, broker } = await world({ ...options, brokers });
+    const orders = await danube.subscribe({ ...service, deadLetter: dead });
+    const old = await danube.createProducer({ topic, name: "old", schema: schemaOf("a") });
+    const current = await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") });
+    await current.send({}, { key: "k1" });
+    await old.send({});
+    await old.send({}, { key: "k2" });
+    await orders.run(reject, { limit: 3, retries: 0, order: "partition" });
+    const replay = (from?: number, limit?: number) =>
+      admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead, from, limit });
+    expect([await replay(0, 2), await replay(2)]).toEqual([
+      [{ topic, replayed: 2, next: 2 }],
+      [{ topic, replayed: 1, next: 3 }],
+    ]);
+    const all = broker.messages(topic).map(({ key, schemaId, schemaVersion }) => [key, schemaId, schemaVersion]);
+    expect(all.slice(3)).toEqual(all.slice(0, 3));
+  });
+
+  test("keeps the order of letters with and without keys, and counts none that it may not publish", async () => {
+    const { admin, broker } = await world(options);
+    await Promise.all([topic, dead].map((name) => broker.createTopic(name)));
+    const keys = [undefined, undefined, "a", undefined, "b"];
+    for (const key of keys) {
+      await broker.publish(dead, "letter", { key });
+    }
+    const replay = (from: number) =>
+      admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead, from });
+    broker.fault({ rpc: "CreateProducer", ...denied, times: 1 });
+    await expect(replay(0)).rejects.toMatchObject(
+      failure("PERMISSION_DENIED", /2 dead letters were replayed, and the next has offset 2/),
+    );
+    await replay(2);
+    expect(broker.messages(topic).map(({ key }) => key)).toEqual(keys);
+  });
+
+  test("a letter of the broker gets its key back, and loses its deadline", async () => {
+    const { danube, admin, broker } = await world({ ...options, redeliveryMs: 50 });
+    await danube.subscribe({ ...service, create: { intent: "task_queue" } });
+    await (await danube.createProducer({ topic })).send("job", { key: "k", ttlMs: 60_000 });
+    await expect.poll(() => admin.topics.peek(`${topic}-dlq`), soon).toHaveLength(1);
+    await admin.subscriptions.replayDeadLetters(topic, "service");
+    const replayed = broker.messages(topic)[1];
+    expect([replayed?.key, replayed?.attributes[marks.deadline]]).toEqual(["k", undefined]);
+  });
+
+  test("a letter that does not name its schema gets the only version, and is rejected if there are several", async () => {
+    const { danube, admin, broker } = await world(options);
+    await danube.createProducer({ topic, name: "old", dispatch: "reliable", schema: schemaOf("a") });
+    await broker.createTopic(dead);
+    await broker.publish(dead, schemaOf("a").encode({}));
+    const replay = () => admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead });
+    await replay();
+    await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") });
+    await expect(replay()).rejects.toMatchObject(failure("SCHEMA_MISMATCH", /0 dead letters were replayed/));
+    expect(broker.messages(topic)).toMatchObject([{ schemaVersion: 1 }]);
+  });
+});

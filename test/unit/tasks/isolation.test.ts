@@ -1,0 +1,219 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Interceptor } from "@connectrpc/connect";
+import { describe, expect, test } from "vitest";
+import type { Message } from "../../../src/entries/main.ts";
+import { RequestSlots } from "../../../src/tasks/request-slots.ts";
+import { numbered } from "../../contract/consumers/gather.ts";
+import { failure, warningsOf, world } from "../support/world.ts";
+
+const [topic, replies] = ["/default/prices", "/default/_replies"];
+const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
+const echo = ({ reply, text }: Message) => reply(text());
+const never = new Promise<never>(() => {});
+
+test("services that are down leave room for requests to another one", async () => {
+  const { danube } = await world();
+  void (await danube.subscribe(service)).run(echo);
+  for (const name of ["a", "b", "c"]) {
+    const { request } = await danube.createRequester({ topic: `/default/down-${name}` });
+    for (const text of numbered(210)) {
+      request(text, { timeoutMs: 600_000 }).catch(() => {});
+    }
+  }
+  const { request } = await danube.createRequester({ topic });
+  expect(await Promise.all(numbered(30).map(async (text) => (await request(text)).text()))).toEqual(numbered(30));
+});
+
+test("a free slot goes to the topic with the fewest requests in flight", async () => {
+  const slots = new RequestSlots();
+  const started: string[] = [];
+  const acquire = (name: string, count: number) =>
+    numbered(count).filter((id) => slots.acquire(name, id)?.then(() => started.push(name)) === undefined).length;
+  expect([acquire("a", 300), acquire("b", 300), acquire("c", 300)]).toEqual([200, 50, 5]);
+  for (const id of numbered(6)) {
+    slots.release("a", id);
+  }
+  await sleep(0);
+  expect(started).toEqual(["c"]);
+});
+
+describe("a requester does not stop the service", () => {
+  const request = (replyTo: string) => ({ "x-danube-reply-to": replyTo, "x-danube-correlation-id": "1" });
+
+  test.each([
+    ["a missing reply topic", request("/default/gone"), 12],
+    ["an invalid reply topic", request("no topic"), 12],
+    ["the service's own topic for replies", request(topic), 12],
+    ["only a missing reply topic", { "x-danube-reply-to": "/default/gone" }, 12],
+    ["malformed requests, and no way to receive errors", { ...request(replies), malformed: "yes" }, 24],
+  ])("with %s", async (_, attributes, attempts) => {
+    const { danube, broker } = await world();
+    const prices = await danube.subscribe(service);
+    const requester = await danube.createRequester({ topic });
+    let calls = 0;
+    const running = prices.run(
+      (message) => {
+        calls++;
+        return "malformed" in message.attributes ? message.json() : echo(message);
+      },
+      { limit: 13, retries: 1 },
+    );
+    for (const text of numbered(12)) {
+      await broker.publish(topic, text, { attributes });
+    }
+    expect((await requester.request("healthy")).text()).toBe("healthy");
+    expect([await running, calls, new Set(warningsOf(danube))]).toMatchObject([
+      { handled: 1, failed: 12 },
+      attempts + 1,
+      new Set(["REQUEST_DROPPED"]),
+    ]);
+    await broker.acknowledged(topic, "service");
+  });
+
+  test("and its request goes to the dead letters, if there are any", async () => {
+    const { danube, broker } = await world();
+    const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
+    await broker.publish(topic, "sku", { attributes: request("/default/gone") });
+    await prices.run(echo, { limit: 1 });
+    expect([broker.messages("/default/dead").length, warningsOf(danube)]).toEqual([1, ["DEAD_LETTERED"]]);
+  });
+
+  test("but a failed job that only names a topic for its result is kept", async () => {
+    const { danube, broker } = await world();
+    const prices = await danube.subscribe(service);
+    await broker.publish(topic, "job", { attributes: { "x-danube-reply-to": replies } });
+    await prices.run(({ json }) => json(), { limit: 1, retries: 0 });
+    expect(warningsOf(danube)).toEqual(["MESSAGE_SET_ASIDE"]);
+  });
+});
+
+describe("beside a busy neighbour", () => {
+  const distant: Interceptor = (next) => (request) => sleep(150).then(() => next(request));
+
+  async function behind(replySubscription?: string) {
+    const context = await world();
+    const { danube, client, broker } = context;
+    void (await danube.subscribe(service)).run(echo);
+    const far = client({ interceptors: [distant] });
+    const { request } = await far.createRequester({ topic, replySubscription });
+    await request("first");
+    // 45 s of replies, at ten per round trip.
+    await Promise.all(numbered(3_000).map((text) => broker.publish(replies, text)));
+    await sleep(1_500);
+    return { ...context, far, request };
+  }
+
+  test("a client skips the replies for others, and leaves no subscription behind", async () => {
+    const { far, request, admin } = await behind();
+    expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
+    expect(warningsOf(far)).toEqual(["REPLIES_BEHIND"]);
+    await far.close();
+    expect(await admin.subscriptions.list(replies)).toEqual([]);
+  });
+
+  test("a client with a named subscription is pointed to replyTopic", async () => {
+    const { request } = await behind("pod-1");
+    await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
+      failure("TIMEOUT", /_replies; set a "replyTopic"/),
+    );
+  });
+});
+
+describe("while the broker does not respond", () => {
+  async function stuck(timeoutMs: number) {
+    const { danube, client, broker } = await world();
+    const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
+    const { request } = await client().createRequester({ topic });
+    request("sku", { timeoutMs }).catch(() => {});
+    await expect.poll(() => prices.status().received).toBe(1);
+    for (const rpc of ["SendMessage", "ReportProgress", "TopicLookup"] as const) {
+      broker.fault({ rpc, delayMs: 600_000, times: 1_000 });
+    }
+    return { danube, prices };
+  }
+
+  test("a reply ends with the request's deadline", async () => {
+    const { prices } = await stuck(3_000);
+    expect(await prices.run(echo, { limit: 1, forMs: 30_000 })).toMatchObject({ handled: 1, reason: "limit" });
+  });
+
+  test.each<[string, (message: Message, checkpoint: (value: unknown) => Promise<void>) => unknown]>([
+    ["a reply", echo],
+    ["a checkpoint", (_, checkpoint) => checkpoint(1)],
+    ["an error reply and a dead letter", () => Promise.reject(new Error("no"))],
+  ])("%s ends with the timeout of stop()", { timeout: 30_000 }, async (_, call) => {
+    const { danube, prices } = await stuck(600_000);
+    const running = prices.run(
+      (message, { checkpoint }) => {
+        prices.stop({ timeoutMs: 300 });
+        return call(message, checkpoint);
+      },
+      { retries: 0 },
+    );
+    expect([await running, warningsOf(danube)]).toEqual([{ handled: 0, failed: 0, reason: "stopped" }, []]);
+  });
+});
+
+test("a handler can still checkpoint after stop() has aborted it", async () => {
+  const { danube, broker } = await world();
+  const jobs = await danube.subscribe(service);
+  await broker.publish(topic, "job");
+  await jobs.run(async (_, { signal, checkpoint }) => {
+    jobs.stop({ timeoutMs: 0 });
+    await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    await checkpoint("page 7");
+    signal.throwIfAborted();
+  });
+  await jobs.close();
+  const next = await danube.subscribe(service);
+  expect((await next.messages().next()).value.checkpoint?.text()).toBe("page 7");
+});
+
+test("a requester is notified of a handler that exceeds its time limit", async () => {
+  const { danube } = await world();
+  void (await danube.subscribe(service)).run(() => never, { handlerTimeoutMs: 50, retries: 0 });
+  const { request } = await danube.createRequester({ topic });
+  await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /handlerTimeoutMs/));
+});
+
+test("a request that is resent is handled once", async () => {
+  const { danube, broker } = await world();
+  const prices = await danube.subscribe(service);
+  const { request } = await danube.createRequester({ topic });
+  broker.fault({ rpc: "SendMessage", drop: "response", times: 1 });
+  const reply = request("sku");
+  await expect.poll(() => broker.messages(topic)).toHaveLength(2);
+  void prices.run(echo);
+  await Promise.all([reply, broker.acknowledged(topic, "service")]);
+  expect(prices.status()).toMatchObject({ handled: 1, duplicates: 1 });
+});
+
+test("a subscription with replies: false neither answers nor fails a request", async () => {
+  const { danube } = await world();
+  const audit = await danube.subscribe({ ...service, subscription: "audit", replies: false });
+  const prices = await danube.subscribe(service);
+  const { request } = await danube.createRequester({ topic });
+  const answers = Promise.all(["fail", "answer"].map(async (text) => (await request(text)).text()));
+  const audited = await audit.run(
+    ({ text, reply }) => (text() === "fail" ? Promise.reject(new Error("no")) : reply("audit")),
+    { limit: 2, retries: 0 },
+  );
+  void prices.run(echo);
+  expect([await answers, audited, warningsOf(danube)]).toMatchObject([
+    ["fail", "answer"],
+    { failed: 1 },
+    ["MESSAGE_SET_ASIDE"],
+  ]);
+});
+
+test("cancel() rejects the pending requests of its task, and no others", async () => {
+  const { danube } = await world();
+  const prices = await danube.subscribe(service);
+  const { request } = await danube.createRequester({ topic });
+  const cancelled = Promise.allSettled(numbered(210).map((text) => request(text, { task: "7", timeoutMs: 600_000 })));
+  const other = request("other", { task: "8" });
+  await danube.cancel({ topics: [topic], task: "7" });
+  expect(await cancelled).toMatchObject(Array(210).fill({ reason: { code: "CANCELED" } }));
+  void prices.run(echo);
+  expect((await other).text()).toBe("other");
+});
