@@ -1,8 +1,9 @@
+import { Logger } from "@nestjs/common";
 import "reflect-metadata";
 import { concat, delay, lastValueFrom, of, throwError } from "rxjs";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { soon, world } from "../../test/unit/support/world.ts";
-import { DanubeClient, DanubeServer } from "./src/index.ts";
+import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
 
 async function service(add: (server: DanubeServer) => void) {
   const { broker } = await world();
@@ -56,4 +57,74 @@ test("two patterns of one topic are refused", async () => {
     ["a.b", "a-b"].map((pattern) => server.addHandler(pattern, async () => {})),
   );
   expect(String(failure)).toContain("are both the topic /default/a-b");
+});
+
+test("a pattern that failed events have stopped resumes, and handles them once it can", async () => {
+  let isReady = false;
+  const saved: unknown[] = [];
+  const save = async (order: unknown) => (isReady ? saved.push(order) : Promise.reject(new Error("no database")));
+  const { client, server } = await service((server) => server.addHandler("orders", save, true));
+  await Promise.all([1, 2, 3, 4, 5, 6, 7].map((n) => lastValueFrom(client.emit("orders", n))));
+  await expect.poll(() => server.health(), soon).toMatchObject({ danube: { status: "down" } });
+  isReady = true;
+  await expect.poll(() => saved.toSorted()).toEqual([1, 2, 3, 4, 5, 6, 7]);
+  expect(server.health()).toMatchObject({ danube: { status: "up" } });
+});
+
+test("the options of a pattern's second handler apply, and contradicting ones are rejected", async () => {
+  const two = (first: object, second: object) =>
+    service((server) => [first, second].map((danube) => server.addHandler("orders", async () => {}, true, { danube })));
+  const { server } = await two(
+    { retries: 1, create: { dispatch: "reliable" } },
+    { subscription: "second", create: { dispatch: "reliable" } },
+  );
+  expect(server.unwrap().status().subscriptions).toMatchObject([{ subscription: "second" }]);
+  expect(String((await two({ retries: 1 }, { retries: 2 })).failure)).toContain('different values for "retries"');
+});
+
+test.each([
+  ["orders.*", 1],
+  ["orders/+/paid", 1],
+  ["orders.>", 1],
+  ["orders.#", 1],
+  ["c++", 0],
+  ["order#7", 0],
+])("the pattern %s causes %i warnings about wildcards", async (pattern, count) => {
+  using warn = vi.spyOn(Logger.prototype, "warn").mockImplementation(() => {});
+  await service((server) => server.addHandler(pattern, async () => {}, true));
+  expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining("wildcard")]));
+});
+
+test("a pattern that is only a wildcard is rejected", async () => {
+  using _ = vi.spyOn(Logger.prototype, "warn").mockImplementation(() => {});
+  const { failure } = await service((server) => server.addHandler("#", async () => {}, true));
+  expect(String(failure)).toContain("has no letter or digit");
+});
+
+test.each(["größe", "order.part.added"])(
+  "the pattern %s, which is no valid topic name, is rejected",
+  async (pattern) => {
+    const { failure } = await service((server) => server.addHandler(pattern, async () => {}, true));
+    expect(String(failure)).toContain('"topic" must be');
+  },
+);
+
+test("an event with the attributes of a request, and controlAttributes: drop, has only the application's", async () => {
+  const { client, broker } = await service((server) =>
+    server.addHandler("checkout", async (_: unknown, { message: { attributes } }) => {
+      await lastValueFrom(client.emit("placed", new DanubeRecord(1, { attributes, controlAttributes: "drop" })));
+    }),
+  );
+  await lastValueFrom(client.send("checkout", new DanubeRecord(1, { attributes: { tenant: "north" } })));
+  expect(broker.messages("/default/placed").map(({ attributes }) => attributes)).toEqual([{ tenant: "north" }]);
+});
+
+test("the status returns to connected after an outage", async () => {
+  const { server, broker } = await service((server) => server.addHandler("orders", async () => {}, true));
+  const statuses: unknown[] = [];
+  server.status.subscribe((status) => statuses.push(status));
+  await broker.kill(0);
+  await expect.poll(() => statuses).toContain("disconnected");
+  await broker.restart(0);
+  await expect.poll(() => statuses).toEqual(["connected", "disconnected", "connected"]);
 });

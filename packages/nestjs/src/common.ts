@@ -19,5 +19,5 @@ export interface Outcome {
 
 /** `route`: a pattern as Nest writes it, objects as JSON. Dots go too, which brokers before 0.17 refuse. */
 export function topicOf(route: string, namespace: string = "default"): string {
-  return route.startsWith("/") ? route : `/${namespace}/${route.match(/[\p{L}\d_-]+/gu)?.join("-") ?? ""}`;
+  return /^\/[^/]+\/./.test(route) ? route : `/${namespace}/${route.match(/[\p{L}\d_-]+/gu)?.join("-") ?? ""}`;
 }

@@ -1,0 +1,290 @@
+// One application over Nest's TCP transport and over ours.
+import "reflect-metadata";
+import {
+  BadRequestException,
+  Controller,
+  type INestMicroservice,
+  Module,
+  NotFoundException,
+  UseFilters,
+} from "@nestjs/common";
+import { NestFactory } from "@nestjs/core";
+import {
+  type ClientProxy,
+  ClientProxyFactory,
+  Ctx,
+  EventPattern,
+  MessagePattern,
+  Payload,
+  RpcException,
+  ServerTCP,
+  Transport,
+} from "@nestjs/microservices";
+import {
+  concat,
+  EMPTY,
+  finalize,
+  firstValueFrom,
+  interval,
+  lastValueFrom,
+  type Observable,
+  of,
+  throwError,
+  timeout,
+} from "rxjs";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { freePort } from "../../test/interop/programs.ts";
+import { world } from "../../test/unit/support/world.ts";
+import { DanubeClient, DanubeRecord, DanubeServer } from "./src/index.ts";
+
+type Context = { getPattern(): string; getMetadata(): unknown };
+type Handlers = [decorators: MethodDecorator[], handler: (data: never, context: Context) => unknown][];
+
+/** A module with one controller. Decorators are applied by hand, so that the test needs no compiler options. */
+function moduleOf(handlers: Handlers, members: object = {}): new () => object {
+  class Handling {}
+  Object.assign(Handling.prototype, members);
+  for (const [i, [decorators, value]] of handlers.entries()) {
+    const descriptor = { value };
+    Object.defineProperty(Handling.prototype, `handler${i}`, descriptor);
+    Payload()(Handling.prototype, `handler${i}`, 0);
+    Ctx()(Handling.prototype, `handler${i}`, 1);
+    for (const decorate of decorators) {
+      decorate(Handling.prototype, `handler${i}`, descriptor);
+    }
+  }
+  Controller()(Handling);
+  class AppModule {}
+  Module({ controllers: [Handling] })(AppModule);
+  return AppModule;
+}
+
+interface Setup {
+  client: ClientProxy;
+  server(): ServerTCP | DanubeServer;
+  /** Makes the peer of the client unavailable. */
+  breakDown(app: INestMicroservice): Promise<unknown>;
+  /** Data for a request that its caller abandons after `ms`. */
+  within(data: unknown, ms: number): unknown;
+}
+
+const transports: Record<string, () => Promise<Setup>> = {
+  async TCP() {
+    const options = { host: "127.0.0.1", port: await freePort() };
+    return {
+      client: ClientProxyFactory.create({ transport: Transport.TCP, options }),
+      server: () => new ServerTCP(options),
+      breakDown: (app) => app.close(),
+      within: (data) => data,
+    };
+  },
+  async Danube() {
+    const { broker } = await world();
+    const options = { brokers: broker.urls, onEvent() {} };
+    return {
+      client: new DanubeClient(options),
+      server: () => new DanubeServer({ ...options, subscription: "service" }),
+      breakDown: () => broker.kill(0),
+      within: (data, timeoutMs) => new DanubeRecord(data, { timeoutMs }),
+    };
+  },
+};
+
+/** Everything that a caller sees. */
+async function outcomeOf(response: Observable<unknown>): Promise<{ values: unknown[]; error?: unknown }> {
+  const values: unknown[] = [];
+  return response
+    .forEach((value) => void values.push(value))
+    .then(
+      () => ({ values }),
+      (error) => ({ values, error }),
+    );
+}
+
+describe.each(Object.entries(transports))("over %s", (name, setUp) => {
+  async function start(handlers: Handlers, members?: object, given?: Setup) {
+    const setup = given ?? (await setUp());
+    const app = await NestFactory.createMicroservice(moduleOf(handlers, members), {
+      strategy: setup.server(),
+      logger: false,
+    });
+    onTestFinished(async () => {
+      await setup.client.close();
+      await app.close();
+    });
+    await app.listen();
+    return { ...setup, setup, app };
+  }
+
+  test("every kind of pattern finds its handler", async () => {
+    const patterns = [
+      "sum",
+      "order.created",
+      "x y:z",
+      "/users",
+      "/default/items",
+      "Order_v2",
+      42,
+      { cmd: "get", v: 1 },
+      { a: { b: "c" } },
+    ];
+    const { client } = await start(patterns.map((pattern, i) => [[MessagePattern(pattern)], () => i]));
+    const sent = [...patterns, { v: 1, cmd: "get" }, "42"];
+    const replies = await Promise.all(sent.map((pattern) => lastValueFrom(client.send(pattern, {}))));
+    expect(replies).toEqual([...patterns.keys(), 7, 6]);
+  });
+
+  const asItIs = { catch: (error: unknown) => throwError(() => error) };
+  const asRpc = { catch: (error: BadRequestException) => throwError(() => new RpcException(error.getResponse())) };
+  const internal = { status: "error", message: "Internal server error" };
+  const raise = (error: unknown) => () => {
+    throw error;
+  };
+
+  test.each<[string, () => unknown, object, object?]>([
+    [
+      "a value",
+      () => ({ at: new Date(0), tags: new Set([1]) }),
+      { values: [{ at: "1970-01-01T00:00:00.000Z", tags: {} }] },
+    ],
+    ["falsy values", () => of(0, "", false, null), { values: [0, "", false, null] }],
+    ["a promise", async () => "late", { values: ["late"] }],
+    ["an empty observable", () => EMPTY, { values: [] }],
+    [
+      "values, then an error",
+      () =>
+        concat(
+          of(1),
+          throwError(() => new RpcException("no")),
+        ),
+      { error: { status: "error", message: "no" } },
+    ],
+    ["an RpcException with an object", raise(new RpcException({ code: 7 })), { values: [], error: { code: 7 } }],
+    ["an Error", raise(new Error("secret")), { values: [], error: internal }],
+    ["a value that JSON cannot express", () => 1n, { values: [], error: internal }],
+    [
+      "an HttpException that a filter passes on",
+      raise(new NotFoundException("who")),
+      { error: { status: 404, response: { message: "who" } } },
+      asItIs,
+    ],
+    [
+      "an RpcException of a filter",
+      raise(new BadRequestException(["age"])),
+      { error: { error: { statusCode: 400, message: ["age"] } } },
+      asRpc,
+    ],
+  ])("the caller gets %s", async (_, handler, expected, filter) => {
+    const { client } = await start([
+      [[MessagePattern("p"), ...(filter ? [UseFilters(filter as never)] : [])], handler],
+    ]);
+    expect(await outcomeOf(client.send("p", 1))).toMatchObject(expected);
+  });
+
+  test("a handler that returns nothing completes the request", async () => {
+    const { client } = await start([[[MessagePattern("p")], () => {}]]);
+    expect(await outcomeOf(client.send("p", 1))).toEqual({ values: name === "TCP" ? [] : [null] });
+  });
+
+  test("events reach all their handlers and a message handler, and a request reaches an event handler", async () => {
+    const seen: string[] = [];
+    const note = (who: string) => (data: string) => {
+      seen.push(`${who} ${data}`);
+      return who;
+    };
+    const { client } = await start([
+      [[EventPattern("placed")], note("first")],
+      [[EventPattern("placed")], note("second")],
+      [[MessagePattern("price")], note("message")],
+      [[EventPattern("alone")], note("event")],
+    ]);
+    await Promise.all(
+      ["placed", "price"].map((pattern) => lastValueFrom(client.emit(pattern, "emitted"), { defaultValue: 0 })),
+    );
+    expect(await lastValueFrom(client.send("alone", "sent"))).toBe("event");
+    await expect
+      .poll(() => seen.toSorted())
+      .toEqual(["event sent", "first emitted", "message emitted", "second emitted"]);
+  });
+
+  test("the metadata of a dispatch hook reaches the handlers of requests and events", async () => {
+    const seen: unknown[] = [];
+    const handler = () => (_: never, context: Context) => seen.push([context.getPattern(), context.getMetadata()]);
+    const { client } = await start([
+      [[MessagePattern("ask")], handler()],
+      [[EventPattern("tell")], handler()],
+    ]);
+    await lastValueFrom(client.send("ask", 1));
+    client.setOnDispatchHook((packet) => {
+      packet.metadata = { tenant: "north" };
+    });
+    await lastValueFrom(client.send("ask", 1));
+    client.emit("tell", 1);
+    await expect
+      .poll(() => seen)
+      .toEqual([
+        ["ask", undefined],
+        ["ask", { tenant: "north" }],
+        ["tell", { tenant: "north" }],
+      ]);
+  });
+
+  test("endless observables end when their callers are gone, and block no later request", async () => {
+    let ended = 0;
+    const handler = (follow: boolean) => (follow ? interval(50).pipe(finalize(() => ended++)) : "done");
+    const { client, within } = await start([[[MessagePattern("progress")], handler]]);
+    await Promise.allSettled(
+      Array.from({ length: 10 }, () =>
+        lastValueFrom(client.send("progress", within(true, 5_000)).pipe(timeout({ first: 6_000, each: 1 }))),
+      ),
+    );
+    await client.close();
+    await expect.poll(() => ended).toBe(10);
+    expect(await lastValueFrom(client.send("progress", false))).toBe("done");
+  });
+
+  test("no handler runs before onModuleInit has finished", async () => {
+    let isReady = false;
+    const onModuleInit = () => new Promise((resolve) => setTimeout(resolve, 200)).then(() => (isReady = true));
+    const { client } = await start([[[MessagePattern("p")], () => isReady]], { onModuleInit });
+    expect(await lastValueFrom(client.send("p", 1))).toBe(true);
+  });
+
+  test("a client and a strategy work again after close(), with the handlers of the new application only", async () => {
+    const setup = await setUp();
+    const strategy = setup.server();
+    const seen: string[] = [];
+    for (const round of ["first", "second"]) {
+      const handlers: Handlers = [
+        [[MessagePattern("ask")], () => round],
+        [[EventPattern("tell")], () => seen.push(round)],
+      ];
+      // A TCP server keeps the event handlers of its earlier application.
+      const { client, app } = await start(
+        handlers,
+        {},
+        { ...setup, server: name === "TCP" ? setup.server : () => strategy },
+      );
+      expect(await lastValueFrom(client.send("ask", 1))).toBe(round);
+      client.emit("tell", 1);
+      await expect.poll(() => seen).toContain(round);
+      await client.close();
+      await app.close();
+    }
+    expect(seen).toEqual(["first", "second"]);
+  });
+
+  test("status and listeners report the connection, and its loss", async () => {
+    const { client, app, breakDown } = await start([[[MessagePattern("p")], () => 1]]);
+    const seen = { client: [] as unknown[], server: [] as unknown[], events: [] as string[] };
+    client.status.subscribe((status) => seen.client.push(status));
+    app.status.subscribe((status) => seen.server.push(status));
+    for (const event of ["connect", "close"]) {
+      client.on(event as never, (() => seen.events.push(event)) as never);
+    }
+    await firstValueFrom(client.send("p", 1));
+    await breakDown(app);
+    const statuses = ["connected", "disconnected"];
+    await expect.poll(() => seen).toEqual({ client: statuses, server: statuses, events: ["connect", "close"] });
+  });
+});

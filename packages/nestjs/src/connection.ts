@@ -1,0 +1,107 @@
+import { connect, type Danube } from "@danube-messaging/client";
+import type { Subject } from "rxjs";
+import type { CommonOptions } from "./common.ts";
+
+const probeEveryMs = 2_000;
+
+type Listener = (error?: unknown) => void;
+
+/** A client from its start to its `close`, and whether its brokers respond. Nest's transports can start again afterwards. */
+export class Connection {
+  readonly danube: Danube;
+  isClosed = false;
+  readonly #status: Subject<string>;
+  readonly #listeners: Listeners;
+  readonly #connectedEvent: string;
+  #isConnected: boolean | undefined;
+  #isProbing = false;
+  #timer: ReturnType<typeof setInterval> | undefined;
+
+  /** `connectedEvent`: the name that Nest's TCP transport has for that event on this side. */
+  constructor(
+    options: Omit<CommonOptions, "namespace">,
+    status: Subject<string>,
+    listeners: Listeners,
+    connectedEvent: string,
+  ) {
+    this.danube = connect(options);
+    this.#status = status;
+    this.#listeners = listeners;
+    this.#connectedEvent = connectedEvent;
+  }
+
+  /** An idle client notices no outage, so the brokers are probed while the application observes the status. */
+  watch(): void {
+    if (this.#timer === undefined) {
+      this.#timer = setInterval(() => void this.#probe(), probeEveryMs);
+      // Not a method in all runtimes.
+      (this.#timer as { unref?(): void }).unref?.();
+      void this.#probe();
+    }
+  }
+
+  /** A broker has responded. */
+  onResponse(): void {
+    if (!this.isClosed && !this.#isConnected) {
+      this.#isConnected = true;
+      this.#status.next("connected");
+      this.#listeners.emit(this.#connectedEvent);
+    }
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.isClosed = true;
+    await this.danube.close();
+    this.#onDisconnected();
+  }
+
+  async #probe(): Promise<void> {
+    const isObserved = this.#status.observed || this.#listeners.size > 0;
+    if (this.#isProbing || !isObserved) {
+      return;
+    }
+    this.#isProbing = true;
+    try {
+      await this.danube.ready();
+      this.onResponse();
+    } catch (error) {
+      if (!this.isClosed && this.#isConnected !== false) {
+        this.#listeners.emit("error", error);
+        this.#onDisconnected();
+      }
+    }
+    this.#isProbing = false;
+  }
+
+  #onDisconnected(): void {
+    if (this.#isConnected) {
+      this.#listeners.emit("close");
+    }
+    this.#isConnected = false;
+    this.#status.next("disconnected");
+  }
+}
+
+/** The listeners of `on`. */
+export class Listeners {
+  readonly #all: { event: string; listener: Listener }[] = [];
+
+  get size(): number {
+    return this.#all.length;
+  }
+
+  add(event: string, listener: Listener): void {
+    this.#all.push({ event, listener });
+  }
+
+  emit(event: string, error?: unknown): void {
+    for (const { listener } of this.#all.filter((one) => one.event === event)) {
+      try {
+        listener(error);
+      } catch (thrown) {
+        console.error(`danube: a listener of "${event}" has failed`, thrown);
+      }
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import { isDanubeError, type Message } from "@danube-messaging/client";
+import type { Observable } from "rxjs";
+import { type Outcome, outcomeAttribute } from "./common.ts";
+import type { DanubeContext } from "./context.ts";
+
+const replyAttribute = "x-danube-reply-to";
+const deadlineAttribute = "x-danube-deadline-ms";
+/** How far this clock may be ahead of the caller's. */
+const skewMs = 2_000;
+const maxTimerMs = 2 ** 31 - 1;
+
+export function isRequest({ attributes }: Message<unknown>): boolean {
+  return replyAttribute in attributes;
+}
+
+/** How long the caller still waits. `undefined` for an event, whose work continues after its deadline. */
+function remainingMs(message: Message<unknown>): number | undefined {
+  const deadline = Number(message.attributes[deadlineAttribute]);
+  const ms = Math.min(deadline - message.publishedAt.getTime(), deadline + skewMs - Date.now());
+  return isRequest(message) && ms < maxTimerMs ? Math.max(0, ms) : undefined;
+}
+
+/**
+ * Subscribes to a handler's result, until it completes. Unsubscribes and resolves with `undefined` when the caller has timed out.
+ * Unsubscribes and rejects when the handler's signal aborts.
+ */
+export function collect(result: Observable<unknown>, { message, signal }: DanubeContext): Promise<Outcome | undefined> {
+  const values: unknown[] = [];
+  let cleanUp = () => {};
+  return new Promise<Outcome | undefined>((resolve, reject) => {
+    const subscription = result.subscribe({
+      next: (value) => void values.push(value),
+      error: (error) => resolve({ values, err: transferable(error) }),
+      complete: () => resolve({ values }),
+    });
+    const ms = remainingMs(message);
+    const timer = ms === undefined ? undefined : setTimeout(() => resolve(undefined), ms);
+    const onAbort = () => reject(signal.reason);
+    signal.addEventListener("abort", onAbort);
+    // A result that is there at once still counts.
+    const lastTurn = signal.aborted ? setTimeout(onAbort) : undefined;
+    cleanUp = () => {
+      subscription.unsubscribe();
+      clearTimeout(timer);
+      clearTimeout(lastTurn);
+      signal.removeEventListener("abort", onAbort);
+    };
+  }).finally(() => cleanUp());
+}
+
+/** An error as Nest's own transports send it, by its enumerable fields. One without any would arrive as `{}`. */
+function transferable(error: unknown): unknown {
+  const isEmpty = !error || (error instanceof Error && Object.keys(error).length === 0);
+  return isEmpty ? { status: "error", message: String(error) } : error;
+}
+
+/** Answers a `DanubeClient`. */
+export async function replyWith(
+  { reply }: Message<unknown>,
+  outcome: Outcome,
+  logError: (error: unknown) => void,
+): Promise<void> {
+  const send = async (value: Outcome) => reply(JSON.stringify(value), { attributes: { [outcomeAttribute]: "1" } });
+  try {
+    await send(outcome);
+  } catch (error) {
+    if (isDanubeError(error) && error.code !== "MESSAGE_TOO_LARGE") {
+      throw error;
+    }
+    logError(error);
+    await send({ values: [], err: { status: "error", message: "Internal server error" } });
+  }
+}
