@@ -73,7 +73,8 @@ test("a redelivery of more messages than the ledger remembers repeats some, and 
   const { danube, broker } = await world({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await broker.moveTopic(topic, 0);
-  await expect.poll(() => broker.calls("Subscribe"), { timeout: 10_000 }).toBe(2);
+  // A Subscribe that arrives while the topic has no owner is retried, so the count varies.
+  await expect.poll(() => broker.calls("Subscribe") > 1 && orders.status().ready, { timeout: 10_000 }).toBe(true);
   const handled: string[] = [];
   void orders.run(({ text }) => handled.push(text()));
   for (const text of numbered(2_001)) {
