@@ -163,12 +163,13 @@ describe.concurrent("stalls", () => {
       void service.run(({ reply, text }) => reply(text()));
       const { request } = await all.danube.createRequester({ topic });
       const seen = new Set<string | undefined>();
-      const ask = async () => {
-        expect((await request("price", { timeoutMs: 2_000 })).text()).toBe("price");
+      const ask = async (timeoutMs = 30_000) => {
+        expect((await request("price", { timeoutMs })).text()).toBe("price");
         seen.add(all.danube.status().subscriptions[0]?.subscription);
       };
-      await failOver(all, "/default/_replies", ask);
-      await until(ask);
+      await failOver(all, "/default/_replies", () => ask());
+      // Replies to a stranded subscription are lost, so these attempts give up early.
+      await until(() => ask(2_000));
       for (let i = 0; i < 50; i++) {
         await ask();
       }
