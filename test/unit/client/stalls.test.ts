@@ -218,21 +218,6 @@ describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy applicatio
     void parallel?.run(never, { concurrency: 16 });
     await expectHealthy(danube);
   });
-
-  test("has replicas and temporary subscriptions that come and go", async (context) => {
-    const { danube, client, admin, publish } = await start(context, { generation });
-    void (await danube.subscribe(billing)).run(() => {});
-    const healthy = expectHealthy(danube, 10_000);
-    for (let i = 0; i < 5; i++) {
-      const replica = client();
-      const page = await danube.subscribe({ topic, subscription: `page-${i}`, temporary: true, admin });
-      void (await replica.subscribe(billing)).run(() => {});
-      await publish(400);
-      await Promise.all([replica.close(), page.close()]);
-      expect(warningsOf(replica)).toEqual([]);
-    }
-    await healthy;
-  });
 });
 
 test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
@@ -256,3 +241,24 @@ test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
     await expectHealthy(danube);
   },
 );
+
+// After the others, which can block the event loop for longer than the 2 s that a deletion may take.
+describe("a healthy application with replicas", () => {
+  test.concurrent.for(["0.15", "0.17", "0.19"] as const)(
+    "and temporary subscriptions that come and go on %s",
+    async (generation, context) => {
+      const { danube, client, admin, publish } = await start(context, { generation });
+      void (await danube.subscribe(billing)).run(() => {});
+      const healthy = expectHealthy(danube, 10_000);
+      for (let i = 0; i < 5; i++) {
+        const replica = client();
+        const page = await danube.subscribe({ topic, subscription: `page-${i}`, temporary: true, admin });
+        void (await replica.subscribe(billing)).run(() => {});
+        await publish(400);
+        await Promise.all([replica.close(), page.close()]);
+        expect(warningsOf(replica)).toEqual([]);
+      }
+      await healthy;
+    },
+  );
+});
