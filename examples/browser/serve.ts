@@ -1,9 +1,11 @@
-// Bundles page.ts and serves the page, on http://127.0.0.1:8080 or another PORT. DANUBE_URL is the proxy that the page publishes to.
+// Bundles page.ts and serves the page, on http://127.0.0.1:8080 or another PORT.
+// The page publishes to the gRPC-Web proxy at DANUBE_URL, or by default to an embedded cluster.
 import { readFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { startBroker } from "@danube-messaging/client/testing";
 import { build } from "esbuild";
 
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url));
@@ -41,12 +43,7 @@ export function originOf(server: Server): string {
 }
 
 if (import.meta.main) {
-  const { DANUBE_URL, PORT = "8080" } = process.env;
-  if (!DANUBE_URL) {
-    console.error(
-      "DANUBE_URL is missing: the URL of an Envoy with gRPC-Web; examples/browser/README.md says how to have one",
-    );
-    process.exit(2);
-  }
-  console.log(`${originOf(await servePage(DANUBE_URL, Number(PORT)))} publishes to ${DANUBE_URL}`);
+  const danubeUrl = process.env.DANUBE_URL ?? String((await startBroker({ brokers: 3, web: true })).webUrl);
+  const server = await servePage(danubeUrl, Number(process.env.PORT ?? 8080));
+  console.log(`${originOf(server)} publishes to ${danubeUrl}`);
 }

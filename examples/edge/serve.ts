@@ -1,15 +1,12 @@
 // Bundles function.ts as tools for edge functions do, and serves it in edge-runtime, which is Vercel's, on http://127.0.0.1:8081 or another
-// PORT: a stand-in for `vercel dev`. DANUBE_URL is the proxy that it publishes to.
+// PORT: a stand-in for `vercel dev`. It publishes to the gRPC-Web proxy at DANUBE_URL, or by default to an embedded broker.
 import process from "node:process";
 import { fileURLToPath } from "node:url";
+import { startBroker } from "@danube-messaging/client/testing";
 import { EdgeRuntime, runServer } from "edge-runtime";
 import { build } from "esbuild";
 
-const { DANUBE_URL, PORT = "8081" } = process.env;
-if (!DANUBE_URL) {
-  console.error("DANUBE_URL is missing: the URL of an Envoy with gRPC-Web, as examples/edge/envoy.yaml sets it up");
-  process.exit(2);
-}
+const danubeUrl = process.env.DANUBE_URL ?? String((await startBroker({ web: true })).webUrl);
 
 const { outputFiles } = await build({
   stdin: {
@@ -22,10 +19,10 @@ const { outputFiles } = await build({
   conditions: ["edge-light"],
   platform: "browser",
   target: "es2022",
-  define: { "process.env.DANUBE_URL": JSON.stringify(DANUBE_URL) },
+  define: { "process.env.DANUBE_URL": JSON.stringify(danubeUrl) },
   write: false,
 });
 
 const runtime = new EdgeRuntime({ initialCode: outputFiles[0]?.text ?? "" });
-const server = await runServer({ runtime, host: "127.0.0.1", port: Number(PORT) });
-console.log(`POST ${server.url} publishes to ${DANUBE_URL}`);
+const server = await runServer({ runtime, host: "127.0.0.1", port: Number(process.env.PORT ?? 8081) });
+console.log(`POST ${server.url} publishes to ${danubeUrl}`);

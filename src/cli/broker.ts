@@ -13,7 +13,8 @@ export const broker: Command = command({
 Runs the embedded broker: Danube's protocol, in memory, for trying things out and for tests. Until Ctrl-C.
 
   danube broker                 # on port 6650, where the other commands look
-  danube broker --brokers 3     # a cluster, on ports 6650 to 6652`,
+  danube broker --brokers 3     # a cluster, on ports 6650 to 6652
+  danube broker --web           # also gRPC-Web for browsers and edge runtimes, on port 6680`,
   options: {
     port: {
       type: "string",
@@ -42,6 +43,18 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
     },
     proxy: { type: "boolean", help: "with a proxy in front, as Danube's Envoy" },
     "connect-url": { type: "string", value: "URL", help: "the proxy that clients are to go through, of your own" },
+    web: { type: "boolean", help: "also serve gRPC-Web, for browsers and edge runtimes" },
+    "web-port": {
+      type: "string",
+      value: "PORT",
+      help: "port for gRPC-Web; implies --web (default: 6680, or any free port if --port is given)",
+    },
+    "web-origin": {
+      type: "string",
+      value: "ORIGIN",
+      multiple: true,
+      help: "allow pages of this origin; implies --web (default: localhost and loopback addresses)",
+    },
     "enforce-exclusive": {
       type: "boolean",
       help: "refuse a second producer beside an exclusive one, as no broker up to 0.15.1 does",
@@ -59,6 +72,9 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
     json: { type: "boolean", help: "print one line of JSON when it runs" },
   },
   async run(values) {
+    const webPort = wholeNumber("web-port", values["web-port"], 0, 65_535);
+    const origins = values["web-origin"];
+    const hasWeb = values.web || webPort !== undefined || origins !== undefined;
     const options: BrokerOptions = {
       port: wholeNumber("port", values.port, 0, 65_535) ?? 6650,
       adminPort: wholeNumber("admin-port", values["admin-port"], 0, 65_535),
@@ -69,6 +85,7 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
       generation: values.generation,
       proxy: values.proxy,
       connectUrl: values["connect-url"],
+      web: hasWeb && { port: webPort ?? (values.port === undefined ? 6680 : 0), origins },
       enforceExclusive: values["enforce-exclusive"],
       failoverMs: wholeNumber("failover-ms", values["failover-ms"], 0),
       faults:
@@ -80,11 +97,13 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
       // Where the commands look for it, unless another program listens there.
       isUsual ? startBroker({ ...options, adminPort: 50_051 }).catch(() => startBroker(options)) : startBroker(options),
     );
-    print(
-      values.json
-        ? JSON.stringify({ urls: embedded.urls, adminUrl: embedded.adminUrl })
-        : `embedded broker at ${embedded.urls.join(", ")}; Ctrl-C ends it\nadministration at ${embedded.adminUrl}`,
-    );
+    const { urls, adminUrl, webUrl } = embedded;
+    const lines = [
+      `embedded broker at ${urls.join(", ")}; Ctrl-C ends it`,
+      `administration at ${adminUrl}`,
+      ...(webUrl ? [`gRPC-Web at ${webUrl}`] : []),
+    ];
+    print(values.json ? JSON.stringify({ urls, adminUrl, webUrl }) : lines.join("\n"));
     await new Promise<void>((resolve) => {
       process.once("SIGINT", () => resolve());
       process.once("SIGTERM", () => resolve());

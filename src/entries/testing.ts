@@ -23,4 +23,5 @@ export type {
   Rpc,
   TopicRetention,
   TopicState,
+  WebOptions,
 } from "../testing/types.ts";

@@ -7,14 +7,15 @@ import { createRedelivery } from "./consumers/redelivery.ts";
 import type { Dispatch } from "./consumers/subscription.ts";
 import { hasAdminPort, versionOf } from "./generations.ts";
 import { createTimers } from "./timers.ts";
-import type { BrokerOptions } from "./types.ts";
+import type { BrokerOptions, WebOptions } from "./types.ts";
+import { resolveWebOptions } from "./web/options.ts";
 
 // biome-ignore format: a list of words
 const optionNames = [
   "generation", "brokers", "mode", "port", "host", "advertisedHost", "enforceExclusive", "proxy", "connectUrl",
   "namespaces", "autoCreateTopics", "maxProducersPerTopic", "maxMessageSize", "tls", "tokens", "apiKeys", "failoverMs", "loadMs",
   "maxSubscriptionsPerTopic", "maxConsumersPerTopic", "maxConsumersPerSubscription", "maxUnackedMessages", "redeliveryMs", "faults",
-  "adminPort",
+  "adminPort", "web",
 ] as const satisfies (keyof BrokerOptions)[];
 
 /** What the cluster as a whole is. */
@@ -32,6 +33,7 @@ export interface ClusterOptions {
   /** As it stands in URLs. */
   readonly advertisedHost: string;
   readonly connectUrl: string | undefined;
+  readonly web: WebOptions | undefined;
   readonly failoverMs: number;
   readonly loadMs: number;
   readonly dispatch: Dispatch;
@@ -54,7 +56,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   if (options.apiKeys && !has(version, "apiKeys")) {
     throw optionError("apiKeys", `are for brokers until 0.10: those of ${version} take "tokens" only`, "tokens");
   }
-  for (const name of ["proxy", "connectUrl"] as const) {
+  for (const name of ["proxy", "connectUrl", "web"] as const) {
     if (options[name] && has(version, "bareAddress")) {
       throw optionError(name, `is for brokers from 0.7.3 on: those of ${version} tell clients of no proxy`);
     }
@@ -79,6 +81,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     advertisedHost: advertisedHost === undefined ? urlHost : inUrls("advertisedHost", advertisedHost),
     // Brokers put this before it themselves, whatever the proxy speaks.
     connectUrl: connectUrl && !connectUrl.includes("://") ? `http://${connectUrl}` : connectUrl,
+    web: resolveWebOptions(options.web),
     failoverMs,
     loadMs,
     dispatch: {

@@ -33,6 +33,7 @@ import { maxAccepted } from "./topic.ts";
 import { createTopicNames } from "./topic-names.ts";
 import { topicState } from "./topic-state.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./types.ts";
+import type { WebServer } from "./web/server.ts";
 
 /** How long a topic refuses messages before it is gone. */
 const drainMs = 20;
@@ -45,6 +46,8 @@ interface Node {
   readonly admin: Server | undefined;
   readonly handler: RequestHandler;
   deaths: number;
+  /** Aborted when the broker is killed, and then replaced. */
+  lifetime: AbortController;
   cancelFailover: (() => void) | undefined;
 }
 
@@ -100,7 +103,9 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     return node;
   };
   const urlOf = (i: number) => `${scheme}://${advertisedHost}:${at(i).server.port()}`;
-  const proxy = options.proxy ? createProxy({ host, tls: options.tls, route: (name) => routeTo(name) }) : undefined;
+  const proxy = options.proxy
+    ? createProxy({ host, tls: options.tls, route: (name) => routeTo(name)?.handler })
+    : undefined;
   const behindProxy = options.proxy === true || connectUrl !== undefined;
   const advertised = (i: number): Advertised => {
     const brokerUrl = proxy ? `http://broker-${i}.danube:6650` : urlOf(i);
@@ -111,13 +116,11 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     };
   };
 
-  function routeTo(name: string | undefined): RequestHandler | undefined {
+  function routeTo(name: string | undefined): Node | undefined {
     const alive = nodes.filter((node) => node.server.listening());
-    const node =
-      name === undefined
-        ? alive[Math.floor(Math.random() * alive.length)]
-        : alive.find(({ broker }) => advertised(broker.index).brokerUrl === name);
-    return node?.handler;
+    return name === undefined
+      ? alive[Math.floor(Math.random() * alive.length)]
+      : alive.find(({ broker }) => advertised(broker.index).brokerUrl === name);
   }
 
   /** The broker that runs and has the fewest topics. */
@@ -222,23 +225,48 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
             tls: options.tls && { cert: options.tls.cert, key: options.tls.key },
             handler: answering(administered),
           });
-    nodes.push({ broker, server, admin, handler, deaths: 0, cancelFailover: undefined });
+    nodes.push({
+      broker,
+      server,
+      admin,
+      handler,
+      deaths: 0,
+      lifetime: new AbortController(),
+      cancelFailover: undefined,
+    });
   }
+  let web: WebServer | undefined;
   try {
     for (const { server, admin } of nodes) {
       await server.start();
       await admin?.start();
     }
     await proxy?.server.start();
+    web = await startWeb();
   } catch (error) {
     // A port that is taken must not leave the others open.
     await close();
     throw error;
   }
 
+  async function startWeb(): Promise<WebServer | undefined> {
+    if (!cluster.web) {
+      return undefined;
+    }
+    // Loaded on demand, because it imports Node's HTTP modules.
+    const { startWebServer } = await import("./web/server.ts");
+    const route = (name: string | undefined) => {
+      const node = routeTo(name);
+      return node && { handler: node.handler, killed: node.lifetime.signal };
+    };
+    return startWebServer({ ...cluster.web, host, tls: options.tls, route });
+  }
+
   async function kill(i: number): Promise<void> {
     const node = at(i);
     node.deaths++;
+    node.lifetime.abort();
+    node.lifetime = new AbortController();
     await Promise.all([node.server.stop(), node.admin?.stop()]);
     for (const [name, { record }] of [...node.broker.loaded]) {
       node.broker.unload(name, "killed");
@@ -278,12 +306,14 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     stopWatching();
     timers.close();
     faults.end();
+    web?.stop();
     await Promise.all([...nodes.flatMap(({ server, admin }) => [server.stop(), admin?.stop()]), proxy?.server.stop()]);
     await releasePorts();
   }
 
   return {
     adminUrl: adminUrlOf(0),
+    webUrl: web && `${scheme}://${urlHost}:${web.port}`,
     urls: proxy ? [advertised(0).connectUrl] : nodes.map(({ server }) => `${scheme}://${urlHost}:${server.port()}`),
     messages: (topic) => metadata.topics.get(topic)?.accepted.slice(-maxAccepted).map(messageInJson) ?? [],
     topics: () => {

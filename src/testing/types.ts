@@ -39,6 +39,11 @@ export interface BrokerOptions {
    * `host:port` is advertised as `http://host:port`, as brokers do.
    */
   connectUrl?: string | undefined;
+  /**
+   * Also serves gRPC-Web, at {@link EmbeddedBroker.webUrl}, so that browsers and edge runtimes need no Envoy. Default
+   * `false`. Not available for generations before `"0.15"`.
+   */
+  web?: boolean | WebOptions | undefined;
   /** Namespaces beside `default` and `system`. */
   namespaces?: readonly string[] | undefined;
   /** Default `true`. */
@@ -81,6 +86,17 @@ export interface BrokerOptions {
   failoverMs?: number | undefined;
   /** Milliseconds until a broker has loaded a topic that was assigned to it. Default 50; real ones take up to 500. */
   loadMs?: number | undefined;
+}
+
+/** Settings for {@link BrokerOptions.web}. */
+export interface WebOptions {
+  /** The port for gRPC-Web. Default 0: any free port. */
+  port?: number | undefined;
+  /**
+   * The origins whose pages may connect, such as `"https://app.example.com"`. Default: `localhost` and loopback
+   * addresses, on any port.
+   */
+  origins?: readonly string[] | undefined;
 }
 
 /**
@@ -281,6 +297,8 @@ export interface EmbeddedBroker {
   readonly urls: string[];
   /** Where `connectAdmin` connects: the port for administration of the first broker, or from 0.17 on the broker itself. */
   readonly adminUrl: string;
+  /** The URL for browsers, edge runtimes and `transport: "fetch"`. `undefined` without the `web` option. */
+  readonly webUrl: string | undefined;
   /** The messages that were accepted for a topic, oldest first. The newest 100,000 are kept. */
   messages(topic: string): AcceptedMessage[];
   /** Every topic of the cluster. */

@@ -96,8 +96,8 @@ test("a proxy that is gone is told of, with what may be the matter; when it is b
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(["before", "after"]);
 });
 
-test("npm run page is all that it takes", async () => {
-  const child = spawn("node", ["scripts/page.ts"], { env: { ...process.env, PORT: "0" }, stdio: "pipe" });
+test("npm run page needs no Envoy", async () => {
+  const child = spawn("node", ["examples/browser/serve.ts"], { env: { ...process.env, PORT: "0" }, stdio: "pipe" });
   closing.push(async () => void child.kill("SIGTERM"));
   const line = await new Promise<string>((resolve, reject) => {
     let text = "";

@@ -45,3 +45,14 @@ test("what cannot be published is answered by why", async () => {
   expect(await post("x".repeat(5_000_000))).toEqual([413, failure]);
   expect((await fetch(url)).status).toBe(405);
 });
+
+test("npm run edge needs no Envoy", async () => {
+  const port = await freePort();
+  const alone = await startProgram("env", [`PORT=${port}`, process.execPath, "examples/edge/serve.ts"], port);
+  try {
+    const response = await fetch(`http://127.0.0.1:${port}/`, { method: "POST", body: "click" });
+    expect([response.status, await response.json()]).toMatchObject([201, { topic: "/default/clicks", sequence: "1" }]);
+  } finally {
+    await alone.end();
+  }
+});

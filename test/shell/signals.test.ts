@@ -72,6 +72,18 @@ test("broker runs until Ctrl-C, and messages can be sent to it", async () => {
   expect(await ended).toMatchObject({ code: 0, stderr: "" });
 });
 
+test("broker --web-origin serves gRPC-Web to that origin", async () => {
+  const origin = "https://app.example.com";
+  const { child, ended } = start(["broker", "--port", "0", "--web-origin", origin, "--json"]);
+  let output = "";
+  child.stdout.on("data", (text: string) => (output += text));
+  await expect.poll(() => output, { timeout: 20_000, interval: 5 }).toContain("\n");
+  const preflight = await fetch(JSON.parse(output).webUrl, { method: "OPTIONS", headers: { origin } });
+  expect(preflight.headers.get("access-control-allow-origin")).toBe(origin);
+  child.kill("SIGINT");
+  expect(await ended).toMatchObject({ code: 0, stderr: "" });
+});
+
 test("schema register: Ctrl-C ends the wait for standard input", async () => {
   const words = ["schema", "register", "orders", "--type", "avro"];
   const { child, ended } = start(words, environment());

@@ -1,7 +1,7 @@
 // The package as users have it, on the oldest and newest version of each runtime and on those with workarounds.
 
 import { once } from "node:events";
-import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +14,7 @@ import { protobuf } from "../../src/entries/protobuf.ts";
 import { type BrokerOptions, startBroker } from "../../src/entries/testing.ts";
 import { blocksOf, docsBroker } from "../docs/blocks.ts";
 import { connectProxy } from "../faults/connect-proxy.ts";
+import { freePort, startProgram } from "../interop/programs.ts";
 import { installRuntime } from "./install.ts";
 import { createClone, createDenoProject, createNpmProject, isBefore } from "./project.ts";
 
@@ -172,6 +173,16 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls }))).toMatch(/^PROTOCOL: .*TLS/m);
   });
 
+  if (runtime === "bun" && isBefore(version, "1.2.23")) {
+    test.concurrent("rejects the embedded broker's web option", async () => {
+      expect((await start("web-gateway.mjs")).output).toContain('TypeError: "web" requires Bun 1.2.23');
+    });
+  } else {
+    test.concurrent("serves gRPC-Web from the embedded broker, and exits", async () => {
+      await succeeds(start("web-gateway.mjs"));
+    });
+  }
+
   const firstWithHttp2 = { deno: "2.7.14", bun: "1.2.6", node: "20.0.0" }[runtime];
   const lacksHttp2 = isBefore(version, firstWithHttp2);
 
@@ -213,6 +224,22 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   if (runtime === "deno") {
+    test.concurrent("the Deno.serve example publishes what it receives", async () => {
+      await using broker = await startBroker();
+      const port = await freePort();
+      cpSync("examples/deno/function.ts", join(project, "function.ts"));
+      const settings = Object.entries({ ...env, PORT: port, DANUBE_URL: broker.urls[0] }).map((pair) => pair.join("="));
+      const command = [executable, "run", "--allow-net", "--allow-env=DANUBE_URL,PORT", "function.ts"];
+      const server = await startProgram("env", ["-C", project, ...settings, ...command], port);
+      try {
+        const response = await fetch(`http://127.0.0.1:${port}`, { method: "POST", body: "drei ✓" });
+        expect([response.status, await response.json()]).toEqual([201, { sequence: "1" }]);
+        expect(broker.messages("/default/clicks")).toMatchObject([{ text: "drei ✓" }]);
+      } finally {
+        await server.end();
+      }
+    });
+
     test.concurrent("publishes and consumes with the package from npm", async () => {
       await using broker = await startBroker({ tls: serverTls });
       await succeeds(start("round-trip.mjs", { brokers: broker.urls, tls: { ca } }, ["--allow-net"], npmProject));

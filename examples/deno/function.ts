@@ -1,0 +1,17 @@
+// A function that publishes the body of each POST request:
+//
+//   deno run --allow-net --allow-env=DANUBE_URL,PORT examples/deno/function.ts
+//   curl -d hello http://localhost:8000
+import { connect } from "@danube-messaging/client";
+
+// Created once, so that each request costs one call to the broker.
+const danube = connect(Deno.env.get("DANUBE_URL") ?? "http://127.0.0.1:6650");
+const { send } = await danube.createProducer({ topic: "/default/clicks", name: "function" });
+
+Deno.serve({ port: Number(Deno.env.get("PORT") ?? 8000) }, async (request) => {
+  if (request.method !== "POST") {
+    return new Response("Use POST\n", { status: 405, headers: { allow: "POST" } });
+  }
+  const { sequence } = await send(await request.arrayBuffer(), { timeoutMs: 5_000 });
+  return Response.json({ sequence: String(sequence) }, { status: 201 });
+});

@@ -1,0 +1,139 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { onAbort } from "../../lib/on-abort.ts";
+import { prefixBytes } from "../../transport/broker-transport.ts";
+import { toFields, toHeaders } from "../../transport/grpc/header-fields.ts";
+import { createMessageSplitter, prefixed } from "../../transport/grpc/messages.ts";
+import type { HeaderFields } from "../../transport/http2/fields.ts";
+import type { Exchange, RequestHandler } from "../http2/exchange.ts";
+
+/** A running broker, as the gateway reaches it. */
+export interface Upstream {
+  readonly handler: RequestHandler;
+  /** Aborts when the broker is killed. */
+  readonly killed: AbortSignal;
+}
+
+export interface ForwardedRequest {
+  path: string;
+  header: Headers;
+  message: Uint8Array;
+  /** Aborts when the client disconnects. */
+  signal: AbortSignal;
+  /** Called when the broker sends response headers without a status. */
+  onOpen?(): void;
+}
+
+/** Makes a gRPC call to a broker of this process, and yields its response messages. Fails with a `ConnectError`. */
+export async function* forwardCall(
+  upstream: Upstream | undefined,
+  request: ForwardedRequest,
+): AsyncGenerator<Uint8Array> {
+  if (!upstream) {
+    throw brokerUnavailable();
+  }
+  const exchange = new ForwardedExchange(request);
+  const listeners = [request.signal, upstream.killed].map((signal) => onAbort(signal, () => exchange.cut()));
+  try {
+    upstream.handler(exchange);
+    yield* exchange.messages();
+  } finally {
+    for (const remove of listeners) {
+      remove?.();
+    }
+    exchange.cut();
+  }
+}
+
+/** Envoy's status and text, so that clients see the same error as in production. */
+function brokerUnavailable(): ConnectError {
+  return new ConnectError("upstream connect error or disconnect/reset before headers", Code.Unavailable);
+}
+
+/** Collects what a broker's handler writes, for `messages()`. */
+class ForwardedExchange implements Exchange {
+  readonly path: string;
+  readonly fields: HeaderFields;
+  readonly body: Uint8Array;
+  onGone: () => void = () => {};
+  onSent: () => void = () => {};
+  readonly #onOpen: (() => void) | undefined;
+  readonly #unread: Uint8Array[] = [];
+  readonly #splitter = createMessageSplitter({
+    onMessage: (message) => this.#unread.push(message.subarray(prefixBytes)),
+  });
+  #result: { error: ConnectError | undefined } | undefined;
+  #wakeReader: (() => void) | undefined;
+
+  constructor({ path, header, message, onOpen }: ForwardedRequest) {
+    const grpcHeader = new Headers(header);
+    grpcHeader.set("content-type", "application/grpc");
+    this.path = path;
+    this.fields = [":method", "POST", ":path", path, ...toFields(grpcHeader)];
+    this.body = prefixed(message);
+    this.#onOpen = onOpen;
+  }
+
+  async *messages(): AsyncGenerator<Uint8Array> {
+    while (this.#unread.length > 0 || !this.#result) {
+      const message = this.#unread.shift();
+      if (message) {
+        yield message;
+        this.onSent();
+      } else {
+        await new Promise<void>((resolve) => (this.#wakeReader = resolve));
+      }
+    }
+    if (this.#result.error) {
+      throw this.#result.error;
+    }
+  }
+
+  isOver(): boolean {
+    return this.#result !== undefined;
+  }
+
+  respond(fields: HeaderFields, end = false): void {
+    if (end) {
+      this.end(fields);
+    } else if (!this.isOver()) {
+      this.#onOpen?.();
+    }
+  }
+
+  /** Always asks the broker to wait for `onSent`, so that a slow client applies backpressure. */
+  write(bytes: Uint8Array): boolean {
+    if (!this.isOver()) {
+      this.#splitter.push(bytes);
+      this.#wakeReader?.();
+    }
+    return false;
+  }
+
+  end(trailers: HeaderFields): void {
+    this.#finish(errorIn(toHeaders(trailers)));
+  }
+
+  reset(): void {
+    this.#finish(brokerUnavailable());
+  }
+
+  cut(): void {
+    if (!this.isOver()) {
+      this.reset();
+      this.onGone();
+    }
+  }
+
+  #finish(error: ConnectError | undefined): void {
+    this.#result ??= { error };
+    this.#wakeReader?.();
+  }
+}
+
+function errorIn(trailers: Headers): ConnectError | undefined {
+  const code = Number(trailers.get("grpc-status") ?? Code.Internal);
+  const message = decodeURIComponent(trailers.get("grpc-message") ?? "");
+  // A response without a body has its headers among the trailers.
+  trailers.delete("content-type");
+  return code === 0 ? undefined : new ConnectError(message, code, trailers);
+}

@@ -1,0 +1,50 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { listenAnywhere } from "../ports.ts";
+import type { BrokerOptions, WebOptions } from "../types.ts";
+import { createWebCalls, type Route } from "./calls.ts";
+import { applyCors } from "./cors.ts";
+
+export interface WebServerOptions extends WebOptions {
+  host: string;
+  tls: BrokerOptions["tls"];
+  route: Route;
+}
+
+export interface WebServer {
+  readonly port: number;
+  /** Stops listening, and closes all connections. */
+  stop(): void;
+}
+
+/** Starts a gRPC-Web gateway in front of the brokers. It uses HTTP/1.1, because browsers have HTTP/2 only with TLS. */
+export async function startWebServer({ host, port = 0, origins, tls, route }: WebServerOptions): Promise<WebServer> {
+  const serveCall = createWebCalls(route);
+
+  function serve(request: IncomingMessage, response: ServerResponse): void {
+    if (applyCors(request, response, origins)) {
+      // Errors of a call are sent as its status. What remains is a client that has disconnected, or a malformed request.
+      serveCall(request, response).catch(() => response.destroy());
+    }
+  }
+
+  function listen(at: number): Promise<Server> {
+    const server = tls ? createTlsServer({ ...tls, requestCert: Boolean(tls.ca) }, serve) : createServer(serve);
+    // A client that reuses a connection just as it times out would see a failed call.
+    server.keepAliveTimeout = 0;
+    return new Promise((resolve, reject) => {
+      server.once("error", reject);
+      server.listen(at, host, () => resolve(server));
+    });
+  }
+
+  const server = await (port === 0 ? listenAnywhere(listen) : listen(port));
+  return {
+    port: (server.address() as AddressInfo).port,
+    stop() {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
+}
