@@ -7,6 +7,7 @@
 //                                    long one takes from send to the handler
 //   npm run bench -- request         request and reply, beside one send and its delivery, and beside nats.js
 //   npm run bench -- cold            a fresh process of each runtime, until its first message is acknowledged
+//   npm run bench -- round-trips     sequential calls until the first message is acknowledged, for each kind of producer
 //   npm run bench -- memory          whether memory stays flat over 1,000,000 sends, and as many messages received (--messages); ends with 1 if not
 //   npm run bench -- idle            what 10,000 idle producers and as many subscriptions hold, and the calls they make;
 //                                    producers that have sent let go of what that took within two minutes (--seconds 130
@@ -65,6 +66,7 @@ import { idle } from "./idle.ts";
 import { memory } from "./memory.ts";
 import { rates } from "./rates.ts";
 import { requests } from "./request.ts";
+import { printRoundTrips } from "./round-trips.ts";
 import { besideRust } from "./rust-client.ts";
 import { scale } from "./scale.ts";
 import { telemetry } from "./telemetry.ts";
@@ -111,6 +113,8 @@ if (more.length > 0 || !positive || !known || !rows) {
   await requests({ rounds, seconds, json });
 } else if (what === "cold") {
   await cold({ against, rounds, json, transports: transports.filter(direct), rows });
+} else if (what === "round-trips") {
+  await printRoundTrips(json);
 } else if (what === "memory") {
   process.exitCode = (await memory(messages, json)) ? 0 : 1;
 } else if (what === "idle") {
@@ -144,7 +148,7 @@ function usage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `npm run bench -- [rates | rust | consume | request | cold | memory | idle | scale | telemetry] ${list} [--json]`,
+    `npm run bench -- [rates | rust | consume | request | cold | round-trips | memory | idle | scale | telemetry] ${list} [--json]`,
   );
   process.exitCode = 2;
 }

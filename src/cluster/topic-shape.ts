@@ -7,6 +7,11 @@ import type { Seeds } from "./seeds.ts";
 /** How a topic exists: not at all, plain, or in so many partitions. */
 export type TopicShape = { kind: "none" } | { kind: "plain" } | { kind: "partitioned"; partitions: number };
 
+/** 0 for a topic that is plain or missing. */
+export function partitionCount(shape: TopicShape): number {
+  return shape.kind === "partitioned" ? shape.partitions : 0;
+}
+
 /** More than any cluster serves; beyond it a number is a mistake. */
 export const maxPartitions = 10_000;
 

@@ -38,31 +38,40 @@ const otherProducerMs = 2_000;
 const pollMs = 100;
 const lookup: NewFeature = { name: '"subscriptions"', instead: 'createProducer() also accepts "admin"' };
 
-/** Rejects if creating the topic would be useless: the client may not consume, or the brokers would keep nothing. */
+/**
+ * Rejects if creating the topic would be useless: the client may not consume, or the brokers would keep nothing.
+ * Resolves to the subscriptions that the seed has, which it can only if it serves the topic.
+ */
 export async function checkSubscriptionSupport(
   { cluster, closing }: SubscriptionSetupContext,
   { topic, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<ReadonlySet<string>> {
   if (closing.aborted) {
     throw closedError("the client");
   }
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
-  const shared = subscriptions.find(({ type = "shared" }) => !getsAll(type));
-  const { name = "" } = shared ?? {};
-  const hasNack = await recover(
-    () => seeds.ask((url) => hasSubscription(brokers, directTarget(url), topic, name, { timeoutMs, signal })),
-    {
+  const probe = (name: string) =>
+    recover(() => seeds.ask((url) => hasSubscription(brokers, directTarget(url), topic, name, { timeoutMs, signal })), {
       backoff,
       events,
       topic,
       signal,
       judge: (reason) => judgeConsumer("Subscribe", reason, topic),
-    },
+    });
+  const found = new Set<string>();
+  await Promise.all(
+    subscriptions.map(async ({ name, type = "shared" }) => {
+      const exists = await probe(name);
+      if (exists === undefined && !getsAll(type)) {
+        throw keepsNothing(name);
+      }
+      if (exists) {
+        found.add(name);
+      }
+    }),
   );
-  if (shared && hasNack === undefined) {
-    throw keepsNothing(name);
-  }
+  return found;
 }
 
 /**
@@ -72,7 +81,7 @@ export async function checkSubscriptionSupport(
 export async function createMissingSubscriptions(
   { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
   { topic, subscriptions = [], admin, signal: userSignal }: ResolvedProducerOptions,
-  { partitions, created }: ProducedTopic,
+  { partitions, created, confirmed }: ProducedTopic,
   limitMs: number,
 ): Promise<void> {
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
@@ -141,7 +150,8 @@ export async function createMissingSubscriptions(
     }
   }
 
-  await Promise.all(subscriptions.map(prepare));
+  const isConfirmed = (name: string) => partitions === 0 && !created.has(topic) && confirmed.has(name);
+  await Promise.all(subscriptions.filter(({ name }) => !isConfirmed(name)).map(prepare));
 }
 
 /** Whether a subscription that the owner has not loaded has a cursor. A failure policy alone keeps no messages. */

@@ -22,8 +22,11 @@ export type SendAttemptHook = (message: SentMessage) => void;
  * exist, and only a consumer can create one.
  */
 export interface SubscriptionHooks {
-  /** Rejects if the `subscriptions` option cannot work, before the topic is created. */
-  checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<void>;
+  /**
+   * Rejects if the `subscriptions` option cannot work, before the topic is created. Resolves to the subscriptions that
+   * it has found on the way.
+   */
+  checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<ReadonlySet<string>>;
   /** Creates those of the `subscriptions` option that are missing. */
   createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<void>;
   /** A producer without the `subscriptions` option has created this reliable topic. */
@@ -38,4 +41,6 @@ export interface ProducedTopic {
   readonly partitions: number;
   /** Includes the topic or its partitions if this client has just created them. */
   readonly created: ReadonlySet<string>;
+  /** The result of `checkSupport`: subscriptions that the topic has, if it is a plain one. */
+  readonly confirmed: ReadonlySet<string>;
 }

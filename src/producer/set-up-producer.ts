@@ -1,14 +1,17 @@
 import { findShape } from "../cluster/find-shape.ts";
+import { namesAtBrokers, partitionCount } from "../cluster/topic-shape.ts";
 import { type CallLimits, withinTime } from "../cluster/within-time.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError, inFullEntries, isDanubeError } from "../errors.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import { prepare } from "../schema/encode.ts";
+import { newest } from "../wire/generation.ts";
 import { extendSubscriptions } from "./added-partitions.ts";
 import type { SubscriptionHooks } from "./hooks.ts";
 import { applyIntent } from "./intents.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
+import { prefetchOwners } from "./prefetch.ts";
 import type { ProducerStateStore } from "./producer-state.ts";
 import {
   createTopicProducers,
@@ -29,16 +32,23 @@ export function setUpProducer(
   options: ResolvedProducerOptions,
   hooks: SubscriptionHooks | undefined,
 ): Promise<TopicProducers> {
-  const { cluster } = context;
+  const { cluster, protocol, registry } = context;
   const { topic, schema, create, subscriptions, createTimeoutMs } = options;
   const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
   const deadline = now() + createTimeoutMs;
 
   return cluster.creations.track(async (created) => {
+    let confirmed: ReadonlySet<string> = new Set();
     const topicProducers = await withinTime(cluster, limitsOf(context, options), async (signal) => {
       await unlessAborted(prepare(schema), signal);
-      await subscriber?.checkSupport(options, signal);
-      const existing = options.grow ? await countPartitions(context, options, signal) : 0;
+      if (schema.subject !== undefined && protocol.generation() === newest) {
+        registry.resolver.prefetch(schema.subject, signal);
+      }
+      if (subscriber) {
+        void prefetchOwners(cluster, namesAtBrokers(topic, options.partitions), signal);
+        confirmed = await subscriber.checkSupport(options, signal);
+      }
+      const existing = options.grow ? partitionCount(await findShape(cluster, topic, signal)) : 0;
       if (create) {
         await applyIntent(cluster, options, create.intent, signal);
       }
@@ -54,7 +64,7 @@ export function setUpProducer(
     const { partitions, all } = topicProducers;
     if (subscriber) {
       const remainingMs = Math.max(1, Math.ceil(deadline - now()));
-      await subscriber.createMissing(options, { partitions, created }, remainingMs).catch((error) => {
+      await subscriber.createMissing(options, { partitions, created, confirmed }, remainingMs).catch((error) => {
         releaseTopicProducers(topicProducers);
         throw error;
       });
@@ -72,15 +82,6 @@ export async function createTopic(context: ClientContext, options: ResolvedProdu
     createTopicProducers(context, options, signal),
   );
   releaseTopicProducers(topicProducers);
-}
-
-async function countPartitions(
-  { cluster }: SetupContext,
-  { topic }: ResolvedProducerOptions,
-  signal: AbortSignal,
-): Promise<number> {
-  const shape = await findShape(cluster, topic, signal);
-  return shape.kind === "partitioned" ? shape.partitions : 0;
 }
 
 async function loadOrCreate(

@@ -8,6 +8,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import type { Owner } from "../cluster/ownership.ts";
+import { partitionCount } from "../cluster/topic-shape.ts";
 import { DanubeError, topicNotFound } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { type SingleFlight, singleFlight } from "../lib/single-flight.ts";
@@ -53,6 +54,8 @@ export interface TopicProducerOptions {
   retention: ReliableDispatch | undefined;
   /** Not a partition: there may be partitions of its name. */
   plain: boolean;
+  /** Of a plain topic: a prefetched partition count. Only a positive one is trusted. */
+  foundPartitions?: Promise<number> | undefined;
   mustExist?: boolean;
   /** What is known already. */
   state?: TopicProducerState | undefined;
@@ -145,9 +148,9 @@ export function createTopicProducer(
 
   /** Brokers before 0.6.2 let a plain topic be made beside the partitions of its name. */
   async function refusePartitions(signal: AbortSignal): Promise<void> {
-    const shape = await findShape(cluster, topic, signal);
-    if (shape.kind === "partitioned") {
-      throw new DanubeError("TOPIC_CONFLICT", `${topic} exists, with ${shape.partitions} partitions`);
+    const partitions = (await options.foundPartitions) || partitionCount(await findShape(cluster, topic, signal));
+    if (partitions > 0) {
+      throw new DanubeError("TOPIC_CONFLICT", `${topic} exists, with ${partitions} partitions`);
     }
   }
 

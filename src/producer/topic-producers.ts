@@ -1,11 +1,13 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
-import { partitionName, type TopicShape } from "../cluster/topic-shape.ts";
+import type { Owner } from "../cluster/ownership.ts";
+import { namesAtBrokers, partitionCount, partitionName, type TopicShape } from "../cluster/topic-shape.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { createProducerCall } from "./create-producer-call.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
+import { prefetchOwners, prefetchPartitionCount } from "./prefetch.ts";
 import type { TopicProducersState } from "./producer-state.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./topic-producer.ts";
 
@@ -68,7 +70,7 @@ function topicProducerFactory(
     withWarnings,
     schema.subject === undefined ? undefined : registry,
   );
-  return (known: Pick<TopicProducerOptions, "state" | "likely">, partition: number | undefined) => {
+  return (known: Pick<TopicProducerOptions, "state" | "likely" | "foundPartitions">, partition: number | undefined) => {
     const plain = partition === undefined;
     const names = plain ? { topic, name } : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
     const topicProducer = createTopicProducer(cluster, createOnBroker, {
@@ -95,22 +97,29 @@ async function attach(
   const { topic, partitions, dispatch } = options;
   const one = topicProducerFactory(context, options, candidates);
   if (partitions === undefined) {
-    const plain = one({}, undefined);
+    const foundPartitions = prefetchPartitionCount(cluster, topic, signal);
+    const plain = one({ foundPartitions }, undefined);
     const get = () => plain.get(signal).then(() => 0);
-    const adopted = await get().catch((reason) => adoptPartitions(cluster, topic, reason, signal));
+    const adopted = await get().catch((reason) => adoptPartitions(cluster, topic, reason, foundPartitions, signal));
     if (adopted > 0) {
-      return attachPartitions(adopted, adopted);
+      return attachPartitions(adopted, adopted, lookUp(adopted));
     }
     await get();
     return { partitions: 0, all: [plain] };
   }
+  const owners = lookUp(partitions);
   const shape = await findShape(cluster, topic, signal);
   checkShape(shape, options, partitions);
-  return attachPartitions(partitions, shape.kind === "partitioned" ? shape.partitions : 0);
+  return attachPartitions(partitions, partitionCount(shape), owners);
 
-  async function attachPartitions(count: number, existing: number) {
-    // Those that do not exist become like one that does.
-    const known = dispatch === undefined && existing > 0 ? one({}, existing - 1) : undefined;
+  function lookUp(count: number): Promise<(Owner | undefined)[]> {
+    return prefetchOwners(cluster, namesAtBrokers(topic, count), signal);
+  }
+
+  async function attachPartitions(count: number, existing: number, owners: Promise<(Owner | undefined)[]>) {
+    // A missing partition must get the dispatch of the others, so one of those goes first unless all are served.
+    const copiesDispatch = dispatch === undefined && existing > 0 && !(await owners).every((owner) => owner?.certain);
+    const known = copiesDispatch ? one({}, existing - 1) : undefined;
     const like = await known?.get(signal);
     if (like && !like.dispatchIsSure && count > existing) {
       const message = `${topic} cannot grow unless "dispatch" is given: brokers of 0.4 do not tell it`;
@@ -128,15 +137,25 @@ async function attach(
  * Only what the broker refuses as a plain topic can be a partitioned one. Throws `reason` where it is none. 0 for a plain
  * one: where two create it at once, brokers take the other's for a partition of it.
  */
-async function adoptPartitions(cluster: Cluster, topic: string, reason: unknown, signal: AbortSignal): Promise<number> {
+async function adoptPartitions(
+  cluster: Cluster,
+  topic: string,
+  reason: unknown,
+  foundPartitions: Promise<number>,
+  signal: AbortSignal,
+): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
     throw reason;
+  }
+  const found = await foundPartitions;
+  if (found > 0) {
+    return found;
   }
   const shape = await findShape(cluster, topic, signal);
   if (shape.kind === "none") {
     throw reason;
   }
-  return shape.kind === "plain" ? 0 : shape.partitions;
+  return partitionCount(shape);
 }
 
 function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions, partitions: number): void {

@@ -24,6 +24,8 @@ export interface ResolvedSchema {
 export interface SchemaResolver {
   /** Once for however many producers ask at the same time. Gives `undefined` for schemas without a subject. */
   resolve(schema: Schema<never, unknown>, signal: AbortSignal): Promise<ResolvedSchema | undefined>;
+  /** Starts to read the subject's newest version, for a later `resolve`, which also reports any failure. Registers nothing. */
+  prefetch(subject: string, signal: AbortSignal): void;
   /** The subject changed: what is known about its newest version is forgotten. */
   changed(subject: string): void;
 }
@@ -47,6 +49,7 @@ type Named = Schema<never, unknown> & { readonly subject: string };
 
 export function createSchemaResolver(registry: Registry, events: EventLog, sweeper: Sweeper): SchemaResolver {
   const flights = singleFlight<string, ResolvedSchema>();
+  const latestCalls = singleFlight<string, RegisteredSchema>();
   const newest = new Map<string, { schema: RegisteredSchema; at: number }>();
   // What a version is does not change: by the subject, and the newest version at that time. Both are kept until the next sweep.
   const lists = new Map<string, { newest: number; versions: readonly ListedVersion[] }>();
@@ -71,7 +74,11 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
       return known.schema;
     }
     const before = changes;
-    const schema = await registry.latest(subject, signal);
+    const schema = await latestCalls(
+      `${before} ${subject}`,
+      (abandoned) => registry.latest(subject, abandoned),
+      signal,
+    );
     if (before === changes) {
       newest.set(subject, { schema, at: now() });
       sweeper.add(sweep);
@@ -285,6 +292,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
         throw (signal.aborted && registry.trouble(subject)) || reason;
       });
     },
+    prefetch: (subject, signal) => void latest(subject, signal).catch(() => {}),
     changed,
   };
 }

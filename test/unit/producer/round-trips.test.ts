@@ -1,0 +1,14 @@
+import { expect, test } from "vitest";
+import { countRoundTrips, type Scenario, scenarios } from "../../../bench/round-trips.ts";
+
+test.for([
+  ["plain", 3, 4],
+  ["with a schema", 3, 4],
+  ["partitions: 3", 3, 4],
+  ["partitions: 12", 3, 4],
+  ["three discovered partitions", 4, 5],
+  ["subscriptions", 3, 3],
+] as const)("%s: the first message takes %i round trips, or %i with default dispatch", async ([name, ...expected]) => {
+  const scenario = scenarios[name] as Scenario;
+  expect(await Promise.all([countRoundTrips(scenario, "reliable"), countRoundTrips(scenario)])).toEqual(expected);
+});
