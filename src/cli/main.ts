@@ -11,6 +11,13 @@ import { watchOutput } from "./stdout.ts";
 import { UsageError } from "./usage.ts";
 import { version } from "./version.ts";
 
+// The commands have `using` declarations, and the first releases of Node 20 lack these symbols.
+for (const name of ["dispose", "asyncDispose"]) {
+  if (!(name in Symbol)) {
+    Object.defineProperty(Symbol, name, { value: Symbol.for(`nodejs.${name}`) });
+  }
+}
+
 /** What other tools call them. */
 const otherNames: Readonly<Record<string, string>> = {
   publish: "produce",
