@@ -236,11 +236,12 @@ describe("tokens", () => {
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token: () => `token-${++asked}` });
     expect(error).toMatchObject({ code: "UNAUTHENTICATED", retryable: false });
     expect(asked).toBe(2);
-    expect(seed.calls.map(({ header }) => header.authorization)).toEqual([
-      "Bearer token-1",
-      "Bearer token-2",
-      "token-2",
-    ]);
+    const tokensOf = (rpc: string) =>
+      seed.calls.filter((call) => call.rpc === rpc).map(({ header }) => header.authorization);
+    const tokens = ["Bearer token-1", "Bearer token-2", "token-2"];
+    expect(tokensOf("TopicLookup")).toEqual(tokens);
+    // The concurrent call is aborted when the lookup fails.
+    expect(tokensOf("TopicPartitions").length).toBeLessThanOrEqual(tokens.length);
   });
 });
 

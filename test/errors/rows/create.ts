@@ -133,14 +133,14 @@ export const createRows: ErrorRow[] = [
     async provoke(context) {
       const topic = context.topic();
       await context.other().createProducer({ topic, partitions: 2 });
-      // The client asks for just this name before it creates: it is told that there is nothing, and then what there is.
+      // The client asks for just this name twice before it creates: it is told that there is nothing, and then what there is.
       let asked = 0;
       const count = changed<TopicLookupRequest>(
         "TopicPartitions",
         (request) => (asked += request.topic === topic ? 1 : 0),
       );
       const none = answered<TopicPartitionsResponse>("TopicPartitions", (answer) => {
-        answer.partitions = asked === 1 ? [] : answer.partitions;
+        answer.partitions = asked <= 2 ? [] : answer.partitions;
       });
       return creating(context.connect([{ ...count, ...none }]).createProducer({ topic }));
     },
