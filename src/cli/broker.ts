@@ -14,7 +14,7 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
 
   danube broker                 # on port 6650, where the other commands look
   danube broker --brokers 3     # a cluster, on ports 6650 to 6652
-  danube broker --web           # also gRPC-Web for browsers and edge runtimes, on port 6680`,
+  danube broker --web           # also gRPC-Web for browsers, on port 6680`,
   options: {
     port: {
       type: "string",
