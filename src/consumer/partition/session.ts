@@ -243,6 +243,7 @@ export class Session implements PartitionConsumer, SessionView {
     const { url } = stream.owner.target;
     const trouble = this.#trouble;
     this.#trouble = undefined;
+    const isNewConsumer = this.#kept?.consumerId !== stream.consumerId;
     this.#kept = stream;
     if (this.#state !== "attached" && stream.result?.why !== "offered") {
       this.#state = "attached";
@@ -250,6 +251,9 @@ export class Session implements PartitionConsumer, SessionView {
         this.driver.events.emit({ type: "recovered", topic, url, tookMs: Math.round(now() - trouble.since) });
       }
       this.driver.events.emit({ type: "attached", topic, subscription, url });
+      listener.onEvent?.({ type: "attached" });
+    } else if (this.#state === "attached" && isNewConsumer) {
+      // The topic may have been loaded again so quickly that no attempt failed. It needs the same checks as after a retry.
       listener.onEvent?.({ type: "attached" });
     }
     if (stream.result) {

@@ -322,7 +322,7 @@ test("a resumed subscription that stops after its first probe is repaired", { ti
   const { danube, admin, broker, events } = await start({ faults: ["resumed-subscription-stops"] });
   const texts = await read(danube, { admin, type: "exclusive" });
   await broker.moveTopic(topic, 1);
-  await expect.poll(() => events.filter(({ type }) => type === "attached"), { timeout: 10_000 }).toHaveLength(2);
+  await expect.poll(() => danube.status().subscriptions[0]?.partitions[0]?.url, patience).toBe(broker.urls[1]);
   for (let i = 0; i < 200; i++) {
     await broker.publish(topic, "one by one");
     await new Promise((resolve) => setTimeout(resolve, 10));

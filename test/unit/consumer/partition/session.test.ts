@@ -33,6 +33,18 @@ describe("without any rule", () => {
     expect(trial.events).toEqual(["attached", "retry", "attached"]);
   });
 
+  test.each([
+    ["the same consumer", 1n, ["attached"]],
+    ["a new consumer, as after a move", 2n, ["attached", "attached"]],
+  ])("it subscribes again without a retry, and is %s", async (_, nextId, events) => {
+    const ids = [1n, nextId];
+    const subscribe: Driver["subscribe"] = async (owner) => ({ owner, consumerId: ids.shift() as bigint });
+    const trial = await openSession("exclusive", { subscribe }, []);
+    trial.session.stream?.end({ why: "resubscribe" });
+    await time.advance(1_000);
+    expect([ids, trial.events]).toEqual([[], events]);
+  });
+
   test("another process takes over: its messages are lost, and it waits until that one has gone", async () => {
     let isConnected = true;
     const { session, calls, receive } = await openSession("exclusive", { isConnected: async () => isConnected }, []);
