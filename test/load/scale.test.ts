@@ -16,8 +16,9 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     expect(danube.status().counters).toMatchObject({ lookups: topics, transports: brokers });
     expect(cluster.calls("CreateProducer")).toBe(topics);
     expect(cluster.calls("SendMessage")).toBe(topics);
+    expect(cluster.calls("TopicPartitions")).toBe(topics);
     // A seed, and the owner that it names; and each broker once, which producers it takes.
-    expect(cluster.calls()).toBeLessThanOrEqual(4 * topics + brokers);
+    expect(cluster.calls() - cluster.calls("TopicPartitions")).toBeLessThanOrEqual(4 * topics + brokers);
     expect(cluster.open()).toEqual(cluster.alive());
     // A third one watches for stalls, and ends two samples after the last message.
     expect(time.timers()).toBeLessThanOrEqual(3);
