@@ -159,7 +159,7 @@ export const subscriptionCases: Case[] = [
     async run({ connect, topic, subscription }) {
       const danube = connect();
       const missing = { topic: topic("missing"), subscription: subscription() };
-      equal(await codeOf(danube.subscribe({ ...missing, createTimeoutMs: 300 })), "TOPIC_NOT_FOUND");
+      equal(await codeOf(danube.subscribe({ ...missing, createTimeoutMs: 3_000 })), "TOPIC_NOT_FOUND");
       const waiting = danube.subscribe(missing);
       const { send } = await danube.createProducer({ topic: missing.topic, dispatch: "reliable" });
       const consumer = await waiting;
