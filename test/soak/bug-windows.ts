@@ -24,13 +24,14 @@ export class BugWindows {
   }
 
   /** Adds a trigger that concerns only this subscription. */
-  trigger(bug: BugTrigger["bug"]): void {
-    this.#own.push({ bug, topic: undefined, at: Date.now() });
+  trigger(bug: BugTrigger["bug"], topic?: string): void {
+    this.#own.push({ bug, topic, at: Date.now() });
   }
 
   /** A bug of this topic has stopped the subscription after all, so that it had to be recreated. */
   renewed(topic: string): void {
-    const cause = this.#ofBrokers.findLast((trigger) => (trigger.topic ?? topic) === topic);
+    const triggers = [...this.#ofBrokers, ...this.#own.filter((trigger) => trigger.topic === topic)];
+    const cause = triggers.findLast((trigger) => (trigger.topic ?? topic) === topic);
     if (cause) {
       this.#own.push({ bug: cause.bug, topic, at: Date.now() });
     }

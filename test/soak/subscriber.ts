@@ -158,6 +158,9 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
         note(`${event.topic}: ${way.name} is repaired (${event.how})`);
         if (event.how === "renewed") {
           bugs?.renewed(event.topic);
+        } else {
+          // The client's own move has the same risks as a move by an administrator.
+          bugs?.trigger("resumed-subscription-stops", event.topic);
         }
       }
     },

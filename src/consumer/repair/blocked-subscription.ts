@@ -2,6 +2,7 @@ import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { hasSubscription } from "../../protocol/known-subscription.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { unsubscribe } from "./probe-subscription.ts";
+import { reportRenewal } from "./report-renewal.ts";
 import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
 
 const answerMs = 3_000;
@@ -11,7 +12,7 @@ const answerMs = 3_000;
  * precede its Subscribe: the broker would never answer that, and would count it as a consumer that prevents the deletion.
  */
 export async function unblock(context: RepairContext, signal: AbortSignal): Promise<void> {
-  const { cluster, admin } = context;
+  const { admin } = context;
   const { topicName: topic, subscription } = context.options;
   // A broker that answers another call between two unanswered ones is not merely slow.
   const isBlocked =
@@ -22,7 +23,7 @@ export async function unblock(context: RepairContext, signal: AbortSignal): Prom
     const policy = await admin.subscriptions.failurePolicy(topic, subscription);
     if (await unsubscribe(context, subscription, signal)) {
       await setPolicy(context, policy);
-      cluster.events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late: 0 });
+      reportRenewal(context, { late: 0, isComplete: false });
     }
   }
 }

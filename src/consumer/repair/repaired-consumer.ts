@@ -7,13 +7,14 @@ import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import type { Delivery } from "../delivery.ts";
+import { type Delivery, offsetOf } from "../delivery.ts";
 import { Ledger } from "../partition/ledger.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
 import { unblock } from "./blocked-subscription.ts";
 import type { RepairContext } from "./context.ts";
 import { unsubscribe } from "./probe-subscription.ts";
+import { reportRenewal } from "./report-renewal.ts";
 import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
 import { createSubscriptionWatcher } from "./subscription-watcher.ts";
 import { topicMover } from "./topic-mover.ts";
@@ -46,6 +47,8 @@ export function createRepairedConsumer(
   const backfill = new Ledger(options, listener);
   /** Messages of the new subscription, which wait for the backfill. */
   let early: Delivery[] | undefined;
+  /** The offset after the latest delivery. Not the highest one: after a move, delivery restarts at the cursor. */
+  let nextOffset: number | undefined;
   const onSettled = (delivery: Delivery) => backfilled.has(delivery.id) || listener.onSettled?.(delivery);
   const own: PartitionOptions = { ...options, listener: { onDelivery, onSettled, onEvent } };
   let consumer = createPartitionConsumer(cluster, own);
@@ -57,6 +60,7 @@ export function createRepairedConsumer(
 
   function onDelivery(delivery: Delivery): void {
     watcher.onDelivery(delivery);
+    nextOffset = offsetOf(delivery.message) + 1;
     if (backfilled.has(delivery.id)) {
       delivery.source.handled(delivery);
     } else if (early) {
@@ -96,6 +100,7 @@ export function createRepairedConsumer(
       failed(`make the subscription ${subscription} anew`, error);
     }
     watcher.onRepair(isRenewed);
+    const stoppedAt = nextOffset;
     early = [];
     if ((await reopen(isGone)) && isGone) {
       await sleep(settleMs, closing.signal);
@@ -105,7 +110,8 @@ export function createRepairedConsumer(
         backfill.receive(message, 0);
       }
       if (isRenewed) {
-        events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late: late.length });
+        const isComplete = late.some(({ message }) => offsetOf(message) === stoppedAt);
+        reportRenewal(context, { late: late.length, isComplete });
       }
     }
     for (const delivery of early) {

@@ -41,6 +41,7 @@ async function read(danube: Danube, options: Partial<SubscribeOptions>): Promise
 const witnesses = async ({ subscriptions }: Admin) =>
   (await subscriptions.list(topic)).filter((name) => name.startsWith("billing-witness"));
 const repaired = (events: readonly DanubeEvent[]) => events.filter(({ type }) => type === "subscription-repaired");
+const warnings = (events: readonly DanubeEvent[]) => events.filter(({ type }) => type === "warning");
 
 test("a new subscription waits long for acknowledgements, and one that is there keeps its policy", async () => {
   const { admin, danube } = await start();
@@ -83,6 +84,7 @@ test.each(["exclusive", "shared"] as const)(
         { ...patience, interval: 100 },
       )
       .toMatchObject([{ topic, subscription: "billing", how: "renewed" }]);
+    expect(warnings(events)).toEqual([]);
     await send("after");
     await expect.poll(() => texts, patience).toContain("after");
     await expect.poll(() => new Set(texts), patience).toEqual(new Set([...sent, "after"]));
@@ -135,6 +137,29 @@ test("with shared storage, what the broker has left out comes when the topic is 
   await expect.poll(() => texts.size, patience).toBe(600);
   expect(repaired(events)).toMatchObject([{ topic, how: "moved" }]);
 });
+
+test.each(["exclusive", "shared"] as const)(
+  "warns when recreating a stopped %s subscription deletes its backlog",
+  { timeout: 60_000 },
+  async (type) => {
+    const { broker, admin, danube, events } = await start({ faults: ["resumed-subscription-stops"] });
+    const first = await danube.subscribe({ ...names, admin, type });
+    const { send } = await danube.createProducer({ topic, order: "none" });
+    await send("before");
+    await first.run(() => {}, { limit: 1 });
+    await first.close();
+    await send("backlog");
+    await broker.moveTopic(topic, 1 - (broker.topics().find((one) => one.topic === topic)?.owner ?? 0));
+    // Without `admin` there is no probe, so nothing keeps the messages that stop the subscription.
+    const second = await danube.subscribe({ ...names, type });
+    await Promise.all(Array.from({ length: 20 }, () => send("lost")));
+    await second.close();
+    await read(danube, { admin, type });
+    await expect.poll(() => send("more").then(() => repaired(events)), patience).toMatchObject([{ how: "renewed" }]);
+    const message = expect.stringMatching(/billing of \/default\/orders had stopped.*backlog may be lost/);
+    expect(warnings(events)).toContainEqual({ type: "warning", code: "MESSAGES_MISSED", message });
+  },
+);
 
 /** An administrator who does `unsubscribe` instead for the subscription that is watched. */
 function administrator(admin: Admin, unsubscribe: () => Promise<boolean>): Admin {
@@ -279,8 +304,9 @@ describe("with a cursor beyond the log", () => {
     for (let i = 0; i < 17; i++) {
       await broker.publish(topic, String(i).padEnd(1024 * 1024));
     }
+    const backlog = { code: "MESSAGES_MISSED", message: expect.stringContaining("backlog may be lost") };
     const missed = { code: "MESSAGES_MISSED", message: expect.stringContaining("has missed 1 messages") };
-    await expect.poll(() => danube.status().warnings, { timeout: 20_000 }).toMatchObject([missed]);
+    await expect.poll(() => danube.status().warnings, { timeout: 20_000 }).toMatchObject([backlog, missed]);
     expect(texts.map(Number)).toEqual(Array.from({ length: 16 }, (_, i) => i + 1));
   });
 

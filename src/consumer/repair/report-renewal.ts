@@ -1,0 +1,21 @@
+import type { RepairContext } from "./context.ts";
+
+interface Renewal {
+  /** Number of messages that the probe has recovered. */
+  readonly late: number;
+  /** Whether they continue exactly where the subscription stopped, so that it had no other backlog. */
+  readonly isComplete: boolean;
+}
+
+/** Reports that a subscription was recreated, which deletes its backlog. */
+export function reportRenewal({ cluster, options }: RepairContext, { late, isComplete }: Renewal): void {
+  const { topicName: topic, subscription } = options;
+  cluster.events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late });
+  if (!isComplete) {
+    const problem = `subscription ${subscription} of ${topic} had stopped and was recreated, so its backlog may be lost`;
+    cluster.events.warn(
+      "MESSAGES_MISSED",
+      `${problem}; publish those messages again, and upgrade to Danube 0.18 or later`,
+    );
+  }
+}
