@@ -122,7 +122,15 @@ export class TopicConsumers {
     const isFirst = this.#state === "opening";
     let missingSince: number | undefined;
     do {
-      const shape = await findShape(cluster, topic, signal);
+      const shape = await findShape(cluster, topic, signal).catch((error: DanubeError) => {
+        // If the deadline interrupts a poll, the previous response still stands.
+        if (missingSince === undefined || !signal.aborted || error.retryable) {
+          throw error;
+        }
+      });
+      if (!shape) {
+        break;
+      }
       if (shape.kind !== "none") {
         return shape;
       }

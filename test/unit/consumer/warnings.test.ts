@@ -47,6 +47,15 @@ test("TOPIC_NOT_FOUND when it does not come", async () => {
   await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
 });
 
+test("rejects with TOPIC_NOT_FOUND even if the deadline interrupts a poll", async () => {
+  const broker = await start();
+  const { danube, told } = client(broker);
+  const subscribing = danube.subscribe({ topic, subscription: "s", createTimeoutMs: 8_000 });
+  await told("TOPIC_MISSING");
+  broker.fault({ rpc: "TopicPartitions", delayMs: 60_000, times: 100 });
+  await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
+});
+
 test("TOPIC_MISSING: a topic that is deleted under its consumer is waited for, and not created again", async () => {
   const broker = await start();
   const { danube, events, told } = client(broker);
