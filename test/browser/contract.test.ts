@@ -62,7 +62,7 @@ afterAll(async () => {
 for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
   // How topics are spread over brokers is not to be seen while others make some.
   const tried = clusterCases.some((one) => one.name === name) ? test : test.concurrent;
-  tried(name, { timeout: 60_000 }, async () => {
+  tried(name, async () => {
     const failure = await page.evaluate(([name, world]) => runContractCase(name, world), [name, world] as const);
     expect(failure).toBe(undefined);
   });

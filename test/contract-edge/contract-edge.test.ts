@@ -28,7 +28,7 @@ for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
   const reason = cannot[entry].find(({ cases }) => cases.includes(name));
   // How topics are spread over brokers is not to be seen while others make some.
   const tried = clusterCases.some((one) => one.name === name) ? test : test.concurrent;
-  tried(name, { timeout: 60_000 }, async () => {
+  tried(name, async () => {
     const order: Order = { name, world };
     const { failure } = await host.ask<Verdict>(order);
     if (reason) {

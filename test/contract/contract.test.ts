@@ -26,5 +26,5 @@ test("the suite has brokers and cases, each once, each for some brokers, and one
 });
 
 for (const one of casesFor(cases, versionOf(generation))) {
-  test(one.name, { timeout: 60_000 }, () => runCase(one, world, nodeInstruments));
+  test(one.name, () => runCase(one, world, nodeInstruments));
 }
