@@ -1,4 +1,3 @@
-import type { Cluster } from "../cluster/cluster.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import { namesAtBrokers, partitionCount, partitionName, type TopicShape } from "../cluster/topic-shape.ts";
@@ -7,7 +6,7 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { createProducerCall } from "./create-producer-call.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
-import { prefetchOwners, prefetchPartitionCount } from "./prefetch.ts";
+import { prefetchOwners, prefetchShape, type ShapeQuery } from "./prefetch.ts";
 import type { TopicProducersState } from "./producer-state.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./topic-producer.ts";
 
@@ -70,7 +69,7 @@ function topicProducerFactory(
     withWarnings,
     schema.subject === undefined ? undefined : registry,
   );
-  return (known: Pick<TopicProducerOptions, "state" | "likely" | "foundPartitions">, partition: number | undefined) => {
+  return (known: Pick<TopicProducerOptions, "state" | "likely" | "shape">, partition: number | undefined) => {
     const plain = partition === undefined;
     const names = plain ? { topic, name } : { topic: partitionName(topic, partition), name: `${name}-${partition}` };
     const topicProducer = createTopicProducer(cluster, createOnBroker, {
@@ -97,10 +96,10 @@ async function attach(
   const { topic, partitions, dispatch } = options;
   const one = topicProducerFactory(context, options, candidates);
   if (partitions === undefined) {
-    const foundPartitions = prefetchPartitionCount(cluster, topic, signal);
-    const plain = one({ foundPartitions }, undefined);
+    const shape = prefetchShape(cluster, topic, signal);
+    const plain = one({ shape }, undefined);
     const get = () => plain.get(signal).then(() => 0);
-    const adopted = await get().catch((reason) => adoptPartitions(cluster, topic, reason, foundPartitions, signal));
+    const adopted = await get().catch((reason) => adoptPartitions(reason, shape, signal));
     if (adopted > 0) {
       return attachPartitions(adopted, adopted, lookUp(adopted));
     }
@@ -137,21 +136,11 @@ async function attach(
  * Only what the broker refuses as a plain topic can be a partitioned one. Throws `reason` where it is none. 0 for a plain
  * one: where two create it at once, brokers take the other's for a partition of it.
  */
-async function adoptPartitions(
-  cluster: Cluster,
-  topic: string,
-  reason: unknown,
-  foundPartitions: Promise<number>,
-  signal: AbortSignal,
-): Promise<number> {
+async function adoptPartitions(reason: unknown, queryShape: ShapeQuery, signal: AbortSignal): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
     throw reason;
   }
-  const found = await foundPartitions;
-  if (found > 0) {
-    return found;
-  }
-  const shape = await findShape(cluster, topic, signal);
+  const shape = await queryShape(signal);
   if (shape.kind === "none") {
     throw reason;
   }

@@ -2,6 +2,9 @@ import { grpcHead } from "./grpc-answer.ts";
 import { headerOf, type RequestHandler } from "./http2/exchange.ts";
 import { createHttp2Server, type Server } from "./server.ts";
 
+/** Envoy's message for a broker that it cannot reach, so that clients see the same error as in production. */
+export const brokerUnreachable = "upstream connect error or disconnect/reset before headers";
+
 export interface ProxyOptions {
   host: string;
   tls: { cert: string; key: string; ca?: string | undefined } | undefined;
@@ -17,9 +20,7 @@ export function createProxy({ host, tls, route }: ProxyOptions): { server: Serve
       broker(exchange);
       return;
     }
-    // As Envoy answers gRPC calls to a broker that it cannot reach.
-    const why = "upstream connect error or disconnect/reset before headers";
-    exchange.respond([...grpcHead, "grpc-status", "14", "grpc-message", why], true);
+    exchange.respond([...grpcHead, "grpc-status", "14", "grpc-message", brokerUnreachable], true);
   };
   return { server: createHttp2Server({ host, port: 0, tls, handler }) };
 }

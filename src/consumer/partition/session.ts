@@ -245,15 +245,16 @@ export class Session implements PartitionConsumer, SessionView {
     this.#trouble = undefined;
     const isNewConsumer = this.#kept?.consumerId !== stream.consumerId;
     this.#kept = stream;
-    if (this.#state !== "attached" && stream.result?.why !== "offered") {
+    const isAttaching = this.#state !== "attached" && stream.result?.why !== "offered";
+    if (isAttaching) {
       this.#state = "attached";
       if (trouble) {
         this.driver.events.emit({ type: "recovered", topic, url, tookMs: Math.round(now() - trouble.since) });
       }
       this.driver.events.emit({ type: "attached", topic, subscription, url });
-      listener.onEvent?.({ type: "attached" });
-    } else if (this.#state === "attached" && isNewConsumer) {
-      // The topic may have been loaded again so quickly that no attempt failed. It needs the same checks as after a retry.
+    }
+    // A topic may be loaded again so quickly that no attempt fails. It needs the same checks as after a retry.
+    if (isAttaching || (this.#state === "attached" && isNewConsumer)) {
       listener.onEvent?.({ type: "attached" });
     }
     if (stream.result) {

@@ -5,6 +5,7 @@ import { toFields, toHeaders } from "../../transport/grpc/header-fields.ts";
 import { createMessageSplitter, prefixed } from "../../transport/grpc/messages.ts";
 import type { HeaderFields } from "../../transport/http2/fields.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
+import { brokerUnreachable } from "../proxy.ts";
 
 /** A running broker, as the gateway reaches it. */
 export interface Upstream {
@@ -44,9 +45,8 @@ export async function* forwardCall(
   }
 }
 
-/** Envoy's status and text, so that clients see the same error as in production. */
 function brokerUnavailable(): ConnectError {
-  return new ConnectError("upstream connect error or disconnect/reset before headers", Code.Unavailable);
+  return new ConnectError(brokerUnreachable, Code.Unavailable);
 }
 
 /** Collects what a broker's handler writes, for `messages()`. */
