@@ -95,7 +95,8 @@ export class ReplyInbox {
       return;
     }
     if (detailsOf(error).isStranded && !this.#closing.signal.aborted) {
-      reader.opened.then(({ close }) => close()).catch(() => {});
+      // Its last acknowledgements are for a broker that is gone, so there is nothing to wait for.
+      reader.opened.then(({ close }) => close({ timeoutMs: 0 })).catch(() => {});
       this.#current = this.#read(this.#open());
       return;
     }

@@ -165,7 +165,8 @@ describe.concurrent("stalls", () => {
       const seen = new Set<string | undefined>();
       const ask = async (timeoutMs = 30_000) => {
         expect((await request("price", { timeoutMs })).text()).toBe("price");
-        seen.add(all.danube.status().subscriptions[0]?.subscription);
+        // The newest one: its predecessor may still be closing.
+        seen.add(all.danube.status().subscriptions.at(-1)?.subscription);
       };
       await failOver(all, "/default/_replies", () => ask());
       // Replies to a stranded subscription are lost, so these attempts give up early.
@@ -184,7 +185,8 @@ describe.concurrent("stalls", () => {
       let orders = await danube.subscribe({ ...billing, type });
       if (type === "exclusive") {
         await orders.close();
-        await sleep(200);
+        // Until the broker notices, it would still dispatch the first messages to the closed consumer.
+        await sleep(3_000);
         await publish(1_000);
         orders = await danube.subscribe({ ...billing, type });
       } else {
