@@ -1,7 +1,7 @@
 import { closedError } from "../errors.ts";
 import { now } from "../lib/time.ts";
 import { timeLimit } from "../lib/time-limit.ts";
-import type { BrokerTransport, Cancelable } from "../transport/broker-transport.ts";
+import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { Lease } from "./connection.ts";
@@ -15,7 +15,7 @@ export interface CallContext {
   readonly pool: ConnectionPool;
   readonly credentials: Credentials;
   /** The metadata of a call. */
-  headers(target: Target, authorization: string | undefined): Headers;
+  headers(target: Target, authorization: string | undefined): Metadata;
   closed(): boolean;
 }
 
@@ -28,7 +28,7 @@ export interface BrokerCallRequest<A> {
   /** Takes a connection. Left out: the one that calls to the target go over. */
   lease?(pool: ConnectionPool): Lease;
   /** Makes the call; `call` is told what it comes to. */
-  send(transport: BrokerTransport, header: Headers, call: BrokerCall<A>): Cancelable | undefined;
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<A>): Cancelable | undefined;
   /** The request goes out: from here on its fate can be unknown. */
   onSending(): void;
   /** `lease`: still to be ended, which is all that is left of the call. */

@@ -1,3 +1,4 @@
+import type { Metadata } from "../transport/broker-transport.ts";
 import { maxTimeoutMs, prefixBytes } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { prefixed } from "../transport/grpc/messages.ts";
@@ -86,7 +87,7 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
 interface CallMetadata {
   authorization: string | undefined;
   behindProxy: string | undefined;
-  header: Headers;
+  header: Metadata;
 }
 
 /**
@@ -96,7 +97,7 @@ interface CallMetadata {
 function createHeaders() {
   const made = new WeakMap<Target, CallMetadata>();
   let last: CallMetadata | undefined;
-  return (target: Target, authorization: string | undefined): Headers => {
+  return (target: Target, authorization: string | undefined): Metadata => {
     const { behindProxy } = target;
     if (last?.authorization !== authorization || last?.behindProxy !== behindProxy || !last) {
       const before = made.get(target);
@@ -110,8 +111,8 @@ function createHeaders() {
   };
 }
 
-function headersOf(authorization: string | undefined, behindProxy: string | undefined): Headers {
-  const header = new Headers();
+function headersOf(authorization: string | undefined, behindProxy: string | undefined): Metadata {
+  const header = new Map<string, string>();
   if (authorization !== undefined) {
     header.set("authorization", authorization);
   }

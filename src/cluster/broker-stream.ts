@@ -1,4 +1,5 @@
 import { expireAfter } from "../lib/expiry.ts";
+import type { Metadata } from "../transport/broker-transport.ts";
 import {
   type BrokerTransport,
   type MessageStream,
@@ -160,7 +161,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
   }
 
-  send(transport: BrokerTransport, header: Headers, call: BrokerCall<void>): MessageStream {
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<void>): MessageStream {
     if (!transport.stream) {
       throw new TypeError(`this transport has no streams, which ${this.#rpc.name} needs`);
     }

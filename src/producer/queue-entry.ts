@@ -7,7 +7,7 @@ import type { Due } from "../lib/deadlines.ts";
 import type { InFlightItem } from "../lib/in-flight.ts";
 import { onAbort } from "../lib/on-abort.ts";
 import { now } from "../lib/time.ts";
-import type { BrokerTransport, Cancelable } from "../transport/broker-transport.ts";
+import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-transport.ts";
 import { type EncodedMessage, sizeOf } from "./message.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
@@ -113,7 +113,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     return this.sender.timeoutMs;
   }
 
-  send(transport: BrokerTransport, header: Headers, call: BrokerCall<unknown>): Cancelable {
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): Cancelable {
     return transport.unary(
       { rpc: sendMessage, request: this.message.request, header, timeoutMs: this.timeoutMs },
       call,

@@ -10,13 +10,16 @@ export const maxReceiveBytes: number = 64 * 1024 * 1024;
 /** gRPC writes a time-out with eight digits at most. */
 export const maxTimeoutMs = 99_999_999;
 
+/** Request metadata, as pairs of a lowercase name and a value. Not `Headers`, whose first use makes Node load all of `fetch`. */
+export type Metadata = Iterable<[name: string, value: string]>;
+
 /** A unary call, in bytes. */
 export interface UnaryRequest {
   rpc: RpcMethod;
   /** The encoded message, behind its gRPC prefix of five bytes. After `onAnswer` another one may lie in these bytes. */
   request: Uint8Array;
   /** The metadata. May be kept, and is not to be changed after. */
-  header: Headers;
+  header: Metadata;
   /** Milliseconds until the call is given up, with a {@link CallFailure} of kind `"deadline"`. */
   timeoutMs: number;
 }

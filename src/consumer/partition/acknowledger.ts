@@ -6,6 +6,7 @@ import { type Target, targetKey } from "../../cluster/connection-pool.ts";
 import { endOfTurn } from "../../lib/end-of-turn.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import type { Metadata } from "../../transport/broker-transport.ts";
 import { type BrokerTransport, type Cancelable, maxTimeoutMs } from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { Unavailable } from "../../wire/code.ts";
@@ -102,7 +103,7 @@ class AckCall implements BrokerCallRequest<unknown> {
     this.onOver = onOver;
   }
 
-  send(transport: BrokerTransport, header: Headers, call: BrokerCall<unknown>): Cancelable {
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): Cancelable {
     return transport.unary({ rpc: ack, request: this.request, header, timeoutMs: this.timeoutMs }, call);
   }
 

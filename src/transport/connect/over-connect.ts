@@ -48,7 +48,7 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
       async function call(): Promise<Uint8Array> {
         const method = methodOf<DescMethodUnary>(rpc);
         const message = unmistakable(decoded(method.input, request));
-        const answer = await transport.unary(method, ended.signal, later(timeoutMs), header, message);
+        const answer = await transport.unary(method, ended.signal, later(timeoutMs), [...header], message);
         return encoded(method.output, answer);
       }
       call().then(
@@ -62,7 +62,7 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
         const method = methodOf<DescMethodServerStreaming>(rpc);
         const messages = [decoded(method.input, request)];
         const backstopMs = timeoutMs === undefined ? undefined : later(timeoutMs);
-        const answer = await transport.stream(method, signal, backstopMs, header, createAsyncIterable(messages));
+        const answer = await transport.stream(method, signal, backstopMs, [...header], createAsyncIterable(messages));
         onOpen();
         for await (const message of answer.message) {
           const full = onMessage(encoded(method.output, { message }));

@@ -1,6 +1,6 @@
 import { createDeadlines, type Due } from "../../lib/deadlines.ts";
 import { now } from "../../lib/time.ts";
-import type { BrokerTransport, UnaryRequest } from "../broker-transport.ts";
+import type { BrokerTransport, Metadata, UnaryRequest } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { webRequestHeader } from "../grpc/request-header.ts";
 import type { PostWeb } from "./calls.ts";
@@ -20,11 +20,11 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
     fail(new CallFailure("deadline", `${url} did not answer in time`)),
   );
   const open = deadlines.group();
-  let last: { header: Headers; timeoutMs: number; all: Headers } | undefined;
+  let last: { header: Metadata; timeoutMs: number; all: Headers } | undefined;
   let closed = false;
 
   /** What requests begin with: the same for many of them. */
-  function headerOf(header: Headers, timeoutMs: number): Headers {
+  function headerOf(header: Metadata, timeoutMs: number): Headers {
     if (last?.header !== header || last.timeoutMs !== timeoutMs) {
       last = { header, timeoutMs, all: webRequestHeader(header, timeoutMs) };
     }

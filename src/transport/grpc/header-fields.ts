@@ -1,3 +1,4 @@
+import type { Metadata } from "../broker-transport.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
 /** §8.3.1, and what gRPC over HTTP/2 wants of every request. */
@@ -19,13 +20,13 @@ export function requestFields(protocol: string, host: string, path: string, time
 }
 
 /** Without those of {@link requestFields}. */
-export function toFields(header: Headers): string[] {
+export function toFields(header: Metadata): string[] {
   const fields: string[] = [];
-  header.forEach((value, name) => {
+  for (const [name, value] of header) {
     if (name !== "te" && name !== "grpc-timeout") {
       fields.push(name, value);
     }
-  });
+  }
   return fields;
 }
 

@@ -1,7 +1,8 @@
+import type { Metadata } from "../broker-transport.ts";
 import { requestFields, toFields } from "./header-fields.ts";
 
 /** The fields of a call, in the order that gRPC asks for. */
-export function callFields(url: string, path: string, metadata: Headers, timeoutMs: number | undefined): string[] {
+export function callFields(url: string, path: string, metadata: Metadata, timeoutMs: number | undefined): string[] {
   const { protocol, host } = new URL(url);
   return [
     ...requestFields(protocol, host, path, timeoutMs === undefined ? null : `${timeoutMs}m`),
@@ -11,8 +12,8 @@ export function callFields(url: string, path: string, metadata: Headers, timeout
 }
 
 /** The same for gRPC-Web. Pages cannot set `user-agent`. `timeoutMs`: `undefined` where the call may take as long as it likes. */
-export function webRequestHeader(metadata: Headers, timeoutMs: number | undefined): Headers {
-  const header = new Headers(metadata);
+export function webRequestHeader(metadata: Metadata, timeoutMs: number | undefined): Headers {
+  const header = new Headers([...metadata]);
   header.set("content-type", "application/grpc-web+proto");
   header.set("x-grpc-web", "1");
   header.set("x-user-agent", userAgent);

@@ -3,7 +3,7 @@ import * as Code from "../../wire/code.ts";
 import { CallFailure } from "../call-failure.ts";
 
 /** What a broker said by its status. `metadata`: the headers and trailers of the answer. */
-export function statusFailure(code: number, words: string, metadata: Headers, cause?: unknown): CallFailure {
+export function statusFailure(code: number, words: string, metadata?: Headers, cause?: unknown): CallFailure {
   // Servers on tonic enforce grpc-timeout themselves and call the result CANCELED.
   return code === Code.DeadlineExceeded || (code === Code.Canceled && /timeout expired/i.test(words))
     ? new CallFailure("deadline", "the broker gave the call up: its time was over", { cause })
@@ -28,9 +28,14 @@ export function failureByStatus(url: string, header: Headers, last: Headers, cau
       metadata.append(name, value);
     }
   }
+  return parseStatus(status, last.get("grpc-message"), metadata, cause);
+}
+
+/** The failure for the values of `grpc-status`, other than 0, and `grpc-message`. */
+export function parseStatus(status: string, message: string | null, metadata?: Headers, cause?: unknown): CallFailure {
   const code = Number.parseInt(status, 10);
   return code >= Code.Canceled && code <= Code.Unauthenticated
-    ? statusFailure(code, decoded(last.get("grpc-message") ?? ""), metadata, cause)
+    ? statusFailure(code, decoded(message ?? ""), metadata, cause)
     : statusFailure(Code.Unknown, `invalid grpc-status: ${status}`, metadata, cause);
 }
 

@@ -1,3 +1,4 @@
+import type { Metadata } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { ByteStream } from "../dial/byte-stream.ts";
 import { callFields } from "../grpc/request-header.ts";
@@ -16,8 +17,8 @@ export interface RequestHead {
 /** Gives the head of a call: the same object for calls in a row that are alike. */
 export function requestHeads(
   url: string,
-): (path: string, header: Headers, timeoutMs: number | undefined) => RequestHead {
-  let last: [path?: string, header?: Headers, timeoutMs?: number | undefined] = [];
+): (path: string, header: Metadata, timeoutMs: number | undefined) => RequestHead {
+  let last: [path?: string, header?: Metadata, timeoutMs?: number | undefined] = [];
   let head: RequestHead;
   return (path, header, timeoutMs) => {
     if (last[0] !== path || last[1] !== header || last[2] !== timeoutMs) {

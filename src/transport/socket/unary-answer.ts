@@ -2,7 +2,7 @@ import { readUint32 } from "../../lib/uint32.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toHeaders } from "../grpc/header-fields.ts";
-import { byHttpStatus, failureByStatus, redirectTo, unknownCoding } from "../grpc/status.ts";
+import { byHttpStatus, failureByStatus, parseStatus, redirectTo, unknownCoding } from "../grpc/status.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
 /** What an answer to a unary call failed with, if it is none. */
@@ -35,8 +35,26 @@ export function failureOf(
 
 /** What an answer failed with by its status, which is in `last`. */
 export function failureByFields(url: string, header: HeaderFields, last: HeaderFields): CallFailure | undefined {
+  const status = fieldOf(last, "grpc-status");
+  // Errors are part of every start, and the first `Headers` makes Node load all of `fetch`.
+  if (status !== null && status !== "0" && !hasCustomMetadata(header) && !hasCustomMetadata(last)) {
+    return parseStatus(status, fieldOf(last, "grpc-message"));
+  }
   const all = toHeaders(header);
   return failureByStatus(url, all, last === header ? all : toHeaders(last));
+}
+
+const standardFields: ReadonlySet<string> = new Set([
+  ":status",
+  "content-type",
+  "content-length",
+  "date",
+  "grpc-status",
+  "grpc-message",
+]);
+
+function hasCustomMetadata(fields: HeaderFields): boolean {
+  return fields.some((field, i) => i % 2 === 0 && !standardFields.has(field));
 }
 
 /** What an answer is that does not begin as one of gRPC does. */

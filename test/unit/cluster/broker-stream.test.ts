@@ -178,7 +178,7 @@ describe("a token that is refused", () => {
       }
       last().broker.onFailure(refused());
       await settled();
-      expect(asked.map(({ request }) => request.header.get("authorization"))).toEqual([
+      expect(asked.map(({ request }) => new Map(request.header).get("authorization"))).toEqual([
         "Bearer token-number-1",
         "Bearer token-number-2",
       ]);

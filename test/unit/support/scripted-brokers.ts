@@ -31,7 +31,14 @@ export function answeringTransports(answer: (call: ArrivedCall) => unknown): Cre
     unary({ rpc, request, header, timeoutMs }, listener) {
       const given = new AbortController();
       const message = decoded(rpc, request.slice(prefixBytes));
-      const call: ArrivedCall = { url, method: rpc.name, request: message, header, timeoutMs, signal: given.signal };
+      const call: ArrivedCall = {
+        url,
+        method: rpc.name,
+        request: message,
+        header: new Headers([...header]),
+        timeoutMs,
+        signal: given.signal,
+      };
       new Promise((resolve) => resolve(answer(call))).then(
         (message) => given.signal.aborted || listener.onAnswer(prefixed(rpc.output.encode(message ?? {}))),
         (reason: CallFailure) => given.signal.aborted || listener.onFailure(reason),
