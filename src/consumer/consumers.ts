@@ -8,11 +8,11 @@ import type { CloseOptions } from "../producer/options.ts";
 import type { CreateProducer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";
 import type { AcknowledgeHook } from "./hooks.ts";
-import { OpenSubscription, type SubscriptionContext, type TrackedSubscription } from "./open-subscription.ts";
+import type { SubscriptionContext, TrackedSubscription } from "./open-subscription.ts";
 import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
 import type { Subscribe, Subscription } from "./subscription.ts";
 import { checkSubscriptionSupport, createMissingSubscriptions } from "./subscription-setup.ts";
-import { createTasks } from "./tasks/tasks.ts";
+import type { Tasks } from "./tasks/tasks.ts";
 import { watchUnsubscribedTopics } from "./unsubscribed-topics.ts";
 
 /** The subscriptions of one client. */
@@ -27,7 +27,9 @@ export interface Consumers {
   close(options: CloseOptions): Promise<void> | undefined;
 }
 
-export interface ConsumersOptions extends Pick<SubscriptionContext, "createRepairedConsumer" | "isDisposable"> {
+export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposable"> {
+  /** Loads the code for the `admin` option. Only on runtimes that have the admin API. */
+  readonly loadRepairs?: () => Promise<Pick<SubscriptionContext, "createRepairedConsumer">>;
   /** For dead letters, and for topics that `subscribe` creates. */
   readonly producers: Producers;
   /** For replies, which telemetry sees like the application's own messages. */
@@ -43,25 +45,24 @@ const defaultCleanupMs = 5_000;
 const minCleanupMs = 1_000;
 
 export function createConsumers(client: ClientContext, options: ConsumersOptions): Consumers {
-  const { producers, createTracedProducer, onAcknowledge, isDisposable, createRepairedConsumer } = options;
+  const { producers, createTracedProducer, onAcknowledge, isDisposable, loadRepairs } = options;
   const open = new Set<TrackedSubscription>();
   const opening = new Set<ResolvedSubscribeOptions>();
   const background = new Set<Promise<unknown>>();
   // Aborted before the client's own signal: handlers keep running, and publishing, for a while.
   const closing = new AbortController();
-  const context: SubscriptionContext = {
+  let tasks: Tasks | undefined;
+  const shared = {
     cluster: client.cluster,
     clusterName: client.options.seeds.toSorted().join(),
     clientClosing: closing.signal,
     lock: createKeyedLock(),
-    tasks: createTasks(client, createTracedProducer),
     producers,
     subscribe,
     open,
     keepOpenUntil,
     onAcknowledge,
     isDisposable,
-    createRepairedConsumer,
   };
   const unsubscribed = options.warnsOfUnsubscribedTopics
     ? watchUnsubscribedTopics(client.cluster, hasConsumer)
@@ -72,7 +73,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     if (closing.signal.aborted) {
       throw closedError("the client");
     }
-    const subscribing = new OpenSubscription<T>(context, resolved).open();
+    const subscribing = openSubscription<T>(resolved);
     keepOpenUntil(subscribing);
     opening.add(resolved);
     try {
@@ -82,6 +83,17 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     } finally {
       opening.delete(resolved);
     }
+  }
+
+  /** The consumer is a third of the package, so scripts that only publish do not load it. */
+  async function openSubscription<T>(resolved: ResolvedSubscribeOptions): Promise<Subscription<T>> {
+    const [{ OpenSubscription, createTasks }, repairs] = await Promise.all([
+      import("./lazy.ts"),
+      resolved.admin && loadRepairs?.(),
+    ]);
+    tasks ??= createTasks(client, createTracedProducer);
+    const context = { ...shared, tasks, createRepairedConsumer: repairs?.createRepairedConsumer };
+    return new OpenSubscription<T>(context, resolved).open();
   }
 
   function hasConsumer(topic: string): boolean {

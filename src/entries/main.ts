@@ -11,7 +11,6 @@ import { connectWith } from "../client/create-client.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
-import { createRepairedConsumer } from "../consumer/repair/repaired-consumer.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 
@@ -32,5 +31,6 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
-  return connectWith(options, fullBuild(nodeTransports, { createRepairedConsumer, warnsOfUnsubscribedTopics: true }));
+  const loadRepairs = () => import("../consumer/repair/repaired-consumer.ts");
+  return connectWith(options, fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: true }));
 }

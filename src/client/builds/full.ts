@@ -8,7 +8,7 @@ import { createHealth } from "../health.ts";
 import type { Build } from "./build.ts";
 
 /** What only the entry point for Node, Deno and Bun has. */
-type ServerFeatures = Pick<ConsumersOptions, "createRepairedConsumer" | "warnsOfUnsubscribedTopics">;
+type ServerFeatures = Pick<ConsumersOptions, "loadRepairs" | "warnsOfUnsubscribedTopics">;
 
 /** The whole client, over these transports. */
 export function fullBuild(transports: TransportTable, serverFeatures: ServerFeatures = {}): Build {
