@@ -1,7 +1,7 @@
 // Joins the modules that tsc has written into few files, since loading hundreds is most of a short program's start. Each module is in one
 // file only, so that classes and state exist once, whichever entries a program imports.
 import { readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { relative, resolve } from "node:path";
 
 const { exports, bin } = JSON.parse(readFileSync("package.json", "utf8"));
 const entries = [...Object.values(exports).flatMap((target) => target.default ?? []), bin.danube];
@@ -23,6 +23,36 @@ function folderOf(ids) {
   return folders.toSorted((a, b) => count(b) - count(a))[0];
 }
 
+/** The modules that an entry point loads when it is imported, or with `onDemand` at any time. */
+function importsOf(entry, { getModuleInfo }, { onDemand = false } = {}) {
+  const ids = new Set(getModuleInfo(resolve(`dist/modules/src/entries/${entry}.js`)).importedIds);
+  for (const id of ids) {
+    const { importedIds, dynamicallyImportedIds } = getModuleInfo(id);
+    for (const imported of onDemand ? [...importedIds, ...dynamicallyImportedIds] : importedIds) {
+      ids.add(imported);
+    }
+  }
+  return ids;
+}
+
+/** By chunk name. A module belongs to the first chunk that lists it, so that no entry point needs a later one than its own. */
+let startupChunks;
+
+/**
+ * Groups the modules that the main entry point loads into four chunks. Node spends over a millisecond on every file, and
+ * Rollup alone would make one for each combination of entry points.
+ */
+function startupChunkOf(id, graph) {
+  startupChunks ??= {
+    core: importsOf("web", graph),
+    sockets: importsOf("edge", graph),
+    full: importsOf("edge-full", graph, { onDemand: true }),
+    node: importsOf("main", graph),
+  };
+  const isLoaded = startupChunks.node.has(id) && nameOf(id) !== versionCheck;
+  return isLoaded ? Object.keys(startupChunks).find((name) => startupChunks[name].has(id)) : undefined;
+}
+
 export default {
   input: Object.fromEntries([...entries.map(nameOf), versionCheck].map((name) => [name, `dist/modules/${name}.js`])),
   external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith("."),
@@ -35,7 +65,9 @@ export default {
   output: {
     dir: "dist",
     // As deep as src/cli/, which finds data/ from where it is.
-    chunkFileNames: ({ moduleIds }) => `src/chunks/${folderOf(moduleIds)}.js`,
+    chunkFileNames: ({ name, moduleIds }) => `src/chunks/${name in startupChunks ? name : folderOf(moduleIds)}.js`,
+    manualChunks: startupChunkOf,
+    onlyExplicitManualChunks: true,
     generatedCode: "es2015",
     minifyInternalExports: false,
     hoistTransitiveImports: false,
