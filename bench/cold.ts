@@ -1,96 +1,162 @@
 import { spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { environment } from "../scripts/run.ts";
 import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/entries/main.ts";
 import { entryOf } from "./checkout.ts";
 import { freshTopic } from "./loads.ts";
+import { natsSubject, withNats } from "./nats.ts";
 import { build, withBroker } from "./servers.ts";
+import { bundleSingleFile } from "./single-file.ts";
 import { median } from "./table.ts";
 
 export interface ColdOptions {
   rounds: number;
   transports: readonly TransportName[];
-  /** Chooses by `RUNTIME, TRANSPORT`. */
+  /** Selects rows by name, such as `deno, socket`. */
   rows: RegExp;
   json: boolean;
-  /** Another checkout, built, whose library takes turns with this one. */
+  /** Another checkout, built, to compare with. */
   against: string | undefined;
 }
 
-/** Until the first acknowledgement, in milliseconds. */
-interface Cold {
-  /** As the parent process sees it: with the start of the runtime. */
+interface Sample {
+  /** Milliseconds from spawning the process to its first output. */
   seen: number;
-  /** By the clock of the process, which begins when the runtime lets it. */
+  /** The number that the process prints. */
   own: number;
 }
 
 interface ColdRow {
+  readonly name: string;
   readonly runtime: Runtime;
-  readonly transport: TransportName;
+  /** The script and its arguments, for each run. */
+  args(): string[];
+  /** The name of the row that it is compared with. */
+  readonly baseline?: string | undefined;
 }
 
-/** Prints how long a fresh process of each runtime takes to its first acknowledged message. */
-export async function cold({ rounds, transports, rows: wanted, json, against }: ColdOptions): Promise<void> {
-  const rows = runtimes
-    .flatMap((runtime) => transports.map((transport) => ({ runtime, transport })))
-    .filter(({ runtime, transport }) => wanted.test(`${runtime}, ${transport}`));
+interface Result {
+  readonly name: string;
+  readonly baseline: string | undefined;
+  readonly samples: Sample[];
+}
+
+/** Prints the time from the start of a process to its first acknowledged message, and the CPU time of the import. */
+export async function cold(options: ColdOptions): Promise<void> {
+  const { rounds, rows: wanted, json } = options;
   await build();
-  await withBroker(async ({ what, brokers: [url = ""] }) => {
-    const results = rows.map((row) => ({ ...row, rounds: [] as Cold[], others: [] as Cold[] }));
-    // The first is for nothing: it finds no cache of what is compiled, and the files are not in memory.
-    for (let round = -1; round < rounds; round++) {
-      for (const row of results) {
-        const one = await coldStart(row, url, ".");
-        const others = against ? [await coldStart(row, url, against)] : [];
-        if (round >= 0) {
-          row.rounds.push(one);
-          row.others.push(...others);
+  const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
+  try {
+    await withBroker(({ what, brokers: [url = ""] }) =>
+      withNats(async (_, natsServers) => {
+        const rows = runtimes.flatMap((runtime) => firstMessageRows(runtime, url, natsServers, options));
+        const selected = rows.filter(({ name }) => wanted.test(name));
+        const firstMessage = await measure(selected, rounds);
+        const imports = await measure(await importRows(folder), rounds);
+        if (json) {
+          console.log(JSON.stringify({ server: what, rounds, firstMessage, imports }));
+          return;
         }
-      }
-    }
-    if (json) {
-      console.log(JSON.stringify({ server: what, rounds, rows: results }));
-      return;
-    }
-    console.log(`server: ${what}, rounds: ${rounds}`);
-    console.log(
-      `${"first message acknowledged, ms".padEnd(36)}${"seen".padStart(8)}${"own".padStart(8)}   beside ${against ?? "node"}`,
+        console.log(`server: ${what}, rounds: ${rounds}`);
+        print("first message acknowledged, ms", firstMessage, ["seen", "own"]);
+        print("CPU time of a process, ms", imports, ["own"]);
+        if (!natsServers) {
+          console.log("nats.js: not run: nats-server is not installed");
+        }
+      }),
     );
-    for (const { runtime, transport, rounds: mine, others } of results) {
-      const theirs = results.find((other) => other.runtime === runtime && other.transport === "node")?.rounds;
-      const beside = against ? besides(mine, others) : transport !== "node" && theirs ? besides(mine, theirs) : "";
-      const [seen, own] = [median(mine.map((one) => one.seen)), median(mine.map((one) => one.own))];
-      const figures = `${seen.toFixed(0).padStart(8)}${own.toFixed(0).padStart(8)}`;
-      console.log(`${`${runtime}, ${transport}`.padEnd(36)}${figures}   ${beside}`.trimEnd());
-    }
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function firstMessageRows(
+  runtime: Runtime,
+  url: string,
+  natsServers: string | undefined,
+  { transports, against }: ColdOptions,
+): ColdRow[] {
+  const row = (label: string, args: () => string[], baseline?: string): ColdRow => ({
+    name: `${runtime}, ${label}`,
+    runtime,
+    args,
+    baseline: baseline && `${runtime}, ${baseline}`,
   });
+  const publish =
+    (root: string, transport: TransportName, packagedFor = runtime) =>
+    () => ["bench/cold-start.mjs", entryOf(root, packagedFor), url, transport, freshTopic()];
+  const rows = [row("empty script", () => ["bench/cold-empty.mjs"])];
+  if (natsServers) {
+    rows.push(row("nats.js", () => ["bench/cold-start-nats.mjs", natsServers, natsSubject]));
+  }
+  for (const transport of transports) {
+    const baseline = against ? `${transport}, other checkout` : "nats.js";
+    if (against) {
+      rows.push(row(`${transport}, other checkout`, publish(against, transport)));
+    }
+    rows.push(row(transport, publish(".", transport), baseline));
+    if (runtime === "deno") {
+      rows.push(row(`${transport}, from npm`, publish(".", transport, "node"), baseline));
+    }
+  }
+  return rows;
 }
 
-/** Of each round, and of those the median. */
-function besides(mine: readonly Cold[], theirs: readonly Cold[]): string {
-  const ratio = (of: (one: Cold) => number) => median(mine.map((one, round) => of(one) / of(theirs[round] as Cold)));
-  return `${ratio((one) => one.seen).toFixed(2)} (own ${ratio((one) => one.own).toFixed(2)})`;
+async function importRows(folder: string): Promise<ColdRow[]> {
+  const entry = entryOf(".", "node");
+  const singleFile = await bundleSingleFile(entry, join(folder, "client.mjs"));
+  const script = "bench/cold-import.mjs";
+  return [
+    { name: "node, no import", runtime: "node", args: () => [script] },
+    { name: "node, single file", runtime: "node", args: () => [script, singleFile] },
+    { name: "node, package", runtime: "node", args: () => [script, entry], baseline: "node, single file" },
+  ];
 }
 
-async function coldStart({ runtime, transport }: ColdRow, url: string, root: string): Promise<Cold> {
-  const [command, ...options] = commandOf(runtime);
-  const entry = entryOf(root, runtime);
-  const args = [...options, "bench/cold-start.mjs", entry, url, transport, freshTopic()];
+async function measure(rows: readonly ColdRow[], rounds: number): Promise<Result[]> {
+  const results = rows.map((row) => ({ row, samples: [] as Sample[] }));
+  for (let round = 0; round <= rounds; round++) {
+    for (const { row, samples } of results) {
+      samples.push(await runOnce(row));
+    }
+  }
+  // The first round only warms the file and compile caches.
+  return results.map(({ row: { name, baseline }, samples }) => ({ name, baseline, samples: samples.slice(1) }));
+}
+
+function runOnce({ runtime, args }: ColdRow): Promise<Sample> {
+  const [command, ...flags] = commandOf(runtime);
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
-    const child = spawn(command, args, { env: environment(), stdio: ["ignore", "pipe", "inherit"] });
-    let told: Cold | undefined;
+    const child = spawn(command, [...flags, ...args()], { env: environment(), stdio: ["ignore", "pipe", "inherit"] });
+    let sample: Sample | undefined;
     child.stdout.once("data", (chunk: Buffer) => {
-      told = { seen: performance.now() - startedAt, own: Number(chunk.toString()) };
+      sample = { seen: performance.now() - startedAt, own: Number(chunk.toString()) };
     });
     child.once("error", reject);
     child.once("close", (code) => {
-      if (told && code === 0) {
-        resolve(told);
+      if (sample && code === 0) {
+        resolve(sample);
       } else {
-        reject(new Error(`the process of ${runtime} ended with ${code}`));
+        reject(new Error(`${runtime} exited with ${code}`));
       }
     });
   });
+}
+
+/** The ratio is that of the first column: the median of the ratios within each round. */
+function print(title: string, results: readonly Result[], columns: readonly [keyof Sample, ...(keyof Sample)[]]): void {
+  const line = (name: string, cells: readonly string[], ratio: string) =>
+    console.log(`${name.padEnd(36)}${cells.map((cell) => cell.padStart(8)).join("")}   ${ratio}`.trimEnd());
+  const [first] = columns;
+  line(title, columns, "ratio");
+  for (const { name, baseline, samples } of results) {
+    const others = results.find((other) => other.name === baseline)?.samples;
+    const ratio = others && median(samples.map((sample, round) => sample[first] / (others[round] as Sample)[first]));
+    const cells = columns.map((column) => median(samples.map((sample) => sample[column])).toFixed(0));
+    line(name, cells, ratio ? `${ratio.toFixed(2)} of ${baseline}` : "");
+  }
 }

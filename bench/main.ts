@@ -6,7 +6,8 @@
 //   npm run bench -- consume         messages received and acknowledged a second, beside the Rust client and nats.js; and how
 //                                    long one takes from send to the handler
 //   npm run bench -- request         request and reply, beside one send and its delivery, and beside nats.js
-//   npm run bench -- cold            a fresh process of each runtime, until its first message is acknowledged
+//   npm run bench -- cold            a fresh process of each runtime, until its first message is acknowledged, beside an
+//                                    empty script and nats.js; and the CPU time of the import, beside a single-file bundle
 //   npm run bench -- round-trips     sequential calls until the first message is acknowledged, for each kind of producer
 //   npm run bench -- memory          whether memory stays flat over 1,000,000 sends, and as many messages received (--messages); ends with 1 if not
 //   npm run bench -- idle            what 10,000 idle producers and as many subscriptions hold, and the calls they make;

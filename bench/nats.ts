@@ -9,6 +9,8 @@ import { type Load, payload } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 
 const name = "bench";
+/** The subject of the stream that `withNats` creates. */
+export const natsSubject: string = name;
 /** Read again and again. */
 const messagesInStream = 50_000;
 
