@@ -15,17 +15,22 @@ export function prefetchOwners(
   return Promise.all(names.map((name) => ownership.owner(name, signal).catch(() => undefined)));
 }
 
-/** Returns the partition layout of a topic. */
-export type ShapeQuery = (signal: AbortSignal) => Promise<TopicShape>;
+export type PrefetchedShape = Promise<TopicShape | undefined>;
 
-/**
- * Starts querying a topic's partition layout. The returned function reuses the response only if it lists partitions:
- * another client may be creating the topic, so any other response may be out of date by then.
- */
-export function prefetchShape(cluster: Cluster, topic: string, signal: AbortSignal): ShapeQuery {
-  const prefetched = cluster.shape(topic, signal).catch(() => undefined);
-  return async (signal) => {
-    const shape = await prefetched;
-    return shape?.kind === "partitioned" ? shape : findShape(cluster, topic, signal);
-  };
+/** Resolves to the topic's layout only if it has partitions: another client may be creating it, which would outdate any other response. */
+export function prefetchShape({ shape }: Cluster, topic: string, signal: AbortSignal): PrefetchedShape {
+  return shape(topic, signal).then(
+    (found) => (found.kind === "partitioned" ? found : undefined),
+    () => undefined,
+  );
+}
+
+/** Resolves to the prefetched layout, or queries it again. */
+export async function currentShape(
+  cluster: Cluster,
+  topic: string,
+  prefetched: PrefetchedShape | undefined,
+  signal: AbortSignal,
+): Promise<TopicShape> {
+  return (await prefetched) ?? findShape(cluster, topic, signal);
 }

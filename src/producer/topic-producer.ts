@@ -18,7 +18,7 @@ import type { Codec } from "../schema/encode.ts";
 import type { Access } from "./access.ts";
 import type { CreateProducerCall } from "./create-producer-call.ts";
 import type { MessageAddress } from "./message-encoder.ts";
-import type { ShapeQuery } from "./prefetch.ts";
+import { currentShape, type PrefetchedShape } from "./prefetch.ts";
 
 /** A producer as it exists on the topic's owner. */
 export interface BrokerProducer {
@@ -55,8 +55,8 @@ export interface TopicProducerOptions {
   retention: ReliableDispatch | undefined;
   /** Not a partition: there may be partitions of its name. */
   plain: boolean;
-  /** For a plain topic: a query of its partition layout that has already started. */
-  shape?: ShapeQuery | undefined;
+  /** Only for a plain topic. */
+  shape?: PrefetchedShape | undefined;
   mustExist?: boolean;
   /** What is known already. */
   state?: TopicProducerState | undefined;
@@ -149,7 +149,7 @@ export function createTopicProducer(
 
   /** Brokers before 0.6.2 let a plain topic be made beside the partitions of its name. */
   async function refusePartitions(signal: AbortSignal): Promise<void> {
-    const partitions = partitionCount(await (options.shape?.(signal) ?? findShape(cluster, topic, signal)));
+    const partitions = partitionCount(await currentShape(cluster, topic, options.shape, signal));
     if (partitions > 0) {
       throw new DanubeError("TOPIC_CONFLICT", `${topic} exists, with ${partitions} partitions`);
     }

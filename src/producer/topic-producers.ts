@@ -6,7 +6,7 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { createProducerCall } from "./create-producer-call.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
-import { prefetchOwners, prefetchShape, type ShapeQuery } from "./prefetch.ts";
+import { currentShape, prefetchOwners, prefetchShape } from "./prefetch.ts";
 import type { TopicProducersState } from "./producer-state.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./topic-producer.ts";
 
@@ -99,7 +99,9 @@ async function attach(
     const shape = prefetchShape(cluster, topic, signal);
     const plain = one({ shape }, undefined);
     const get = () => plain.get(signal).then(() => 0);
-    const adopted = await get().catch((reason) => adoptPartitions(reason, shape, signal));
+    const adopted = await get().catch((reason) =>
+      adoptPartitions(reason, () => currentShape(cluster, topic, shape, signal)),
+    );
     if (adopted > 0) {
       return attachPartitions(adopted, adopted, lookUp(adopted));
     }
@@ -136,11 +138,11 @@ async function attach(
  * Only what the broker refuses as a plain topic can be a partitioned one. Throws `reason` where it is none. 0 for a plain
  * one: where two create it at once, brokers take the other's for a partition of it.
  */
-async function adoptPartitions(reason: unknown, queryShape: ShapeQuery, signal: AbortSignal): Promise<number> {
+async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicShape>): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
     throw reason;
   }
-  const shape = await queryShape(signal);
+  const shape = await queryShape();
   if (shape.kind === "none") {
     throw reason;
   }
