@@ -13,6 +13,8 @@ const largeJump = 32;
 const pinnedTimes = 3;
 /** A consumer that has had nothing to do for this long has caught up. */
 const caughtUpMs = 2_000;
+/** Below the limit it takes longer, because a pause of the process or the broker would hide a loss. */
+const longestPauseMs = 15_000;
 
 /** Measures how many messages had been published from `offset` on, at the time `at` of the wall clock. */
 interface LagMeasurement {
@@ -64,8 +66,12 @@ export class LagIsLost implements Rule {
 
   onTick(session: SessionView): void {
     const ledger = session.messages?.ledger;
-    if (this.#measurement && ledger?.open.size === 0 && ledger.quietMs() >= caughtUpMs) {
-      this.#conclude(session, this.#measurement, this.#measurement.lastOffset);
+    const measurement = this.#measurement;
+    if (measurement && ledger?.open.size === 0) {
+      const isAtLimit = measurement.lastOffset - measurement.offset + 1 >= keptLag.min;
+      if (ledger.quietMs() >= (isAtLimit ? caughtUpMs : longestPauseMs)) {
+        this.#conclude(session, measurement, measurement.lastOffset);
+      }
     }
     if (this.suspicion && now() >= this.#forgetAt) {
       this.suspicion = undefined;
