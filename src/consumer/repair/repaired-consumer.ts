@@ -103,8 +103,7 @@ export function createRepairedConsumer(
     const stoppedAt = nextOffset;
     early = [];
     if ((await reopen(isGone)) && isGone) {
-      await sleep(settleMs, closing.signal);
-      const late = missing();
+      const late = await whenProbeCaughtUp(missing);
       for (const { id, message } of late) {
         backfilled.add(id);
         backfill.receive(message, 0);
@@ -118,6 +117,20 @@ export function createRepairedConsumer(
       listener.onDelivery(delivery);
     }
     early = undefined;
+  }
+
+  /** Resolves with the missing messages once the probe has reached those of the new subscription, or receives no more. */
+  async function whenProbeCaughtUp(missing: () => Delivery[]): Promise<Delivery[]> {
+    for (let previous = missing().at(-1); ; ) {
+      await sleep(settleMs, closing.signal);
+      const late = missing();
+      const [newest, firstNew] = [late.at(-1), early?.[0]];
+      const hasReachedNew = newest && firstNew && offsetOf(newest.message) + 1 >= offsetOf(firstNew.message);
+      if (newest === previous || hasReachedNew) {
+        return late;
+      }
+      previous = newest;
+    }
   }
 
   /** Gives whether there is a stream again. `isGone`: also for a program that is about to go, which would miss all messages until it runs again. */

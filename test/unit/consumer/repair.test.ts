@@ -295,15 +295,22 @@ describe("with a cursor beyond the log", () => {
     expect(repaired(events)).toHaveLength(1);
   });
 
-  test("a repair that cannot hold what was published meanwhile says how much is missed", patience, async () => {
+  test("a repair that cannot hold what was published meanwhile says how much is missed", async () => {
     const trial = await start({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
     const { danube, admin, broker } = trial;
     await strand(trial);
-    const texts = await read(danube, { admin, type: "exclusive" });
+    const published = Promise.withResolvers<void>();
+    const waiting = administrator(admin, () =>
+      published.promise.then(() => admin.subscriptions.unsubscribe(topic, "billing")),
+    );
+    const texts = await read(danube, { admin: waiting, type: "exclusive" });
     await expect.poll(() => witnesses(admin)).toHaveLength(1);
     for (let i = 0; i < 17; i++) {
       await broker.publish(topic, String(i).padEnd(1024 * 1024));
     }
+    // The repair must not start before the probe has acknowledged them all.
+    await broker.acknowledged(topic, (await witnesses(admin))[0] as string, patience.timeout);
+    published.resolve();
     const backlog = { code: "MESSAGES_MISSED", message: expect.stringContaining("backlog may be lost") };
     const missed = { code: "MESSAGES_MISSED", message: expect.stringContaining("has missed 1 messages") };
     await expect.poll(() => danube.status().warnings, { timeout: 20_000 }).toMatchObject([backlog, missed]);
