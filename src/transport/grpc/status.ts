@@ -2,12 +2,27 @@ import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import * as Code from "../../wire/code.ts";
 import { CallFailure } from "../call-failure.ts";
 
+const standardFields: ReadonlySet<string> = new Set([
+  ":status",
+  "content-type",
+  "content-length",
+  "date",
+  "grpc-status",
+  "grpc-message",
+]);
+
+/** Whether a field of a response is custom metadata, which a failure has to keep. */
+export function isCustomField(name: string): boolean {
+  return !standardFields.has(name);
+}
+
 /** What a broker said by its status. `metadata`: the headers and trailers of the answer. */
 export function statusFailure(code: number, words: string, metadata?: Headers, cause?: unknown): CallFailure {
+  const hasCustom = metadata !== undefined && [...metadata].some(([name]) => isCustomField(name));
   // Servers on tonic enforce grpc-timeout themselves and call the result CANCELED.
   return code === Code.DeadlineExceeded || (code === Code.Canceled && /timeout expired/i.test(words))
     ? new CallFailure("deadline", "the broker gave the call up: its time was over", { cause })
-    : new CallFailure("status", words, { status: code, metadata, cause });
+    : new CallFailure("status", words, { status: code, metadata: hasCustom ? metadata : undefined, cause });
 }
 
 /**

@@ -2,7 +2,14 @@ import { readUint32 } from "../../lib/uint32.ts";
 import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { toHeaders } from "../grpc/header-fields.ts";
-import { byHttpStatus, failureByStatus, parseStatus, redirectTo, unknownCoding } from "../grpc/status.ts";
+import {
+  byHttpStatus,
+  failureByStatus,
+  isCustomField,
+  parseStatus,
+  redirectTo,
+  unknownCoding,
+} from "../grpc/status.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
 /** What an answer to a unary call failed with, if it is none. */
@@ -44,17 +51,8 @@ export function failureByFields(url: string, header: HeaderFields, last: HeaderF
   return failureByStatus(url, all, last === header ? all : toHeaders(last));
 }
 
-const standardFields: ReadonlySet<string> = new Set([
-  ":status",
-  "content-type",
-  "content-length",
-  "date",
-  "grpc-status",
-  "grpc-message",
-]);
-
 function hasCustomMetadata(fields: HeaderFields): boolean {
-  return fields.some((field, i) => i % 2 === 0 && !standardFields.has(field));
+  return fields.some((field, i) => i % 2 === 0 && isCustomField(field));
 }
 
 /** What an answer is that does not begin as one of gRPC does. */
