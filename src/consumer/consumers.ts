@@ -8,6 +8,7 @@ import type { CloseOptions } from "../producer/options.ts";
 import type { CreateProducer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";
 import type { AcknowledgeHook } from "./hooks.ts";
+import { loadConsumer } from "./load-consumer.ts";
 import type { SubscriptionContext, TrackedSubscription } from "./open-subscription.ts";
 import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
 import type { Subscribe, Subscription } from "./subscription.ts";
@@ -85,10 +86,9 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     }
   }
 
-  /** The consumer is a third of the package, so scripts that only publish do not load it. */
   async function openSubscription<T>(resolved: ResolvedSubscribeOptions): Promise<Subscription<T>> {
     const [{ OpenSubscription, createTasks }, repairs] = await Promise.all([
-      import("./lazy.ts"),
+      loadConsumer(),
       resolved.admin && loadRepairs?.(),
     ]);
     tasks ??= createTasks(client, createTracedProducer);

@@ -1,6 +1,9 @@
 import { vi } from "vitest";
-// The client loads it when it is needed, for which virtual time does not wait.
+// The client loads these on demand. That is real I/O, which virtual time would not wait for.
 import "../../../src/transport/connect/translate.ts";
+import { loadConsumer } from "../../../src/consumer/load-consumer.ts";
+
+await loadConsumer();
 
 export interface VirtualTime {
   /** Lets so many milliseconds pass. Everything that waits for nothing but promises runs between two timers. */

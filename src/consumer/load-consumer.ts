@@ -1,0 +1,22 @@
+import type { OpenSubscription } from "./open-subscription.ts";
+import type { createTasks } from "./tasks/tasks.ts";
+
+interface ConsumerCode {
+  readonly OpenSubscription: typeof OpenSubscription;
+  readonly createTasks: typeof createTasks;
+}
+
+/** The result and not its promise, because a Worker must not await a promise of another request. */
+let loaded: ConsumerCode | undefined;
+
+/** Loads the code behind `subscribe`. It is a third of the client, and scripts that only publish do not need it. */
+export async function loadConsumer(): Promise<ConsumerCode> {
+  if (!loaded) {
+    const [{ OpenSubscription }, { createTasks }] = await Promise.all([
+      import("./open-subscription.ts"),
+      import("./tasks/tasks.ts"),
+    ]);
+    loaded = { OpenSubscription, createTasks };
+  }
+  return loaded;
+}
