@@ -1,11 +1,11 @@
-// The version, which package.json has, and what repeats it.
+// Keeps the version in package.json and its copies in sync.
 //
-//   npm version 0.2.0                      writes it everywhere, commits and tags: npm runs `ready` before, and `write`
-//   node scripts/release.ts check v0.2.0   fails where the tag doesn't fit, or the package isn't this repository's
+//   npm version 0.2.0                      updates every copy, commits and tags; npm runs `ready`, then `write`
+//   node scripts/release.ts check v0.2.0   verifies the tag, the changelog and the repository links
 import { readFileSync, writeFileSync } from "node:fs";
 import process from "node:process";
 
-/** The files that repeat the version, and where in them. */
+/** The files that repeat the version, with a pattern that matches it. */
 const copies: Readonly<Record<string, RegExp>> = {
   "deno.json": /(?<=^ {2}"version": ")[^"]+/m,
   "README.md": /(?<=danube-messaging-client-)[\w.-]+(?=\.tgz)/g,
@@ -15,21 +15,27 @@ const copies: Readonly<Record<string, RegExp>> = {
 const changelog = "CHANGELOG.md";
 const unreleased = "## [Unreleased]\n";
 
-const manifest = () =>
-  JSON.parse(readFileSync("package.json", "utf8")) as { version: string; repository: { url: string } };
+interface Manifest {
+  version: string;
+  repository?: { url: string };
+  bugs?: string;
+  homepage?: string;
+}
 
-/** Throws where a copy of the version is another. */
+const manifest = (folder = ".") => JSON.parse(readFileSync(`${folder}/package.json`, "utf8")) as Manifest;
+
+/** Throws if a copy of the version differs. */
 export function checkVersion(): void {
   const { version } = manifest();
   for (const [file, place] of Object.entries(copies)) {
     const [found] = readFileSync(file, "utf8").match(place) ?? [];
     if (found !== version) {
-      throw new Error(`${file} has version ${found}, and package.json has ${version}`);
+      throw new Error(`version mismatch in ${file}: expected ${version}, found ${found}`);
     }
   }
 }
 
-/** What the changelog has before and after the heading of what is not released. */
+/** Splits the changelog at the Unreleased heading. */
 function changelogParts(): [before: string, changes: string] {
   const [before = "", changes = ""] = readFileSync(changelog, "utf8").split(unreleased);
   if (/^\s*(## |$)/.test(changes)) {
@@ -49,20 +55,30 @@ function write(): void {
   writeFileSync(changelog, `${before}${unreleased}\n## [${version}] - ${today}\n${changes}`);
 }
 
-/** Before anything is tested, since npm refuses the package only at the end. */
+/** Runs before the tests, because npm would reject the package only after them. */
 function check(tag: string, repository = process.env["GITHUB_REPOSITORY"]): void {
-  const { version, repository: own } = manifest();
+  const { version } = manifest();
   checkVersion();
   if (tag !== `v${version}`) {
-    throw new Error(`the tag is ${tag}, and package.json has version ${version}`);
+    throw new Error(`tag mismatch: expected v${version}, received ${tag}`);
   }
   if (!readFileSync(changelog, "utf8").includes(`\n## [${version}] - `)) {
-    throw new Error(`${changelog} has no section for ${version}: npm version writes it`);
+    throw new Error(`${changelog} has no section for ${version}; run npm version`);
   }
-  if (repository !== undefined && own.url !== `git+https://github.com/${repository}.git`) {
-    throw new Error(
-      `"repository" in package.json is ${own.url}: npm takes the package from there only, not ${repository}`,
-    );
+  if (repository !== undefined) {
+    checkLinks(repository);
+  }
+}
+
+/** npm accepts a package only from the repository that it links to. */
+function checkLinks(repository: string): void {
+  const home = `https://github.com/${repository}`;
+  for (const folder of [".", "packages/nestjs"]) {
+    const { repository: linked, bugs, homepage } = manifest(folder);
+    if (linked?.url !== `git+${home}.git` || !bugs || !homepage) {
+      const links = `repository.type=git repository.url=git+${home}.git bugs=${home}/issues homepage=${home}`;
+      throw new Error(`${folder}/package.json must link to ${repository}; in that folder, run: npm pkg set ${links}`);
+    }
   }
 }
 
@@ -72,7 +88,7 @@ if (import.meta.main) {
   try {
     const run = commands[command];
     if (!run) {
-      throw new Error("usage: release.ts ready, or write, or check TAG");
+      throw new Error("usage: release.ts ready | write | check TAG");
     }
     run();
   } catch (error) {
