@@ -1,12 +1,11 @@
-// Writes the table of docs/compatibility.md (what users notice of the version of a broker), or with "check" compares it. "hidden" prints what the
-// client hides from them. The versions are those of src/protocol/features.ts.
-// `node scripts/broker-table.ts` writes the tables; with `check` it fails where they say something else.
+// Writes the feature table in docs/compatibility.md from src/protocol/features.ts. With `check`, fails if the table is out of
+// date. With `hidden`, prints the differences between broker versions that the client hides.
 import { type Feature, features, type Range } from "../src/protocol/features.ts";
 import { markdown, writtenTable } from "./written-table.ts";
 
 interface Row {
   feature: Feature;
-  /** The row is about brokers that do not do it. */
+  /** The row describes brokers that lack the feature. */
   without?: true;
   cells: [what: string, then: string];
 }
@@ -15,7 +14,7 @@ const noticed: readonly Row[] = [
   {
     feature: "registry",
     cells: [
-      "Schema registry: `danube.schemas`, versions of schemas, Avro, Protobuf, `double`",
+      "Schema registry: `danube.schemas`, schema versions, Avro, Protobuf, `double`",
       "A topic keeps the schema that it was created with: bytes, text, JSON or `int64` (as decimal digits). Other schemas arrive as bytes, with the warning `SCHEMA_DIFFERS`.",
     ],
   },
@@ -27,34 +26,34 @@ const noticed: readonly Row[] = [
   { feature: "keyShared", cells: ['`subscribe` with `type: "key-shared"`', "`UNSUPPORTED`"] },
   {
     feature: "routingKey",
-    cells: ["The key of a message reaches consumers", "`key` chooses the partition and the order all the same."],
+    cells: ["Consumers receive the message key", "`key` still controls routing and ordering."],
   },
   {
     feature: "redelivery",
     cells: [
-      "A message that a consumer has left unacknowledged comes again when the consumer is back, or goes to the next one of its name",
-      "The subscription gets nothing more, on 0.4.0 even if nothing was left. Run one process for each subscription, and upgrade before you restart it.",
+      "Unacknowledged messages are redelivered when a consumer of the same name connects",
+      "The subscription stops; on 0.4.0, even if all messages were acknowledged. Run one process per subscription, and upgrade before you restart it.",
     ],
   },
   {
     feature: "sharedBacklog",
     cells: [
-      "A shared subscription of a reliable topic keeps messages while none of its consumers is connected",
-      "They are lost, and `subscriptions` of `createProducer` is `UNSUPPORTED`. Use `exclusive`. For dead letters, keep a consumer of `dead-letters` running.",
+      "A shared subscription of a reliable topic keeps messages while it has no consumer",
+      "The messages are lost, and the `subscriptions` option is `UNSUPPORTED`. Use `exclusive`. For dead letters, keep a consumer of `dead-letters` running.",
     ],
   },
   {
     feature: "dispatchCompared",
     cells: [
-      "`DISPATCH_MISMATCH` where the topic has another dispatch",
-      "It is not noticed. Partitions are added only if `dispatch` is given.",
+      "`DISPATCH_MISMATCH` if the topic has a different dispatch",
+      "The mismatch is not detected. Adding partitions requires `dispatch`.",
     ],
   },
   {
     feature: "reliableOptions",
     cells: [
       "Options of `reliable({ … })`",
-      "They have no effect, with the warning `RETENTION_IGNORED`. Brokers have their own setting: `storage.local_retention`, before 0.9 `wal_cloud.wal.retention`.",
+      "Ignored, with the warning `RETENTION_IGNORED`. Configure `storage.local_retention` on the broker (before 0.9, `wal_cloud.wal.retention`).",
     ],
   },
   { feature: "apiKeys", cells: ["`apiKey`", "`UNSUPPORTED`. Use `token`."] },
@@ -63,27 +62,30 @@ const noticed: readonly Row[] = [
     without: true,
     cells: [
       "Proxy mode (`--connect-url`)",
-      "A proxy that routes by the header `x-danube-broker-url`, and `gateway: true`.",
+      "Use a proxy that routes by the header `x-danube-broker-url`, and `gateway: true`.",
     ],
   },
   {
     feature: "standalone",
-    cells: ["A single broker without a cluster (`--mode standalone`)", "A cluster of one broker."],
+    cells: ["A single broker without a cluster (`--mode standalone`)", "Run a cluster of one broker."],
   },
   {
     feature: "intents",
     cells: [
-      "Intents of new topics, `subscribe({ from })`, `cancel`, and [stored messages](administration.md#stored-messages)",
+      "Topic intents, `subscribe({ from })`, `cancel`, and [stored messages](administration.md#stored-messages)",
       "`UNSUPPORTED`",
     ],
   },
   {
     feature: "restartsServe",
-    cells: ["A standalone broker serves its topics after a restart", "It takes no messages for them any more."],
+    cells: ["A standalone broker serves its topics after a restart", "It accepts no more messages for them."],
   },
   {
     feature: "cursorTimer",
-    cells: ["The backlog of `explain` is current", "It counts acknowledged messages until the cursor is next stored."],
+    cells: [
+      "The backlog in `explain` is up to date",
+      "It includes acknowledged messages until the cursor is next stored.",
+    ],
   },
   {
     feature: "topicPaths",
@@ -95,8 +97,8 @@ const noticed: readonly Row[] = [
   {
     feature: "adminWithClients",
     cells: [
-      "[Administration](administration.md) at the URL that clients have",
-      "It has a port of its own, 50051 by default.",
+      "[Administration](administration.md) on the client port",
+      "The admin API has a separate port, 50051 by default.",
     ],
   },
 ];
@@ -106,7 +108,7 @@ const hidden: readonly Row[] = [
     feature: "inlineSchema",
     cells: [
       "CreateProducer has the schema itself, and GetSchema of Discovery returns it",
-      "sends it so. Without a schema it is Bytes, named `bytes_schema`.",
+      "sends the schema inline. The default is Bytes, named `bytes_schema`.",
     ],
   },
   {
@@ -121,21 +123,21 @@ const hidden: readonly Row[] = [
     feature: "safeGetSchema",
     without: true,
     cells: [
-      "Two to four GetSchema at once stop the broker for good",
-      "asks one at a time, and only for `danube.schemas.ofTopic`. Another schema than the topic's is therefore not noticed.",
+      "Two to four concurrent GetSchema calls deadlock the broker",
+      "serializes these calls, and makes them only for `danube.schemas.ofTopic`. A schema mismatch is therefore not detected.",
     ],
   },
   {
     feature: "schemaByNumber",
     without: true,
-    cells: ["GetSchema does not find a version by the subject's number", "compares fingerprints only."],
+    cells: ["GetSchema does not find a version by schema ID", "compares fingerprints only."],
   },
   {
     feature: "schemaNumbersApart",
     without: true,
     cells: [
-      "Subjects that are registered at the same time get the same number; a new one is missing from GetLatestSchema for a moment",
-      "asks again for what it has just registered.",
+      "Subjects that are registered at the same time get the same ID; a new one is missing from GetLatestSchema for a moment",
+      "reads a new registration back.",
     ],
   },
   {
@@ -143,36 +145,36 @@ const hidden: readonly Row[] = [
     without: true,
     cells: [
       "A plain topic can be created beside partitions of its name",
-      "asks for partitions (TopicPartitions) before it creates one.",
+      "calls TopicPartitions before it creates a topic.",
     ],
   },
   {
     feature: "errorTrailer",
     cells: [
-      "The kind of a failure is in the trailer `error-message-bin`, and what is not found is INVALID_ARGUMENT",
+      "The kind of a failure is in the trailer `error-message-bin`, and a missing topic is INVALID_ARGUMENT",
       "translates it to the status that later brokers use.",
     ],
   },
   {
     feature: "bareAddress",
-    cells: ["Lookups give `host:port` without a scheme", "uses the scheme of the URLs in `brokers`."],
+    cells: ["Lookups return `host:port` without a scheme", "uses the scheme of the URLs in `brokers`."],
   },
   {
     feature: "tokenAlone",
     cells: [
       "A token is the whole `authorization` header, without `Bearer`",
-      "sends it without `Bearer` after it was refused with it.",
+      "retries without `Bearer` after a rejection.",
     ],
   },
   {
     feature: "topicWorkers",
-    cells: ["Errors of SendMessage name a worker instead of a registry", "knows both texts."],
+    cells: ["Errors of SendMessage name a worker instead of a registry", "recognizes both messages."],
   },
   {
     feature: "nack",
     cells: [
-      "Consumers can refuse a message (Nack)",
-      "refuses none. It keeps the message, and gives it to the program again. Of a message that does not exist it tells whether the broker has a subscription.",
+      "Consumers can nack a message",
+      "redelivers locally instead. It nacks a nonexistent message to detect whether a subscription is loaded.",
     ],
   },
   {
@@ -183,50 +185,50 @@ const hidden: readonly Row[] = [
   {
     feature: "presentByStream",
     cells: [
-      "A consumer without a stream gets nothing, and each new stream brings what is open; before, only the first one after a Subscribe",
+      "A consumer without a stream receives nothing, and every new stream redelivers unacknowledged messages, not only the first after a Subscribe",
       "subscribes before it opens a stream.",
     ],
   },
   {
     feature: "healthOfKnown",
     cells: [
-      "HealthCheck says OK of a consumer whose client is gone",
-      "asks ExplainConsumerStall whether another consumer has the stream. Without the right to that, it takes the stream now and then.",
+      "HealthCheck returns OK for a disconnected consumer",
+      "calls ExplainConsumerStall to see whether another consumer holds the stream. Without that permission, it periodically takes the stream.",
     ],
   },
   {
     feature: "rightsOfKnown",
     cells: [
-      "Consuming needs a right on the topic only; before, also one on the cluster",
-      "asks for a stream before it subscribes, to see whether the right is missing.",
+      "Consuming requires a permission only on the topic, not also on the cluster",
+      "requests a stream before it subscribes, to detect a missing permission.",
     ],
   },
   {
     feature: "producerOfTopic",
     cells: [
-      "SendMessage first checks whether the producer is one of the topic",
-      "has producers of its own for each topic.",
+      "SendMessage first checks whether the producer belongs to the topic",
+      "creates separate producers for each topic.",
     ],
   },
   {
     feature: "leases",
     cells: [
-      "Consumers can ask for more time for a message (ExtendVisibility)",
-      "does so for messages that take long. Elsewhere it opens the stream anew.",
+      "Consumers can extend a message's ack timeout (ExtendVisibility)",
+      "extends it for slow handlers. On older brokers it reopens the stream.",
     ],
   },
   {
     feature: "tasks",
     cells: [
-      "Reliable topics skip messages whose `x-danube-deadline-ms` is over or whose task was cancelled, which leaves gaps in the offsets",
-      "takes no gap there for a loss.",
+      "Reliable topics skip messages whose `x-danube-deadline-ms` has passed or whose task was cancelled, which leaves gaps in the offsets",
+      "does not treat gaps as losses.",
     ],
   },
   {
     feature: "softDispatch",
     cells: [
-      "A producer that asks for non-reliable is accepted on a reliable topic",
-      "asks for reliable, to learn which dispatch a topic has.",
+      "A producer that requests non-reliable dispatch is accepted on a reliable topic",
+      "requests reliable dispatch to detect the topic's.",
     ],
   },
 ];
@@ -235,7 +237,7 @@ function versions({ from, to }: Range, without = false): string {
   if (without) {
     return from === undefined ? `after ${to}` : `before ${from}`;
   }
-  return from === undefined ? `up to ${to}` : `from ${from}`;
+  return from === undefined ? `${to} and earlier` : `${from} or later`;
 }
 
 const missing = Object.keys(features).filter(
@@ -247,13 +249,11 @@ if (missing.length > 0) {
 const cellsOf = (rows: typeof noticed) =>
   rows.map(({ feature, without, cells: [what, then] }) => [what, versions(features[feature], without), then]);
 const table = writtenTable("docs/compatibility.md", "scripts/broker-table.ts");
-const wanted = markdown(["Feature", "Brokers", "Other brokers"], cellsOf(noticed));
+const wanted = markdown(["Feature", "Danube", "On other versions"], cellsOf(noticed));
 if (process.argv[2] === "hidden") {
-  console.log(markdown(["What brokers do", "Brokers", "The client"], cellsOf(hidden)));
+  console.log(markdown(["Broker behaviour", "Danube", "The client"], cellsOf(hidden)));
 } else if (process.argv[2] !== "check") {
   table.write(wanted);
 } else if (table.read() !== wanted) {
-  throw new Error(
-    "the table of broker versions is not what src/protocol/features.ts says: node scripts/broker-table.ts",
-  );
+  throw new Error("the broker version table does not match src/protocol/features.ts; run node scripts/broker-table.ts");
 }

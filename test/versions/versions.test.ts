@@ -78,7 +78,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
 
   test.concurrent("the README's consumer receives what its publisher sent earlier", async () => {
     await using broker = await startBroker({ generation: "0.19" });
-    const [consumer = "", publisher = ""] = blocksOf("README.md").map(({ code }) =>
+    const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) =>
       code.replace(docsBroker, broker.urls.join()),
     );
     writeFileSync(join(project, "publish.mjs"), publisher);
@@ -287,7 +287,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   if (runtime === "bun") {
     test.concurrent("suggests --target=bun in a bundle that was built without it", async () => {
       await using broker = await startBroker();
-      const publisher = blocksOf("README.md")[1]?.code.replace(docsBroker, broker.urls.join());
+      const publisher = blocksOf("README.md")[0]?.code.replace(docsBroker, broker.urls.join());
       writeFileSync(join(project, "to-bundle.mjs"), String(publisher));
       await succeeds(exec(["build", "to-bundle.mjs", "--outfile=bundle.mjs"]));
       expect(await start("bundle.mjs")).toMatchObject({

@@ -33,7 +33,7 @@ async function readmeWorker(program: string, brokers: string) {
 
 test.each(["0.15", "0.19"] as const)("the README's publisher and consumer run in Workers (%s)", async (generation) => {
   await using broker = await startBroker({ generation });
-  const [consumer = "", publisher = ""] = blocksOf("README.md").map(({ code }) => code);
+  const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) => code);
   const publishing = await readmeWorker(publisher, broker.urls.join());
   expect(await publishing.ask({})).toEqual(["message 1 of first_producer is in /default/first_topic"]);
   const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& messages.stop();"), broker.urls.join());
