@@ -2,7 +2,7 @@ import type { Cluster } from "./cluster/cluster.ts";
 import type { Protocol } from "./protocol/protocol.ts";
 import type { RegistryClient } from "./registry/registry-client.ts";
 
-/** What the producers, consumers and requesters of one client share. */
+/** State shared by the producers, consumers and requesters of one client. */
 export interface ClientContext {
   readonly options: {
     readonly seeds: readonly string[];

@@ -3,85 +3,93 @@ import { detailsOf, withDetails } from "./lib/error-details.ts";
 import { safeText } from "./lib/safe-text.ts";
 import { CallFailure } from "./transport/call-failure.ts";
 
-/** What went wrong, as a stable string: branch on this, never on a message. */
+/** Stable identifier of a failure. Branch on the code, not on the error message. */
 export type DanubeErrorCode =
-  /** The broker does not accept the topic's name. */
+  /** The broker rejected the topic name. */
   | "INVALID_TOPIC"
-  /** The topic's namespace does not exist; brokers create topics but no namespaces. */
+  /** The topic's namespace does not exist. Brokers create topics automatically, but not namespaces. */
   | "NAMESPACE_NOT_FOUND"
-  /** The topic does not exist and the broker is configured not to create it. */
+  /** The topic does not exist, and the broker configuration or the options do not allow creating it. */
   | "TOPIC_NOT_FOUND"
-  /** The name is taken in another shape: plain and partitioned, or another number of partitions. */
+  /** The topic exists with a different partition layout, or its name conflicts with another topic. */
   | "TOPIC_CONFLICT"
-  /** The topic exists with the other dispatch strategy. */
+  /** The topic exists with a different dispatch strategy. */
   | "DISPATCH_MISMATCH"
-  /** The schema subject, or the version asked for, is not registered. */
+  /** The schema subject or the requested version is not registered. */
   | "SCHEMA_NOT_FOUND"
-  /** The topic belongs to another schema subject, or the subject is of another type or definition. */
+  /** The topic is bound to a different schema subject, or the subject has a different type or definition. */
   | "SCHEMA_MISMATCH"
-  /** The registry refuses the new version under the subject's compatibility mode. */
+  /** The new schema version violates the subject's compatibility mode. */
   | "SCHEMA_INCOMPATIBLE"
-  /** The message does not fit the schema, or the registry takes the schema's definition for none. */
+  /** The message does not match the schema, or the registry rejected the schema definition as invalid. */
   | "SCHEMA_REJECTED"
-  /** Another producer holds the topic exclusively. */
+  /** The topic has an exclusive producer, or exclusive access was requested while it has other producers. */
   | "EXCLUSIVE_PRODUCER"
-  /** Another consumer holds the subscription exclusively; or the one to be deleted has consumers. */
+  /** Another consumer has exclusive access to the subscription, or a subscription to be deleted has consumers. */
   | "EXCLUSIVE_CONSUMER"
-  /** The namespace's limit of producers per topic is reached. */
+  /** The namespace's limit on producers per topic was reached. */
   | "PRODUCER_LIMIT"
-  /** The namespace's limit of consumers or subscriptions is reached. */
+  /** The namespace's limit on consumers or subscriptions was reached. */
   | "CONSUMER_LIMIT"
-  /** The encoded message is larger than the broker takes. */
+  /** The encoded message exceeds `maxMessageBytes` or the broker's size limit. */
   | "MESSAGE_TOO_LARGE"
-  /** Too many messages of a subscription could not be handled; `cause` is the last handler's error. Or the handler of a request has failed. */
+  /**
+   * Too many messages of a subscription failed, in which case `cause` is the last handler error, or the handler of a
+   * request failed.
+   */
   | "HANDLER_FAILED"
-  /** The broker wants credentials, or does not accept the ones given. */
+  /** Credentials are missing, or the broker rejected them. */
   | "UNAUTHENTICATED"
-  /** The credentials are known and do not allow this; or the runtime does not let the program connect there (Deno's `--allow-net`). */
+  /** The credentials lack the required permission, or the runtime denied network access (Deno's `--allow-net`). */
   | "PERMISSION_DENIED"
-  /** The time of the call was over; `cause` is the last failure before that. */
+  /** The operation timed out. `cause` is the last failure before the timeout, if any. */
   | "TIMEOUT"
-  /** No broker could be reached, or the one reached could not serve the call. */
+  /** No broker was reachable, or the broker could not serve the request. */
   | "UNAVAILABLE"
-  /** The caller's own `AbortSignal`; or a checkpoint came for a message that this consumer no longer has. */
+  /**
+   * The caller's `AbortSignal` aborted, the task of a request was canceled, or a checkpoint was written for a message
+   * that this consumer no longer holds.
+   */
   | "CANCELED"
   /** The producer or client was closed. */
   | "CLOSED"
-  /** The producer's queue is full: the message was not taken. */
+  /** The send queue is full, so the message was not queued. */
   | "QUEUE_FULL"
-  /** This broker cannot do what was asked. */
+  /** The broker version or the imported entry point does not support the operation. */
   | "UNSUPPORTED"
-  /** What answered does not speak Danube's protocol, or not over this kind of connection. */
+  /** The server does not speak the Danube protocol, or does not support it over this transport. */
   | "PROTOCOL";
 
 /**
- * What is known about a message whose send failed:
+ * Delivery state of a message after a failed `send`:
  *
- * - `"not-sent"`: no broker has seen it.
- * - `"unknown"`: it was on its way; the broker may have accepted it.
- * - `"rejected"`: the broker answered, and did not accept it.
+ * - `"not-sent"`: no broker received the message.
+ * - `"unknown"`: the message was in flight, and the broker may have accepted it.
+ * - `"rejected"`: the broker responded and rejected the message.
  */
 export type SendOutcome = "not-sent" | "unknown" | "rejected";
 
-/** Options of {@link DanubeError}. */
+/** Options for the {@link DanubeError} constructor. */
 export interface DanubeErrorOptions {
-  /** The failure behind it. */
+  /** The underlying error. */
   cause?: unknown;
-  /** Default: depends on the code. */
+  /** Whether a retry may succeed. Default: `true` for `TIMEOUT`, `UNAVAILABLE` and `QUEUE_FULL`, otherwise `false`. */
   retryable?: boolean | undefined;
-  /** On errors of `send`. */
+  /** Delivery state of the message, for errors from `send`. */
   outcome?: SendOutcome | undefined;
 }
 
-// Two copies of the package in one program (npm and JSR, say) know each other's errors by this.
+// Lets two copies of the package in one application (npm and JSR, for example) recognize each other's errors.
 const brand: symbol = Symbol.for("@danube-messaging/client/DanubeError");
 
-/** Codes whose errors may be gone when the same call is made later, unless the error says otherwise. */
+/** Codes that are retryable by default. */
 const retryableCodes: ReadonlySet<DanubeErrorCode> = new Set(["TIMEOUT", "UNAVAILABLE", "QUEUE_FULL"]);
 
 /**
- * Every failure of this library except wrong arguments, which are a `TypeError`. `JSON.stringify` includes the message,
- * and the name and code of the cause. It includes the cause's message only if the library wrote it.
+ * The error type for failed operations. Invalid arguments cause a `TypeError` instead.
+ *
+ * `JSON.stringify` includes the message, and the name and code of the cause. It includes the cause's message only if
+ * the cause is a `DanubeError` or a {@link CallFailure}.
  *
  * @example
  * ```ts
@@ -89,7 +97,7 @@ const retryableCodes: ReadonlySet<DanubeErrorCode> = new Set(["TIMEOUT", "UNAVAI
  *   await producer.send("hello");
  * } catch (error) {
  *   if (error instanceof DanubeError && error.code === "TIMEOUT" && error.outcome === "not-sent") {
- *     // safe to send again without a duplicate
+ *     // Safe to retry without creating a duplicate.
  *   }
  * }
  * ```
@@ -97,14 +105,14 @@ const retryableCodes: ReadonlySet<DanubeErrorCode> = new Set(["TIMEOUT", "UNAVAI
 export class DanubeError extends Error {
   /** Always `"DanubeError"`. */
   override readonly name: string = "DanubeError";
-  /** What went wrong. */
+  /** Stable identifier of the failure. */
   readonly code: DanubeErrorCode;
-  /** Whether the same call may succeed later without a change to the program. */
+  /** Whether the failure is transient, so that retrying the same call may succeed. */
   readonly retryable: boolean;
-  /** On errors of `send`: what is known about the message. */
+  /** Delivery state of the message, for errors from `send`. */
   readonly outcome: SendOutcome | undefined;
 
-  /** The library makes these errors. Make your own to test how your program handles them. */
+  /** Creates an error. Use it in tests to simulate client failures. */
   constructor(code: DanubeErrorCode, message: string, options: DanubeErrorOptions = {}) {
     super(safeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
@@ -114,29 +122,29 @@ export class DanubeError extends Error {
   }
 
   static {
-    // Not in the type, so that programs may make such errors up, and subclasses write theirs as they like.
+    // Omitted from the type, so that applications can mock these errors and subclasses can define any toJSON.
     Object.defineProperty(DanubeError.prototype, "toJSON", { value: inJson, writable: true, configurable: true });
   }
 
-  /** `instanceof` also knows errors from another copy of this package. */
+  /** Makes `instanceof` recognize errors from other copies of this package. */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    // Subclasses compare as classes do; only the base recognises other copies of itself.
-    // biome-ignore-start lint/complexity/noThisInStatic: which class was asked is the question
+    // Subclasses keep the default behavior; only the base class recognizes other copies of itself.
+    // biome-ignore-start lint/complexity/noThisInStatic: `this` is the right operand of instanceof
     if (this !== DanubeError) {
       return Function.prototype[Symbol.hasInstance].call(this, value);
     }
-    // biome-ignore-end lint/complexity/noThisInStatic: which class was asked is the question
+    // biome-ignore-end lint/complexity/noThisInStatic: `this` is the right operand of instanceof
     return isDanubeError(value);
   }
 }
 
-/** What `JSON.stringify` writes: the message too, and the cause in short. */
+/** Implements `toJSON`, adding the non-enumerable message and a summary of the cause. */
 function inJson(this: DanubeError): object {
   const { name, code, message, cause } = this;
   return Object.assign({ name, code, message }, this, cause !== undefined && { cause: inShort(cause) });
 }
 
-/** Anything can be a cause. The words of others, of a token function's error for instance, may hold secrets, and JSON goes to logs. */
+/** Omits the messages of third-party errors: one from a token function may contain secrets, and JSON gets logged. */
 function inShort(cause: unknown): object {
   try {
     const { name, code, message } = Object(cause) as Record<string, unknown>;
@@ -146,12 +154,21 @@ function inShort(cause: unknown): object {
       ...((isDanubeError(cause) || cause instanceof CallFailure) && { message }),
     };
   } catch {
-    // Its properties throw.
+    // A getter on the cause threw.
     return {};
   }
 }
 
-/** Whether `value` is a {@link DanubeError}, also one from another copy of this package. */
+/**
+ * Returns whether `value` is a {@link DanubeError}, including one from another copy of this package.
+ *
+ * @example
+ * ```ts
+ * if (isDanubeError(error) && error.code === "QUEUE_FULL") {
+ *   await producer.ready();
+ * }
+ * ```
+ */
 export function isDanubeError(value: unknown): value is DanubeError {
   try {
     return typeof value === "object" && value !== null && (value as Record<symbol, unknown>)[brand] === true;
@@ -161,13 +178,13 @@ export function isDanubeError(value: unknown): value is DanubeError {
   }
 }
 
-/** A copy of `error` that tells what became of the message. */
+/** Returns a copy of `error` with the given outcome. */
 export function withOutcome(error: DanubeError, outcome: SendOutcome): DanubeError {
   const { code, message, cause, retryable } = error;
   return withDetails(new DanubeError(code, message, { cause, retryable, outcome }), detailsOf(error));
 }
 
-/** What comes of a call to something that was closed. */
+/** The error for a call on a closed object. */
 export function closedError(what: string): DanubeError {
   return new DanubeError("CLOSED", `${what} is closed`);
 }
@@ -177,10 +194,10 @@ export function topicNotFound(topic: string): DanubeError {
   return withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`), { isTopicMissing: true });
 }
 
-/** The error for what the publish-only entry points lack. */
+/** The error for a feature that the publish-only entry points lack. */
 export function inFullEntries(name: string): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",
-    `${name} is in @danube-messaging/client/web/full, and in @danube-messaging/client/edge/full${bunBuildHint}`,
+    `${name} is not available in this entry point; import from @danube-messaging/client/web/full or @danube-messaging/client/edge/full${bunBuildHint}`,
   );
 }

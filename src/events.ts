@@ -16,24 +16,28 @@ export type StallCode =
 
 /** A producer or subscription that makes no progress, or may have lost messages. */
 export interface Stall {
-  /** The code of the warning that was raised when it began. */
+  /** Code of the warning that was emitted when the stall began. */
   code: StallCode;
-  /** The topic, without the partition. */
+  /** Topic name, without the partition suffix. */
   topic: string;
-  /** Absent for a producer. */
+  /** Subscription name. Absent if the stall affects a producer. */
   subscription?: string;
   /** Human-readable description of the cause and the fix. */
   message: string;
 }
 
 /**
- * Something that needs your attention, although the call continues. A client raises each warning once. Only these come
- * back: an outage or a stall, each time that it begins; the number of dead letters, once a minute; and those about one job or task.
+ * A non-fatal problem that needs attention. A client emits each distinct warning once, up to 100 per code, with these
+ * exceptions:
+ *
+ * - Outages and stalls are reported each time they begin.
+ * - The dead-letter count is reported once a minute while it grows.
+ * - Warnings about a single job or task are reported each time.
  */
 export interface WarningEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "warning";
-  /** What the warning is about. The code is stable. Later versions may add codes. */
+  /** Stable identifier of the warning. Future versions may add codes. */
   code:
     | "BROKER_ADDRESS"
     | "BROKER_SILENT"
@@ -74,154 +78,159 @@ export interface WarningEvent {
     | "DEAD_LETTERED"
     | "TOO_MANY_STREAMS"
     | StallCode;
-  /** A text for people, which says what to do. */
+  /** Human-readable description, including how to resolve the problem. */
   message: string;
 }
 
-/** A connection to a broker answered for the first time. */
+/** Emitted when a broker connection receives its first response. */
 export interface ConnectedEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "connected";
-  /** The URL that the client connects to. */
+  /** URL that the client connected to. */
   url: string;
 }
 
-/** A connection to a broker failed and was dropped. */
+/** Emitted when a broker connection fails and is closed. */
 export interface DisconnectedEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "disconnected";
-  /** The URL that the client was connected to. */
+  /** URL that the client was connected to. */
   url: string;
-  /** The reason. */
+  /** The error that ended the connection. */
   error: DanubeError;
 }
 
-/** The broker that serves a topic was found. */
+/** Emitted when the client finds the broker that owns a topic. */
 export interface OwnerFoundEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "owner-found";
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   topic: string;
-  /** The URL that the client connects to. */
+  /** URL that the client connects to. */
   url: string;
-  /** The URL that the broker has for itself. */
+  /** URL that the broker advertises for itself. */
   brokerUrl: string;
 }
 
-/** The broker that the client took for a topic's owner does not serve it. */
+/** Emitted when the last known owner of a topic no longer serves it. */
 export interface OwnerLostEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "owner-lost";
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   topic: string;
-  /** The URL of that broker. */
+  /** URL of the previous owner. */
   url: string;
-  /** The failure that showed it. */
+  /** The error that invalidated the owner. */
   error: DanubeError;
 }
 
-/** A call failed temporarily, and is repeated. */
+/** Emitted before a call is retried after a transient failure. */
 export interface RetryingEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "retrying";
-  /** The topic or the partition. For a call to the registry: the subject, or what else the call is about. */
+  /** Topic or partition name. For a schema registry call, the subject or other resource requested. */
   topic: string;
-  /** The failures in a row, this one included. */
+  /** Number of consecutive failures, including this one. */
   attempt: number;
-  /** Milliseconds until the next attempt. */
+  /** Delay before the next attempt, in milliseconds. */
   delayMs: number;
-  /** The reason. */
+  /** The error from the failed attempt. */
   error: DanubeError;
 }
 
-/** A topic is served again after failures. */
+/** Emitted when a topic becomes available again after a failure. */
 export interface RecoveredEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "recovered";
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   topic: string;
-  /** Where it is served now. */
+  /** URL of the broker that now serves the topic. */
   url: string;
-  /** Milliseconds from the first failure. */
+  /** Time since the first failure, in milliseconds. */
   tookMs: number;
 }
 
-/** The brokers have another protocol than the client assumed. At first it assumes the newest. */
+/** Emitted when the client switches to a different protocol version. It starts with the newest version. */
 export interface ProtocolFoundEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "protocol-found";
-  /** The protocol; see `ConnectOptions.protocol`. */
+  /** The detected protocol version. See `ConnectOptions.protocol`. */
   protocol: Generation;
-  /** The broker that showed it. */
+  /** URL of the broker whose response identified the protocol version. */
   url: string;
 }
 
-/** A subscription gets the messages of a topic or partition from now on. */
+/** Emitted when a subscription starts receiving messages from a topic or partition. */
 export interface AttachedEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "attached";
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   topic: string;
-  /** The subscription. */
+  /** Subscription name. */
   subscription: string;
-  /** The URL of the broker. */
+  /** URL of the broker. */
   url: string;
 }
 
-/** Another consumer of the same name gets the messages. This one takes over when that one is gone. */
+/** Emitted when another consumer with the same name is active. This consumer takes over when the other disconnects. */
 export interface StandbyEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "standby";
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   topic: string;
-  /** The subscription. */
+  /** Subscription name. */
   subscription: string;
 }
 
-/** The handler of a message failed, or called `nack()`. */
+/** Emitted when a message handler fails or calls `nack()`. */
 export interface HandlerFailedEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "handler-failed";
-  /** The topic, without the partition. */
+  /** Topic name, without the partition suffix. */
   topic: string;
-  /** The message's id. */
+  /** ID of the failed message. */
   id: string;
-  /** How often the message was given to the program. */
+  /** Number of times the message has been delivered to the application. */
   attempt: number;
-  /** Its `cause` is what the handler threw. */
+  /** The failure. If the handler threw, `cause` is the thrown value. */
   error: DanubeError;
 }
 
-/** A message could not be handled, and was taken care of as the option `deadLetter` of `subscribe` has it. */
+/** Emitted when a failed message is dead-lettered according to the `deadLetter` option of `subscribe`. */
 export interface DeadLetteredEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "dead-lettered";
-  /** The topic, without the partition. */
+  /** Topic name, without the partition suffix. */
   topic: string;
-  /** The message's id. */
+  /** ID of the dead-lettered message. */
   id: string;
-  /** Its `cause` is what the last attempt failed with. */
+  /** The failure. Its `cause` is the error from the last attempt. */
   error: DanubeError;
 }
 
-/** A subscription that got nothing more, or not everything, was repaired by the option `admin` of `subscribe`. */
+/**
+ * Emitted when the client repairs a subscription that stopped receiving messages or skipped some. Repairs require the
+ * `admin` option of `subscribe`.
+ */
 export interface SubscriptionRepairedEvent {
-  /** The kind of event. */
+  /** Event type. */
   type: "subscription-repaired";
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   topic: string;
-  /** The subscription. */
+  /** Subscription name. */
   subscription: string;
   /**
-   * `"renewed"`: it was deleted, and made anew; what is published goes on coming. `"moved"`: another broker serves the topic, and delivers again what the
-   * one before has left out.
+   * The repair method:
+   *
+   * - `"renewed"`: the subscription was deleted and recreated, so newly published messages are delivered again.
+   * - `"moved"`: the topic was moved to another broker, which delivers the messages that the previous one skipped.
    */
   how: "renewed" | "moved";
-  /** Messages that were published before it had begun anew, and came in another way. */
+  /** Number of messages published before the subscription was recreated and recovered by the repair. */
   late: number;
 }
 
-/** An event of a client, passed to `onEvent` and kept in `status().events`. */
+/** A client event. Events are passed to `onEvent`, and the most recent ones are listed in `status().events`. */
 export type DanubeEvent =
   | WarningEvent
   | ConnectedEvent
@@ -237,7 +246,7 @@ export type DanubeEvent =
   | DeadLetteredEvent
   | SubscriptionRepairedEvent;
 
-/** What is counted without an event. */
+/** Counters that have no corresponding event. */
 export interface Tally {
   lookups: number;
   transports: number;
@@ -253,13 +262,13 @@ export interface EventLog {
   /** The newest events, oldest first. */
   recent(): DanubeEvent[];
   warnings(): WarningEvent[];
-  /** Events of a type so far; of warnings, each that was told. */
+  /** Number of events of a type emitted so far. Suppressed warnings are not counted. */
   count(type: DanubeEvent["type"]): number;
 }
 
 const kept = 100;
 
-/** The warnings that are raised again. The log keeps the latest of each code. */
+/** Warnings that are not deduplicated. The log keeps the latest for each code. */
 const recurring: ReadonlySet<WarningEvent["code"]> = new Set([
   "NO_BROKER_ANSWERS",
   "DEAD_LETTERED",
@@ -276,14 +285,14 @@ const recurring: ReadonlySet<WarningEvent["code"]> = new Set([
 ]);
 
 /**
- * Passes events on to the user's listener. Without one, warnings go to the console, since a warning that is not
- * seen is none. A listener that throws does not disturb the client.
+ * Forwards events to `onEvent`. Without a listener, warnings are printed to the console so that they are not missed.
+ * A listener that throws does not affect the client.
  */
 export function createEventLog(onEvent: ((event: DanubeEvent) => void) | undefined): EventLog {
   const events: DanubeEvent[] = [];
   const warnings = new Map<string, WarningEvent>();
   const byType = new Map<DanubeEvent["type"], number>();
-  // By code, so that many of one kind do not hide another.
+  // Limited per code, so that a flood of one warning does not suppress the others.
   const counts = new Map<string, number>();
   const log: EventLog = {
     tally: { lookups: 0, transports: 0, acknowledged: 0, failed: 0 },

@@ -1,10 +1,10 @@
-// biome-ignore-all lint/suspicious/noEmptyInterface: they add nothing to what is declared elsewhere
-// biome-ignore-all lint/suspicious/noExplicitAny: as it is declared elsewhere
-// biome-ignore-all lint/correctness/noUnusedVariables: as it is declared elsewhere
+// biome-ignore-all lint/suspicious/noEmptyInterface: these merge with the real declarations
+// biome-ignore-all lint/suspicious/noExplicitAny: type parameters must match the real declarations
+// biome-ignore-all lint/correctness/noUnusedVariables: type parameters must match the real declarations
 /// <reference lib="esnext.disposable" />
 
-// What the built declarations name and a project's `lib` and `types` may lack: there it is empty, and elsewhere this changes nothing.
-// Not for JSR, which takes no global declarations, and whose users have them all.
+// Empty fallbacks for globals that the built declarations use and that a project's `lib` and `types` may lack.
+// Not published to JSR, which rejects global declarations and whose users already have these types.
 interface AbortSignal {}
 interface Headers {}
 interface WritableStream<W = any> {}

@@ -27,9 +27,9 @@ export interface Client {
   readonly danube: Danube;
   readonly createProducerHandle: <T>(options: ProducerOptions<T>) => Promise<ProducerHandle<T>>;
   readonly resumeProducer: Producers["resume"];
-  /** Whether it has messages to send, or subscriptions. */
+  /** Whether the client has unsettled messages or subscriptions. */
   isBusy(): boolean;
-  /** When a timer of its request last fired. A busy client has one that fires every second. */
+  /** When a timer of the client's request last fired. A busy client has a timer that fires every second. */
   aliveAt(): number;
 }
 
@@ -69,7 +69,7 @@ export function createClient(setup: ClientSetup): Client {
     return producer;
   }
 
-  /** The shutdown order: each part may use all that follow it, since handlers make requests and publish. */
+  /** Order matters: each part may use the parts closed after it, because handlers make requests and publish. */
   async function close(closeOptions: CloseOptions = {}): Promise<void> {
     checkCloseOptions(closeOptions);
     const remainingMs = countdown(closeOptions.timeoutMs);
@@ -78,7 +78,7 @@ export function createClient(setup: ClientSetup): Client {
     }
     for (const part of [consumers, requesters, replyConsumers]) {
       const pending = part.close({ timeoutMs: remainingMs() });
-      // Without subscriptions, the producers reject messages from this very call on.
+      // Await only if needed, so that without subscriptions `send` rejects as soon as `close()` is called.
       if (pending) {
         await pending;
       }

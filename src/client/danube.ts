@@ -14,121 +14,198 @@ import type { Requester, RequesterOptions } from "../tasks/requester.ts";
 import type { Generation } from "../wire/generation.ts";
 
 /**
- * A client of one Danube cluster. Its functions do not use `this`, so you can destructure it.
+ * A client for one Danube cluster. Its methods do not use `this`, so they can be destructured.
  *
- * In browsers and edge runtimes the package's own name is publish-only, like `/web` and `/edge`: `subscribe`,
- * `createRequester`, `cancel`, `health` and `schemas` fail with `UNSUPPORTED`. Import `/web/full` for them.
+ * In browsers and edge runtimes, the package root is publish-only, like `/web` and `/edge`: `subscribe`,
+ * `createRequester`, `cancel`, `health` and `schemas` fail with `UNSUPPORTED`. Import `/web/full` to use them. In
+ * Cloudflare Workers, the package root is the full client.
  */
 export interface Danube {
   /**
-   * Creates a producer at the broker that owns the topic (TopicLookup, CreateProducer), and the topic if it does not
-   * exist. It waits for brokers that are away, up to `createTimeoutMs`.
+   * Creates a producer on the broker that owns the topic, creating the topic if it does not exist. Retries for up to
+   * `createTimeoutMs` while brokers are unavailable.
    *
-   * Rejects with a {@link DanubeError}: `TIMEOUT` with the last failure as its `cause`, the broker's reason
-   * (`NAMESPACE_NOT_FOUND`, `TOPIC_CONFLICT`, `DISPATCH_MISMATCH`, `PRODUCER_LIMIT`, …), or the registry's
-   * (`SCHEMA_NOT_FOUND`, `SCHEMA_MISMATCH`, `SCHEMA_INCOMPATIBLE`). Wrong options are a `TypeError`.
+   * Rejects with a `TypeError` for invalid options, or with a {@link DanubeError}:
+   *
+   * - `TIMEOUT`, with the last failure as its `cause`.
+   * - A broker error, such as `NAMESPACE_NOT_FOUND`, `TOPIC_CONFLICT`, `DISPATCH_MISMATCH` or `PRODUCER_LIMIT`.
+   * - A schema registry error: `SCHEMA_NOT_FOUND`, `SCHEMA_MISMATCH` or `SCHEMA_INCOMPATIBLE`.
+   *
+   * @example
+   * ```ts
+   * const producer = await danube.createProducer({ topic: "/default/orders", schema: json<Order>("orders") });
+   * await producer.send({ id: 17 });
+   * ```
    */
   createProducer<T>(options: ProducerOptions<T> & { schema: Schema<T, unknown> }): Promise<Producer<T>>;
-  /** The same without a schema: `send` takes bytes and strings. */
+  /**
+   * Creates a producer without a schema. Its `send` accepts bytes and strings.
+   *
+   * @example
+   * ```ts
+   * const producer = await danube.createProducer({ topic: "/default/events" });
+   * await producer.send("hello");
+   * ```
+   */
   createProducer<T extends Payload | BinaryData = Payload | BinaryData>(
     options: ProducerOptions<T>,
   ): Promise<Producer<T>>;
   /**
-   * Subscribes to a topic, and resolves when the streams of all its partitions are open. A new subscription begins with the next message that is
-   * published, unless `from` says otherwise.
+   * Subscribes to a topic, and resolves when the streams of all its partitions are open. A new subscription starts at
+   * the next published message, unless `from` is set.
    *
-   * Rejects with a {@link DanubeError}: `TOPIC_NOT_FOUND`, `EXCLUSIVE_CONSUMER`, `CONSUMER_LIMIT`, `PERMISSION_DENIED`, or `TIMEOUT` with
-   * the last failure as its `cause`. Wrong options are `TypeError`.
+   * Rejects with a `TypeError` for invalid options, or with a {@link DanubeError} such as `TOPIC_NOT_FOUND`,
+   * `EXCLUSIVE_CONSUMER`, `CONSUMER_LIMIT`, `PERMISSION_DENIED`, or `TIMEOUT` with the last failure as its `cause`.
+   *
+   * @example
+   * ```ts
+   * const orders = await danube.subscribe({ topic: "/default/orders", subscription: "billing" });
+   * for await (const message of orders) {
+   *   console.log(message.text());
+   * }
+   * ```
    */
   subscribe<T = Uint8Array>(options: SubscribeOptions<T>): Promise<Subscription<T>>;
   /**
-   * Prepares requests to a topic whose consumers answer by `message.reply`. Rejects as `createProducer` and `subscribe` do. A requester keeps the
-   * process alive until it is closed.
+   * Creates a requester for request/reply messaging. Consumers of the topic respond with `message.reply`. A requester
+   * keeps the process alive until it is closed.
+   *
+   * Rejects with the same errors as `createProducer` and `subscribe`.
+   *
+   * @example
+   * ```ts
+   * await using prices = await danube.createRequester({ topic: "/default/prices" });
+   * const reply = await prices.request("tea");
+   * console.log(reply.text());
+   * ```
    */
   createRequester<T = unknown, R = Uint8Array>(options: RequesterOptions<T, R>): Promise<Requester<T, R>>;
   /**
-   * Gives a task up: brokers skip its messages in these reliable topics, for an hour, and the `signal` of handlers that have one is aborted within seconds.
-   * Rejects with `UNSUPPORTED` before Danube 0.17.
+   * Cancels a task. For one hour, brokers skip the task's messages in the given reliable topics. The `signal` of a
+   * handler that is processing one of them normally aborts within seconds; the `CANCEL_UNCONFIRMED` warning reports
+   * when this may be delayed.
+   *
+   * Rejects with `UNSUPPORTED` on Danube 0.16 and earlier, and with `TOPIC_NOT_FOUND` if a topic does not exist.
+   *
+   * @example
+   * ```ts
+   * await producer.send("summarize", { task: "job-17" });
+   * await danube.cancel({ topics: ["/default/jobs"], task: "job-17" });
+   * ```
    */
   cancel(options: CancelOptions): Promise<void>;
-  /** The schema registry. */
+  /** The schema registry API. */
   readonly schemas: Schemas;
   /**
-   * Resolves when one of the `brokers` answers (HealthCheck). It asks each once. If none answers, it rejects with
-   * `UNAVAILABLE`, `PROTOCOL` or `UNAUTHENTICATED`, and the reason of each.
+   * Checks that a broker is reachable. Tries each URL in `brokers` at most once, and resolves on the first successful
+   * health check. Otherwise rejects with a code such as `UNAVAILABLE`, `PROTOCOL` or `UNAUTHENTICATED`, and a message
+   * that lists the failure of each broker.
+   *
+   * @example
+   * ```ts
+   * const danube = connect("http://127.0.0.1:6650");
+   * await danube.ready(); // Fail at startup if no broker is reachable.
+   * ```
    */
   ready(): Promise<void>;
   /**
-   * Whether a service that uses this client is ready and alive, for the probes of an orchestrator. It answers at once, and asks the brokers in the
-   * background for the next call.
+   * Returns the client's state for readiness and liveness probes. Returns immediately, and starts a background broker
+   * check whose result is used by the next call.
+   *
+   * @example
+   * ```ts
+   * const health = danube.health({ stuckAfterMs: 300_000 });
+   * return Response.json(health, { status: health.ready ? 200 : 503 });
+   * ```
    */
   health(options?: HealthOptions): Health;
-  /** A copy of what the client knows at this moment. */
+  /**
+   * Returns a snapshot of the client's connections, producers, subscriptions, counters and recent events.
+   *
+   * @example
+   * ```ts
+   * console.log(danube.status().counters.messagesAcknowledged);
+   * ```
+   */
   status(): DanubeStatus;
   /**
    * Closes subscriptions, requesters, producers and connections, in that order. Idempotent. Rejects only with a
    * `TypeError`, for invalid options.
+   *
+   * @example
+   * ```ts
+   * process.once("SIGTERM", () => danube.close({ timeoutMs: 10_000 }));
+   * ```
    */
   close(options?: CloseOptions): Promise<void>;
-  /** `close()`, for `await using`. */
+  /** Calls `close()` at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Options of `health`. */
+/** Options for {@link Danube.health}. */
 export interface HealthOptions {
-  /** A handler or loop that has had a message for so many milliseconds is stuck, and `live` is `false`. Default: it may take as long as it likes. */
+  /**
+   * Time in milliseconds after which a handler or loop that is still processing a message counts as stuck, which sets
+   * `live` to `false`. Default: no limit.
+   */
   stuckAfterMs?: number | undefined;
 }
 
-/** The answer of `health`. */
+/** The result of {@link Danube.health}. */
 export interface Health {
-  /** Brokers answer, no message waits for one, and each subscription is read or stands by. No send or window has stalled. */
+  /**
+   * Whether the client is ready: brokers respond, no message is waiting for a broker, every subscription is being read
+   * or is on standby, and no producer or delivery window has stalled.
+   */
   ready: boolean;
-  /** `false` where only a restart helps: the client is closed, a subscription or its `run` has failed for good, or a handler is stuck. Brokers that are away do not count. */
+  /**
+   * `false` if a restart is required: the client is closed, a subscription or its `run` has failed permanently, or a
+   * handler is stuck. Unavailable brokers do not affect liveness.
+   */
   live: boolean;
-  /** For people: why it is not ready or not live, which subscriptions stand by, and all stalls. */
+  /** Human-readable reasons why the client is not ready or not live. Also lists standby subscriptions and stalls. */
   reasons: string[];
 }
 
-/** What a client knows, as data. `JSON.stringify` writes bigints as strings. */
+/** A snapshot of a client's state. `JSON.stringify` serializes its bigints as strings. */
 export interface DanubeStatus {
-  /** `"closing"` from the call of `close()` on. */
+  /** Lifecycle state. Changes to `"closing"` as soon as `close()` is called. */
   state: "open" | "closing" | "closed";
-  /** The protocol of the brokers, see `ConnectOptions.protocol`: the newest, until a broker shows otherwise. */
+  /** The configured or detected protocol version. Until one is detected, the newest. See `ConnectOptions.protocol`. */
   protocol: Generation;
   /** The connections that are open or being opened. */
   connections: ConnectionStatus[];
-  /** The topics whose owners are known. */
+  /** The known owner of each topic or partition. */
   owners: { topic: string; url: string; brokerUrl: string }[];
-  /** The producers that are not closed. */
+  /** Status of each open producer. */
   producers: ProducerStatus[];
-  /** The subscriptions that are not closed. */
+  /** Status of each open subscription. */
   subscriptions: SubscriptionStatus[];
-  /** The producers and subscriptions that make no progress, or may have lost messages. Absent if there are none. */
+  /** Producers and subscriptions that make no progress or may have lost messages. Absent if there are none. */
   stalls?: Stall[];
-  /** Since the client was made. */
+  /** Cumulative counters since the client was created. */
   counters: {
-    /** Lookups of a topic's owner; one may take several calls. */
+    /** Number of topic owner lookups. One lookup may take several calls. */
     lookups: number;
-    /** Transports made. */
+    /** Number of transports created. */
     transports: number;
-    /** Connections that failed after they had answered, and were replaced. */
+    /** Number of established connections that failed and were replaced. */
     disconnected: number;
-    /** Events `owner-found`. */
+    /** Number of `owner-found` events. */
     ownersFound: number;
-    /** Events `owner-lost`. */
+    /** Number of `owner-lost` events. */
     ownersLost: number;
-    /** Calls that were repeated after a temporary failure. */
+    /** Number of retries after transient failures. */
     retries: number;
-    /** Events `recovered`. */
+    /** Number of `recovered` events. */
     recoveries: number;
-    /** Messages that brokers have accepted. */
+    /** Number of messages acknowledged by brokers. */
     messagesAcknowledged: bigint;
-    /** Messages that were queued and then rejected. */
+    /** Number of messages that failed after being queued. */
     messagesFailed: bigint;
   };
-  /** The warnings, each once. */
+  /** The distinct warnings emitted so far. For recurring warnings, only the latest of each code is kept. */
   warnings: WarningEvent[];
-  /** The newest 100 events, oldest first. */
+  /** The 100 most recent events, oldest first. */
   events: DanubeEvent[];
 }

@@ -13,7 +13,7 @@ export function createHealth(
   stalls: StallMonitor,
 ): Danube["health"] {
   let isAsking = false;
-  /** Of the latest question to the brokers. A service that is not ready gets no requests, so no other call would show that they are back. */
+  // Result of the latest broker check. An unready service gets no traffic, so no other call would detect a recovery.
   let answer: { failure?: string } | undefined;
 
   async function ask(): Promise<void> {
@@ -39,15 +39,15 @@ export function createHealth(
     }
     const isHeard = answer || counters.ownersFound > 0 || connections.some(({ answered }) => answered);
     const unready = [
-      isHeard ? answer?.failure : "no broker has answered yet",
-      // Temporary subscriptions come and go with the requests of a service that is ready.
+      isHeard ? answer?.failure : "no broker has responded yet",
+      // Temporary subscriptions are opened per request, so they do not affect readiness.
       ...[...opening]
         .filter(({ temporary }) => !temporary)
         .map(({ topic }) => `subscribe() to ${topic} has not resolved`),
-      // Producers look for their broker only while messages wait.
+      // Producers reconnect only while messages are queued.
       ...producers
         .flatMap(({ queuedMessages, recovering }) => (queuedMessages > 0 ? recovering : []))
-        .map(({ topic, error }) => `messages wait for the broker of ${topic}: ${error.message}`),
+        .map(({ topic, error }) => `messages are waiting for the broker of ${topic}: ${error.message}`),
     ];
     const found = unready.flatMap((text): Finding[] => (text ? [{ level: "unready", text }] : []));
     found.push(...stalls.current().map(({ level, message }) => ({ level, text: message })));

@@ -4,9 +4,9 @@ import type { DanubeStatus } from "./danube.ts";
 import type { ResolvedOptions } from "./options.ts";
 
 /**
- * Raises `NOT_CLOSED` for an application that calls `createProducer` or `connect` for each request, job or message, and
- * closes none. They give themselves away by being alike: no application needs a hundred producers of one name on one
- * topic, or fifty clients with the same brokers and credentials.
+ * Emits `NOT_CLOSED` if an application calls `createProducer` or `connect` for each request, job or message, and never
+ * closes the result. Leaks are detected as duplicates: no application needs 100 producers with the same name on one
+ * topic, or 50 clients with the same brokers and credentials.
  */
 export interface LeakWarnings {
   /** The application has created a producer. */
@@ -18,8 +18,7 @@ export interface LeakWarnings {
 const manyProducers = 100;
 const manyClients = 50;
 
-const fix =
-  "Make one outside of what runs for each request, job or message, and keep it; or close() each when it is no longer used";
+const fix = "create one and reuse it across requests, jobs and messages, or close() each one after use";
 
 interface KnownClient {
   readonly brokers: string;
@@ -37,7 +36,7 @@ export function createLeakWarnings(
   events: EventLog,
   status: () => DanubeStatus,
 ): LeakWarnings {
-  // Token functions are usually created anew for each client.
+  // Token functions are usually recreated for each client, so they cannot be compared.
   const credentials = typeof token === "function" ? "a function" : (token ?? apiKey);
   const client: KnownClient = { brokers: seeds.join(), credentials, status };
   let hasConnected = false;
@@ -54,7 +53,7 @@ export function createLeakWarnings(
     countProducersAt = Math.max(manyProducers, producers.length);
     if (alike >= manyProducers) {
       countProducersAt = Number.POSITIVE_INFINITY;
-      events.warn("NOT_CLOSED", `${alike} producers of ${topic} called ${name} are open in one client. ${fix}`);
+      events.warn("NOT_CLOSED", `possible leak: ${alike} producers named ${name} are open for ${topic}; ${fix}`);
     }
   }
 
@@ -76,7 +75,7 @@ export function createLeakWarnings(
     if (alike >= manyClients) {
       countClientsAt = Number.POSITIVE_INFINITY;
       clients = [];
-      const message = `${alike} clients of ${seeds.join(", ")} are open in this process, each with connections of its own. ${fix}`;
+      const message = `possible leak: ${alike} clients for ${seeds.join(", ")} are open in this process, each with its own connections; ${fix}`;
       events.warn("NOT_CLOSED", message);
     }
   }

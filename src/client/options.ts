@@ -24,88 +24,95 @@ import { type Generation, generations } from "../wire/generation.ts";
 import type { Telemetry, TelemetryOptions } from "./telemetry.ts";
 
 /**
- * Options of {@link connect}. Only `brokers` is required. In a variable of the type `ConnectOptions`, `tls` has values.
- * If it has functions, the type is `ConnectOptions<TlsSource>`.
+ * Options for {@link connect}. Only `brokers` is required. The default type parameter allows only static `tls` values;
+ * use `ConnectOptions<TlsSource>` if `tls` contains functions.
  */
 export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   /**
-   * The brokers to contact first, in turn: `"http://host:6650"`, `"https://host:6650"`, or `"host:6650"`, which means
-   * https if `tls` is given, and http otherwise. A string may list several, with commas. One broker is enough to find
-   * the others. Name all of them, so that the client also starts while one is down.
+   * Bootstrap brokers, tried in order: `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. Without a scheme,
+   * https is used if `tls` is set, and http otherwise. A string can be a comma-separated list. One broker is enough to
+   * discover the others, but list all of them so that the client can start while one is down.
    */
   brokers: string | readonly string[];
   /**
-   * TLS settings for `https://` brokers. Default: the runtime's certificate authorities, no client certificate. The
-   * client reads them for each new connection, so that it uses renewed certificates: change the object, or give
-   * functions, for single settings (`ca: () => readFile(path)`) or for all of them. Open connections stay. A function
-   * that fails is called again, as a broker that is away is tried again.
+   * TLS settings for `https://` brokers. Default: the runtime's CAs and no client certificate.
+   *
+   * The settings are read for each new connection; open connections are not affected. To rotate certificates, mutate
+   * the object, or pass a function for one setting (`ca: () => readFile(path)`) or for the whole object. A function
+   * that fails is retried like an unavailable broker.
    */
   tls?: Tls | undefined;
   /**
-   * The HTTP proxy for every connection (CONNECT): `"http://host:port"`, or `"http://user:password@host:port"`,
-   * percent-encoded. The proxy resolves the brokers' names. Environment variables such as `HTTPS_PROXY` and `NO_PROXY`
-   * are not read. Only for the sockets of Node, Deno and Bun.
+   * URL of an HTTP CONNECT proxy for all connections: `"http://host:port"`, or `"http://user:password@host:port"` with
+   * percent-encoded credentials. The proxy resolves broker host names. Environment variables such as `HTTPS_PROXY` and
+   * `NO_PROXY` are ignored. Supported only for socket connections on Node, Deno and Bun.
    */
   proxy?: string | undefined;
   /**
-   * The JWT for every call (`authorization: Bearer …`, without `Bearer` for brokers up to 0.10), or a function that
-   * returns it, alone or with its expiry. The client keeps the result until it expires or a broker answers
-   * UNAUTHENTICATED. Then it calls the function again, once for all calls that wait. The same is `with_token` in the
-   * Rust client and `WithTokenSupplier` in the Go client.
+   * The JWT to send with every call, or a function that returns it, optionally with its expiry. It is sent as
+   * `authorization: Bearer …`, or without `Bearer` to Danube 0.10 and earlier.
+   *
+   * The function's result is cached until it expires or a broker responds with UNAUTHENTICATED. Concurrent calls share
+   * one refresh. Equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
    */
   token?: TokenSource | undefined;
   /**
-   * An API key, for brokers up to 0.10, instead of `token`. The client exchanges it for a JWT (Authenticate), and keeps
-   * that for an hour, or until a broker answers UNAUTHENTICATED. With later brokers, calls fail with `UNSUPPORTED`.
+   * API key for Danube 0.10 and earlier, as an alternative to `token`. The client exchanges it for a JWT, which is
+   * cached for one hour or until a broker responds with UNAUTHENTICATED. On later versions, calls fail with
+   * `UNSUPPORTED`.
    */
   apiKey?: string | undefined;
   /**
-   * The protocol of the brokers, named by its first version: `"0.4"` has schemas and retention in CreateProducer,
-   * `"0.5"` only schemas, `"0.6"` and later the schema registry. Default: the client detects it, by the first
-   * CreateProducer that a broker does not understand, and again if it changes. If you set it, calls to brokers with
-   * another protocol fail with `PROTOCOL`.
+   * Protocol version, named after the first Danube release that uses it:
+   *
+   * - `"0.4"`: CreateProducer carries the schema and retention settings.
+   * - `"0.5"`: CreateProducer carries the schema only.
+   * - `"0.6"`: schemas are stored in the schema registry. All later releases use this version.
+   *
+   * Default: detected automatically whenever a broker cannot decode a CreateProducer request. If set, calls to brokers
+   * with a different protocol version fail with `PROTOCOL`.
    */
   protocol?: Generation | undefined;
-  /** Allows `token` and `apiKey` to be sent without TLS to other machines. Default `false`. */
+  /** Allows sending `token` or `apiKey` to non-loopback hosts without TLS. Default `false`. */
   allowInsecure?: boolean | undefined;
   /**
-   * How calls reach the brokers: `"auto"` (default), a name, or a function that makes a Connect transport for a
-   * broker's URL. The transport may have a `close`. If its calls reject with {@link CallFailure}, the client knows what
-   * happened.
+   * The transport to use: `"auto"` (default), the name of a built-in transport, or a function that creates a Connect
+   * transport for a broker URL. A custom transport can have a `close` method, and can reject calls with
+   * {@link CallFailure} to report the exact kind of failure.
    */
   transport?: TransportName | TransportFactory | undefined;
   /**
-   * Sends every call to the URL in `brokers`: a gateway that forwards it to the broker in the header
-   * `x-danube-broker-url`. Only for gateways that the brokers do not know of. If they do (`--connect-url`), leave it
-   * out. Default `false`.
+   * Sends every call to the URL in `brokers`, which must be a gateway that routes by the `x-danube-broker-url` header.
+   * Not needed if the brokers advertise the gateway with `--connect-url`. Default `false`.
    */
   gateway?: boolean | undefined;
   /**
-   * Rewrites the addresses that brokers advertise, for those that mean nothing on this machine, such as container
-   * names. If it throws, the client does not connect, and the call fails with `PROTOCOL`.
+   * Rewrites the URLs that brokers advertise. Use it if they are not reachable from this machine, as with container
+   * host names. If the function throws, the client does not connect and the call fails with `PROTOCOL`.
    */
   mapBrokerUrl?: ((url: string) => string) | undefined;
-  /**
-   * Time limit of one call to one broker, in milliseconds. Default 10,000. Large messages on slow connections need
-   * more.
-   */
+  /** Timeout for one broker call, in milliseconds. Raise it for large messages on slow links. Default 10,000. */
   attemptTimeoutMs?: number | undefined;
-  /** Time limit of `createProducer` in milliseconds, waiting and retries included. Default 60,000. */
+  /** Timeout for `createProducer` in milliseconds, including retries. Default 60,000. */
   createTimeoutMs?: number | undefined;
   /**
-   * Time limit of `send` in milliseconds, waiting and retries included. Default 60,000, because a Danube cluster takes
-   * 24 to 40 s to assign the topics of a dead broker to others.
+   * Timeout for `send` in milliseconds, including queueing and retries. Default 60,000, because a Danube cluster takes
+   * 24 to 40 seconds to reassign the topics of a failed broker.
    */
   sendTimeoutMs?: number | undefined;
-  /** The waits between attempts, or a function that returns them in milliseconds for the number of failures. */
+  /** Exponential backoff settings for retries, or a function that maps the failure count to a delay in milliseconds. */
   backoff?: BackoffOptions | Backoff | undefined;
-  /** The largest encoded message, in bytes. Default 4,194,304, the limit of brokers up to 0.15.1. */
+  /** Maximum size of an encoded message, in bytes. Default 4,194,304, the limit of Danube 0.15.1 and earlier. */
   maxMessageBytes?: number | undefined;
-  /** Called with every event. Without it, each warning is printed once with `console.warn`. */
+  /** Listener for all client events. If omitted, warnings are printed with `console.warn`. */
   onEvent?: ((event: DanubeEvent) => void) | undefined;
-  /** Connect interceptors for every call. */
+  /**
+   * Connect interceptors to apply to every broker call. An error thrown by an interceptor is not rethrown unchanged:
+   * the client translates it like a transport failure, and may retry the call. A custom `transport` function receives
+   * the interceptors in its options and must apply them itself.
+   */
   interceptors?: readonly Interceptor[] | undefined;
-  /** Keeps what is known of producers for later clients: `cacheIn(store)`. Default: nothing is kept. */
+  /** Cache that lets later clients reuse producer lookups. Create it with `cacheIn(store)`. Default: no cache. */
   cache?: ProducerCache | undefined;
 }
 
@@ -118,7 +125,7 @@ export interface ResolvedOptions extends ClusterOptions {
   telemetry: Telemetry | undefined;
 }
 
-/** The limit of a gRPC message in brokers up to 0.15.1: tonic's default, not raised. */
+/** The gRPC message size limit of Danube 0.15.1 and earlier, which is tonic's default. */
 export const brokerMessageLimit = 4_194_304;
 
 /** The argument of `connect`. */
@@ -148,7 +155,7 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
     interceptors = [],
     cache,
     telemetry,
-    // `checkOptions` rejects null, with the names of the options.
+    // `checkOptions` rejects null below.
   } = given ?? ({} as typeof given);
   const others = {
     tls,
@@ -190,14 +197,14 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
   if (apiKey !== undefined) {
     checkNonEmptyString("apiKey", apiKey);
     if (token !== undefined) {
-      throw optionError("apiKey", 'and "token" exclude each other', "token");
+      throw optionError("apiKey", 'and "token" are mutually exclusive', "token");
     }
   }
   if (cache !== undefined && typeof cache?.open !== "function") {
-    throw optionError("cache", "must be what cacheIn() makes");
+    throw optionError("cache", "must be created with cacheIn()");
   }
   if (telemetry !== undefined && typeof telemetry?.instrument !== "function") {
-    throw optionError("telemetry", 'must have a function "instrument": openTelemetry() makes one');
+    throw optionError("telemetry", 'must have an "instrument" method; use openTelemetry()');
   }
   if (protocol !== undefined) {
     checkOneOf("protocol", protocol, generations);
@@ -209,13 +216,13 @@ export function resolveOptions(from: ConnectArgument): ResolvedOptions {
   const seeds = resolveSeeds(brokers, tls !== undefined);
   for (const seed of seeds) {
     if (tls && seed.startsWith("http:")) {
-      throw optionError("tls", `is given, and ${seed} in "brokers" says that there is none: write https://`, "brokers");
+      throw optionError("tls", `conflicts with the plaintext URL ${seed} in "brokers"; use https://`, "brokers");
     }
     const secret = token !== undefined ? "token" : apiKey !== undefined ? "apiKey" : undefined;
     if (secret && seed.startsWith("http:") && !isLoopback(seed) && !allowInsecure) {
       throw optionError(
         secret,
-        `would be sent to ${seed} without TLS: write https://, or set "allowInsecure"`,
+        `would be sent to ${seed} without TLS; use https:// or set "allowInsecure"`,
         "allowInsecure",
       );
     }

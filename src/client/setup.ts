@@ -7,7 +7,7 @@ import type { Build } from "./builds/build.ts";
 import { type ConnectArgument, type ResolvedOptions, resolveOptions } from "./options.ts";
 import { type ClientTelemetry, createClientTelemetry } from "./telemetry.ts";
 
-/** What a client is created from. It holds no promise, timer or connection, so the requests of a Worker can share it. */
+/** The inputs of a client. Holds no promise, timer or connection, so the requests of a Worker can share it. */
 export interface ClientSetup {
   readonly build: Build;
   readonly options: ResolvedOptions;
@@ -19,7 +19,7 @@ export interface ClientSetup {
   readonly knownProducers?: KnownProducers;
 }
 
-/** Throws `TypeError` for invalid options, and for those that the build cannot honour. */
+/** Throws `TypeError` for options that are invalid or that the build does not support. */
 export function createSetup(argument: ConnectArgument, build: Build): ClientSetup {
   const options = resolveOptions(argument);
   const createTransport = selectTransport(options, build.transports);

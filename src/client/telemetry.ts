@@ -3,19 +3,25 @@ import type { SendAttemptHook, SentMessage } from "../producer/hooks.ts";
 import type { CreateProducer } from "../producer/producer.ts";
 import type { Danube } from "./danube.ts";
 
-/** What watches a client, for `connect({ telemetry })`: `openTelemetry()` of `@danube-messaging/client/otel`, or your own. */
+/**
+ * Instrumentation hooks for `connect({ telemetry })`. Use `openTelemetry()` from `@danube-messaging/client/otel`, or
+ * provide a custom implementation.
+ */
 export interface Telemetry {
-  /** Gives a client that does what this one does, and tells about it. It is called once for each `connect`. */
+  /** Returns an instrumented wrapper around the client. Called once per `connect`. */
   instrument(danube: Danube): Danube;
-  /** Called when a message goes to a broker: more than once for one that has to be sent again. */
+  /** Called before each attempt to send a message to a broker, including retries. */
   sending?(message: SentMessage): void;
-  /** Called when a message is acknowledged. What it gives is called when the broker has answered, or the client has given up. */
+  /**
+   * Called when a consumer acknowledges a message. The returned function is called when the broker responds or the
+   * client stops retrying.
+   */
   acknowledging?(message: AcknowledgedMessage): OnEnd;
 }
 
-/** An option of `connect`, beside `ConnectOptions`, except in the publish-only entry points. */
+/** Additional options for `connect`. Not available in the publish-only entry points. */
 export interface TelemetryOptions {
-  /** Watches the client, for traces and metrics: `openTelemetry()` of `@danube-messaging/client/otel`. Default: none. */
+  /** Records traces and metrics. Pass `openTelemetry(api)` from `@danube-messaging/client/otel`. Default: none. */
   telemetry?: Telemetry | undefined;
 }
 
@@ -25,7 +31,7 @@ export interface ClientTelemetry {
   readonly onAcknowledge: AcknowledgeHook | undefined;
   /** Returns the client that the application gets. */
   instrument(danube: Danube): Danube;
-  /** `createProducer` of that client, so that requests and replies are traced like other messages. */
+  /** `createProducer` of the instrumented client, so that requests and replies are traced like other messages. */
   readonly createProducer: CreateProducer;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Administration of a Danube cluster: topics, subscriptions, namespaces, brokers and permissions. Start with
+ * The admin API for a Danube cluster: topics, subscriptions, namespaces, brokers and permissions. Start with
  * {@link connectAdmin}.
  *
  * @module @danube-messaging/client/admin

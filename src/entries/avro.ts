@@ -1,5 +1,6 @@
 /**
- * Avro, by the package `avsc`. It is a separate entry point, so that only programs that send Avro need that package.
+ * Avro schemas, implemented with `avsc`. This is a separate entry point so that only applications that use Avro need
+ * to install that package.
  *
  * @module @danube-messaging/client/avro
  */

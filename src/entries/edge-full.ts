@@ -1,5 +1,5 @@
 /**
- * The full client for Cloudflare Workers, over `cloudflare:sockets`. In a Worker, the package's own name resolves to this
+ * The full client for Cloudflare Workers, over `cloudflare:sockets`. In a Worker, the package root resolves to this
  * entry point (condition `workerd`). Start with {@link connect}.
  *
  * @module
@@ -17,12 +17,12 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a client. Does no I/O: create it outside of any request, and use it and its producers in all of them.
- * Connections end with the request that opened them, or with their Durable Object. Requests share what is known about
- * brokers and producers.
+ * Creates a client. Performs no I/O, so you can create it in global scope and use it and its producers in any request.
+ * Connections close with the request or Durable Object that opened them. Broker and producer lookups are shared between
+ * requests.
  *
- * Throws `TypeError` for invalid options, for `transport: "node"`, and for `tls.ca`, `tls.cert`, `tls.key` and
- * `tls.serverName`: Workers trust the same CAs as browsers.
+ * @throws `TypeError` for invalid options, for `transport: "node"`, and for `tls.ca`, `tls.cert`, `tls.key` and
+ * `tls.serverName`, because Workers trust the same CAs as browsers.
  *
  * @example
  * ```ts

@@ -15,13 +15,13 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a publish-only client. Does no I/O: create it outside of any request, and use it in all of them.
+ * Creates a publish-only client. Performs no I/O, so you can create it in global scope and use it in any request.
  *
- * It lacks `subscribe`, `createRequester`, `cancel`, `health`, `danube.schemas` and the `subscriptions` option of
- * `createProducer`: they fail with `UNSUPPORTED`. It also lacks telemetry, interceptors, custom transports, `transport: "fetch"` and
- * support for Danube 0.5 and earlier. `@danube-messaging/client/edge/full` has all of these.
+ * `subscribe`, `createRequester`, `cancel`, `health`, `schemas` and the `subscriptions` option of `createProducer` fail
+ * with `UNSUPPORTED`. Telemetry, interceptors, custom transports, `transport: "fetch"`, and Danube 0.5 and earlier are
+ * not supported either. Import `@danube-messaging/client/edge/full` for these features.
  *
- * Throws `TypeError` for invalid or unsupported options.
+ * @throws `TypeError` for invalid or unsupported options.
  *
  * @example
  * ```ts

@@ -1,6 +1,6 @@
 /**
- * The Danube client: finds the broker that serves a topic, publishes to it over gRPC, and follows the topic through
- * restarts and moves. Start with {@link connect}.
+ * The Danube client for Node, Deno and Bun. It publishes and consumes messages over gRPC, and reconnects automatically
+ * when a broker restarts or a topic moves. Start with {@link connect}.
  *
  * @module @danube-messaging/client
  */
@@ -17,9 +17,9 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a client. It does no I/O: the first call that needs a connection opens it.
+ * Creates a client. Performs no I/O: connections are opened on first use.
  *
- * Throws `TypeError` for wrong options.
+ * @throws `TypeError` for invalid options.
  *
  * @example
  * ```ts

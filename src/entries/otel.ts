@@ -1,5 +1,5 @@
 /**
- * Traces and metrics by OpenTelemetry. It is a separate entry point, and needs the package `@opentelemetry/api` of your program.
+ * OpenTelemetry traces and metrics. Requires the application to install `@opentelemetry/api`.
  *
  * @module @danube-messaging/client/otel
  */

@@ -1,5 +1,5 @@
 /**
- * Protocol Buffers, by protobuf-es. It is a separate entry point.
+ * Protocol Buffers schemas, implemented with protobuf-es.
  *
  * @module @danube-messaging/client/protobuf
  */

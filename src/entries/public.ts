@@ -1,7 +1,7 @@
-// What every entry point exports, beside a `connect` of its own: one list, so that they cannot drift apart.
+// The exports that all client entry points share, in addition to their own `connect`. One list keeps them in sync.
 
-// biome-ignore-start assist/source/organizeImports: by who needs them
-// For users.
+// biome-ignore-start assist/source/organizeImports: grouped by audience
+// For applications.
 export { DanubeError, isDanubeError } from "../errors.ts";
 export { cacheIn } from "../producer/producer-cache.ts";
 export { reliable } from "../protocol/dispatch.ts";
@@ -96,7 +96,7 @@ export type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
 export type { Generation } from "../wire/generation.ts";
 export type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "../registry/schemas.ts";
 
-// For programs with a transport of their own.
+// For custom transports.
 export { CallFailure } from "../transport/call-failure.ts";
 export type { CallFailureOptions, FailureKind } from "../transport/call-failure.ts";
 export type {
@@ -106,4 +106,4 @@ export type {
   TransportOptions,
 } from "../transport/transport-options.ts";
 export type { TransportFactory, TransportName } from "../transport/select-transport.ts";
-// biome-ignore-end assist/source/organizeImports: by who needs them
+// biome-ignore-end assist/source/organizeImports: grouped by audience

@@ -1,6 +1,6 @@
 /**
- * For tests: {@link startBroker} starts the embedded broker, {@link openReader} reads back what was published,
- * and {@link createTestMessage} and {@link createTestContext} create the arguments of a handler.
+ * Test utilities. {@link startBroker} starts the embedded broker, {@link openReader} reads published messages, and
+ * {@link createTestMessage} and {@link createTestContext} create the arguments for a handler.
  *
  * @module @danube-messaging/client/testing
  */

@@ -15,10 +15,17 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a client. Does no I/O. `brokers` is the URL of a gRPC-Web proxy, as in `examples/edge/envoy.yaml`.
+ * Creates a client. Performs no I/O. `brokers` must be the URL of a gRPC-Web proxy; see `examples/edge/envoy.yaml`.
  *
- * Throws `TypeError` for invalid options, for `transport: "node"` and `"socket"`, and for `tls.ca`, `tls.cert`, `tls.key`
- * and `tls.serverName`: the runtime decides which certificates it trusts.
+ * @throws `TypeError` for invalid options, for `transport: "node"` and `"socket"`, and for `tls.ca`, `tls.cert`,
+ * `tls.key` and `tls.serverName`, because the runtime decides which certificates to trust.
+ *
+ * @example
+ * ```ts
+ * const danube = connect({ brokers: "https://danube.example.com", token });
+ * const chat = await danube.subscribe({ topic: "/default/chat", subscription: "page" });
+ * await chat.run((message) => console.log(message.text()));
+ * ```
  */
 export function connect(options: (ConnectOptions<TlsSource> & TelemetryOptions) | string | readonly string[]): Danube {
   return connectWith(options, fullBuild(fullWebTransports));

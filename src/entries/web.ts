@@ -1,6 +1,6 @@
 /**
- * The publish-only client for browsers and edge runtimes, over gRPC-Web. There, the package's own name resolves to this
- * entry point (conditions `browser` and `edge-light`). Start with {@link connect}.
+ * The publish-only client for browsers and edge runtimes, over gRPC-Web. In those runtimes, the package root resolves
+ * to this entry point (conditions `browser` and `edge-light`). Start with {@link connect}.
  *
  * @module
  */
@@ -15,13 +15,14 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a publish-only client. Does no I/O. `brokers` is the URL of a gRPC-Web proxy, as in `examples/edge/envoy.yaml`.
+ * Creates a publish-only client. Performs no I/O. `brokers` must be the URL of a gRPC-Web proxy; see
+ * `examples/edge/envoy.yaml`.
  *
- * It lacks `subscribe`, `createRequester`, `cancel`, `health`, `danube.schemas` and the `subscriptions` option of
- * `createProducer`: they fail with `UNSUPPORTED`. It also lacks telemetry, interceptors, custom transports and
- * support for Danube 0.5 and earlier. `@danube-messaging/client/web/full` has all of these.
+ * `subscribe`, `createRequester`, `cancel`, `health`, `schemas` and the `subscriptions` option of `createProducer` fail
+ * with `UNSUPPORTED`. Telemetry, interceptors, custom transports, and Danube 0.5 and earlier are not supported either.
+ * Import `@danube-messaging/client/web/full` for these features.
  *
- * Throws `TypeError` for invalid or unsupported options.
+ * @throws `TypeError` for invalid or unsupported options.
  *
  * @example
  * ```ts

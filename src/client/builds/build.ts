@@ -8,10 +8,10 @@ import type { TransportTable } from "../../transport/select-transport.ts";
 import type { createHealth } from "../health.ts";
 import type { ResolvedOptions } from "../options.ts";
 
-/** The parts in which entry points differ. A bundle contains only those that its entry point imports. */
+/** The parts that differ between entry points. A bundle contains only the parts that its entry point imports. */
 export interface Build {
   readonly transports: TransportTable;
-  /** Throws `TypeError` for valid options that this build cannot honour. */
+  /** Throws `TypeError` for valid options that this build does not support. */
   readonly checkOptions?: (options: ResolvedOptions) => void;
   readonly createProtocol: CreateProtocol;
   readonly createSchemas: typeof createSchemas;

@@ -7,10 +7,10 @@ import type { TransportTable } from "../../transport/select-transport.ts";
 import { createHealth } from "../health.ts";
 import type { Build } from "./build.ts";
 
-/** What only the entry point for Node, Deno and Bun has. */
+/** Features that only the entry point for Node, Deno and Bun includes. */
 type ServerFeatures = Pick<ConsumersOptions, "loadRepairs" | "warnsOfUnsubscribedTopics">;
 
-/** The whole client, over these transports. */
+/** Returns the full-featured build for the given transports. */
 export function fullBuild(transports: TransportTable, serverFeatures: ServerFeatures = {}): Build {
   return {
     transports,

@@ -6,14 +6,14 @@ import type { TransportTable } from "../../transport/select-transport.ts";
 import { newest } from "../../wire/generation.ts";
 import type { Build } from "./build.ts";
 
-/** A client that only publishes, to Danube 0.6 or later. Its errors for everything else point to `fullEntry`. */
+/** Returns a build that can only publish, to Danube 0.6 or later. Errors for other features point to `fullEntry`. */
 export function publishOnlyBuild(transports: TransportTable, fullEntry: string): Build {
   return {
     transports,
     checkOptions({ protocol = newest, telemetry }) {
       if (protocol !== newest) {
         throw new TypeError(
-          `"protocol" cannot be "${protocol}" here: brokers before 0.6 are spoken to by ${fullEntry}`,
+          `"protocol" cannot be "${protocol}" in this entry point; for Danube 0.5 and earlier, import from ${fullEntry}`,
         );
       }
       if (telemetry) {
@@ -23,11 +23,14 @@ export function publishOnlyBuild(transports: TransportTable, fullEntry: string):
     createProtocol: (options) =>
       createOneGeneration(
         registryDialect(options),
-        `what brokers from 0.6 on do: it is older, and spoken to by ${fullEntry}`,
+        `the protocol of Danube 0.6 or later; for older brokers, import from ${fullEntry}`,
       ),
     createSchemas: () =>
       schemasBy((name) => async () => {
-        throw new DanubeError("UNSUPPORTED", `schemas.${name} is in ${fullEntry}`);
+        throw new DanubeError(
+          "UNSUPPORTED",
+          `schemas.${name} is not available in this entry point; import from ${fullEntry}`,
+        );
       }),
     createConsumers: () => ({
       subscribe: async () => unsupported("subscribe"),

@@ -1,47 +1,47 @@
 import { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 
-/** What is kept for one request, or for one Durable Object. */
+/** State that belongs to one request or one Durable Object. */
 export interface RequestContext<T> {
   readonly own: T;
-  /** Whether this is its request. */
+  /** Whether the current request owns this context. */
   readonly isHere: () => boolean;
 }
 
 export interface RequestContextsOptions<T> {
-  /** Gives a function that tells whether it is called in the request that this is called in. */
+  /** Captures the current request. The returned function reports whether it is called in that same request. */
   thisRequest(): () => boolean;
   make(): T;
 }
 
-/** What a request owns. */
+/** A resource that belongs to a request. */
 export interface RequestOwned {
   isBusy(): boolean;
-  /** When its request last showed that it has not ended. */
+  /** When the request was last known to be running. */
   aliveAt(): number;
 }
 
 export interface RequestContexts<T> {
-  /** That of this request, made if it has to be. `likely`: the one that it was before. */
+  /** Returns the context of the current request, creating it if needed. `likely` is checked first. */
   here(likely?: RequestContext<T>): RequestContext<T>;
-  /** That of this request, if there is one. */
+  /** Returns the context of the current request, if it has one. */
   find(likely?: RequestContext<T>): RequestContext<T> | undefined;
 }
 
 /**
- * Workers do not tell when a request has ended, so the least recently used idle contexts are evicted. A request that
+ * Workers do not report when a request has ended, so the least recently used idle contexts are evicted. A request that
  * continues gets a new one, which costs it a connection.
  */
 const maxIdle = 16;
 /** A busy context is evicted only when its timers have not fired for this long: its request has ended. */
 const endedAfterMs = 60_000;
-/** Each has a connection and messages, and a Worker has 128 MB. */
+/** Each context holds a connection and messages, and a Worker is limited to 128 MB. */
 const maxContexts = 2_048;
 
-/** Keeps one of something for each request that is being served. */
+/** Keeps one instance of a resource for each active request. */
 export function createRequestContexts<T extends RequestOwned>(options: RequestContextsOptions<T>): RequestContexts<T> {
   const { thisRequest, make } = options;
-  /** When each was last used, the least recent first. */
+  /** The last use of each context, least recent first. */
   const contexts = new Map<RequestContext<T>, number>();
 
   function find(likely?: RequestContext<T>): RequestContext<T> | undefined {
@@ -52,7 +52,7 @@ export function createRequestContexts<T extends RequestOwned>(options: RequestCo
     return [...contexts.keys()].findLast(({ isHere }) => isHere());
   }
 
-  /** Evicts two for each new one, so that their number falls again after a peak. */
+  /** Evicts up to two contexts for each new one, so that their number falls again after a peak. */
   function evictIdle(): void {
     const target = Math.max(maxIdle - 1, contexts.size - 2);
     for (const [context, usedAt] of contexts) {
@@ -68,7 +68,7 @@ export function createRequestContexts<T extends RequestOwned>(options: RequestCo
   function create(): RequestContext<T> {
     evictIdle();
     if (contexts.size >= maxContexts) {
-      const message = `${maxContexts} requests of this Worker have unsent messages or open subscriptions; try again later`;
+      const message = `too many concurrent requests: ${maxContexts} requests in this Worker have unsent messages or open subscriptions; try again later`;
       throw new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
     }
     return { isHere: thisRequest(), own: make() };

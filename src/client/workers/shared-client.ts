@@ -16,7 +16,7 @@ import { sharedProducer } from "./shared-producer.ts";
  * Implements `connect` in Workers. Connections, timers and promises belong to the request that created them, so the
  * returned object forwards each call to a client of the current request. Those clients share their setup.
  *
- * `thisRequest` returns a function that tells whether it is called in the same request again.
+ * `thisRequest` returns a function that reports whether it is called in the same request again.
  */
 export function connectShared(argument: ConnectArgument, build: Build, thisRequest: () => () => boolean): Danube {
   const setup: ClientSetup = { ...createSetup(argument, build), knownProducers: createKnownProducers() };
@@ -41,7 +41,7 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
   }
 
   function status(): DanubeStatus {
-    // What others have under way is theirs.
+    // Connections, producers and subscriptions are reported for the current request only.
     const own = requests.find()?.own.danube.status();
     const protocol = setup.options.protocol ?? setup.state.protocolState.generation;
     return {
@@ -61,7 +61,7 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
     if (state === "open") {
       state = "closing";
     }
-    // Those of other requests end with them: there is no way to them from here.
+    // The clients of other requests are not accessible from here, and end with their requests.
     await requests.find()?.own.danube.close(closeOptions);
     state = "closed";
   }

@@ -8,7 +8,10 @@ import { createWritable } from "../../producer/writable.ts";
 import type { Client } from "../create-client.ts";
 import type { RequestContext, RequestContexts } from "./request-contexts.ts";
 
-/** A producer that may be used in any request: there is one in each, which the first use makes. `handle`: the one of this request. */
+/**
+ * Returns a producer that any request can use. It delegates to a per-request producer, created on first use. `handle`
+ * is the producer of the current request.
+ */
 export function sharedProducer<T>(
   contexts: RequestContexts<Client>,
   context: RequestContext<Client>,
@@ -32,7 +35,7 @@ export function sharedProducer<T>(
     return producer;
   }
 
-  /** That of this request, where it has been used. */
+  /** Returns the producer of the current request, if it has one. */
   function used(): Producer<T> | undefined {
     const context = contexts.find(latest);
     return context && made.get(context);
@@ -57,7 +60,7 @@ export function sharedProducer<T>(
   return {
     send,
     ready,
-    // Not that of this request's producer, which is replaced if the request idles and its context is evicted.
+    // Does not delegate: the request's producer is replaced if the request idles and its context is evicted.
     writable: (writableOptions = {}) => createWritable({ send, ready, flush }, writableOptions),
     flush,
     close,

@@ -1,17 +1,22 @@
 import { DanubeError } from "../../errors.ts";
 
-/** What is used of it. */
+/** The subset of the Workers global that is used here. */
 declare const WebSocketPair: new () => { 0: { readonly readyState: number } };
 
 /**
- * Gives a function that tells whether it is called in the request that this is called in. Throws outside of one.
+ * Captures the current request. The returned function reports whether it is called in that same request. Throws if
+ * called outside a request.
  *
- * Workers do not tell which request they serve (`AsyncLocalStorage` wants node:). But I/O belongs to its request, and to touch it in
- * another one throws. Of what can be made without doing any, measured in workerd 1.20260730 with compatibility dates from 2021 to 2026:
- * streams, responses and timers may be looked at by any request; an `AbortSignal` throws, but later versions of workerd make a plain
- * value of it (see its docs on AbortSignal's internals); a WebSocket without a connection throws, also when its request has ended, cannot
- * be made outside of one, and is at home in every request of its Durable Object, whose context is one. It takes 4 µs to make,
- * 0.1 µs to look at, and 8 µs where that throws.
+ * Workers do not expose the current request (`AsyncLocalStorage` requires Node compatibility). However, an I/O object
+ * belongs to the request that created it, and throws when another request accesses it. These objects can be created
+ * without I/O, as measured in workerd 1.20260730 with compatibility dates from 2021 to 2026:
+ *
+ * - Streams, responses and timers can be inspected by any request.
+ * - An `AbortSignal` throws, but later workerd versions turn it into a plain value (see the workerd docs on AbortSignal
+ *   internals).
+ * - An unconnected WebSocket throws, even after its request has ended, and cannot be created outside a request. All
+ *   requests to a Durable Object share one context and can access it. It takes 4 µs to create, and 0.1 µs to check, or
+ *   8 µs if the check throws.
  */
 export function thisRequest(): () => boolean {
   const probe = makeProbe();
@@ -28,7 +33,7 @@ function makeProbe() {
   try {
     return new WebSocketPair()[0];
   } catch (cause) {
-    const message = "a Worker has no I/O outside of a request: create producers and send inside one";
+    const message = "cannot perform I/O outside a request in a Worker; create producers and send in a request handler";
     throw new DanubeError("UNAVAILABLE", message, { cause, retryable: false, outcome: "not-sent" });
   }
 }
