@@ -1,19 +1,19 @@
 import { DanubeError } from "../errors.ts";
 
 /**
- * Lets a producer publish to a topic, or throws `EXCLUSIVE_PRODUCER`: beside an exclusive producer there is no other, and
- * beside others no exclusive one. Returns a function that lets it out.
+ * Registers a producer on a topic, and returns a function that unregisters it. Throws `EXCLUSIVE_PRODUCER` if an
+ * exclusive producer would share the topic with another producer.
  */
 export type EnterTopic = (topic: string, access: Access) => () => void;
 
-/** Brokers up to 0.15.1 do not enforce exclusive access; what one client does is known without them. */
+/** Enforces exclusive access within one client, because Danube 0.15.1 and earlier do not enforce it. */
 export function createAccessControl(): EnterTopic {
   const producers = new Map<string, { access: Access; count: number }>();
   return (topic, access) => {
     const here = producers.get(topic);
     if (here && (here.access === "exclusive" || access === "exclusive")) {
       const what = here.access === "exclusive" ? "an exclusive producer" : "other producers";
-      throw new DanubeError("EXCLUSIVE_PRODUCER", `${topic} has ${what} in this client already`);
+      throw new DanubeError("EXCLUSIVE_PRODUCER", `${topic} already has ${what} in this client`);
     }
     const entry = here ?? { access, count: 0 };
     entry.count++;
@@ -28,5 +28,5 @@ export function createAccessControl(): EnterTopic {
   };
 }
 
-/** Who else may publish to the topic; see `ProducerOptions.access`. */
+/** Whether other producers may publish to the same topic. See `ProducerOptions.access`. */
 export type Access = "shared" | "exclusive";

@@ -11,16 +11,17 @@ import { unlessAborted } from "../lib/single-flight.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducers } from "./topic-producers.ts";
 
-// A partition is a topic of its own: a new one has no subscriptions, and keeps nothing until their consumers find it.
+// Each partition is a separate topic. A new one has no subscriptions, and retains no messages until consumers find it.
 
 const feature: NewFeature = {
-  name: "copying them",
-  instead: 'name them in "subscriptions", with "admin" to confirm the list, or restart their consumers before sending',
+  name: "copying subscriptions",
+  instead:
+    'list them in "subscriptions" and pass "admin" to verify the list, or restart their consumers before sending',
 };
 
 /**
- * Extends the subscriptions of a topic to the partitions that `grow` has added to its `existing` ones. Warns where that is not
- * possible.
+ * Copies the subscriptions of the `existing` partitions to the partitions that `grow` has added. Emits a warning if
+ * that is not possible.
  */
 export async function extendSubscriptions(
   cluster: Cluster,
@@ -34,16 +35,16 @@ export async function extendSubscriptions(
   const warn = (who: string, why: string) =>
     cluster.events.warn(
       "SUBSCRIPTION_MISSING",
-      `${topic} has grown from ${existing} to ${partitions} partitions, and ${who} may miss what is sent to the new ones: ${why}`,
+      `${topic} grew from ${existing} to ${partitions} partitions, and ${who} may miss messages sent to the new partitions: ${why}`,
       { options: ["subscriptions"] },
     );
   if (all[0]?.dispatch() !== "reliable") {
-    return warn("running consumers", "they find them within a minute, and a non-reliable topic keeps no messages");
+    return warn("running consumers", "discovery takes up to a minute, and non-reliable topics do not store messages");
   }
   try {
     const doubtful = await copySubscriptions(cluster, names.slice(0, existing), names.slice(existing), signal);
     for (const name of doubtful) {
-      warn(`subscriptions called ${name}/…`, `brokers list names only up to a slash; ${feature.instead}`);
+      warn(`subscriptions named ${name}/…`, `brokers truncate listed names at the first slash; ${feature.instead}`);
     }
   } catch (error) {
     const others = await otherSubscriptions(options, signal);
@@ -55,8 +56,8 @@ export async function extendSubscriptions(
 }
 
 /**
- * Gives each subscription a cursor at the beginning of the new partitions. Unlike a consumer, a seek leaves the type of the
- * subscription open, which brokers do not report. Returns the listed names that may be the first part of longer ones.
+ * Creates a cursor for each subscription at the start of the new partitions. Brokers do not report subscription types,
+ * so this uses a seek, which unlike a consumer leaves the type unset. Returns the listed names that may be truncated.
  */
 async function copySubscriptions(
   cluster: Cluster,
@@ -81,7 +82,7 @@ async function copySubscriptions(
     await Promise.all(
       missing.map((topic) =>
         askOwner(cluster, feature, topic, signal, async (ask) => {
-          // A dead-letter topic may belong to one partition, and an intent has given the new one its own.
+          // Do not copy a per-partition dead-letter topic: the intent has already given the new partition its own.
           if (failurePolicy && !failurePolicy.deadLetterTopic?.startsWith(source)) {
             await ask(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy });
           }

@@ -9,10 +9,10 @@ import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import { newest } from "../wire/generation.ts";
 
-/** CreateProducer for one producer (of each of its partitions), in whatever dialect the broker understands. */
+/** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
 export type CreateProducerCall = (target: Target, wanted: WantedProducer, limits: Limits) => Promise<CreatedProducer>;
 
-/** Resolves the schema once, at brokers that have a registry, and gives it to the dialect. `registry`: for a schema with a subject. */
+/** Resolves the schema once, if the brokers have a registry. Pass `registry` only for a schema with a subject. */
 export function createProducerCall(
   protocol: Protocol,
   schema: Schema<never, unknown>,
@@ -25,7 +25,7 @@ export function createProducerCall(
       async ({ generation, createProducer }) => {
         const create = (schemaRef?: SchemaReference) =>
           createProducer(target, { ...wanted, schema, schemaRef }, limits);
-        // Asked for by several partitions at once, it is one question to the registry all the same.
+        // The resolver merges concurrent lookups from several partitions into one registry request.
         known =
           generation === newest ? (known ?? (await registry?.resolver.resolve(schema, limits.signal))) : undefined;
         const mark = known;
@@ -35,7 +35,7 @@ export function createProducerCall(
         try {
           return { ...(await registry.createProducer(mark.reference, wanted.topic, wanted.isNew, create)), mark };
         } catch (reason) {
-          // The schema may be what it fails for: a registry that was emptied has to be told again.
+          // The registry may have been reset, in which case the schema must be registered again.
           if (isAnswer(reason) && reason.status === Code.FailedPrecondition) {
             known = undefined;
           }

@@ -1,17 +1,17 @@
 import { attribute } from "../wire/attributes.ts";
 
-/** The attribute of a message: its session, its number there, and when it was sent, by which another message with a copy of the attribute is told apart. */
+/** Returns the ID attribute for `deduplicate`. The publish time identifies an ID that was copied to another message. */
 export function sentIdAttribute(session: string, sequence: number, publishTime: number): Record<string, string> {
   return { [attribute.sentId]: `${session}-${sequence}-${publishTime}` };
 }
 
-/** `session-sequence` of a message that has the attribute, unless another client has copied it from another message. */
+/** Returns a message's `session-sequence` ID, unless it is missing or was copied from another message. */
 export function readDeduplicationId(attributes: Record<string, string>, publishTime: number): string | undefined {
   const match = attributes[attribute.sentId]?.match(/^([0-9a-f]{16}-\d{1,15})-(\d{1,15})$/);
   return match && Number(match[2]) === publishTime ? match[1] : undefined;
 }
 
-/** Binds the ID to its message, so that an application that forwards attributes does not make a duplicate of another one. */
+/** Binds the ID to its message, so that forwarding attributes does not mark another message as a duplicate. */
 export function givenIdAttribute(id: string, topic: string, publishTime: number): Record<string, string> {
   return { [attribute.givenId]: `${publishTime} ${topic} ${id}` };
 }

@@ -4,16 +4,16 @@ import { attribute } from "../wire/attributes.ts";
 import { attributesOn } from "../wire/control-attributes.ts";
 import type { SendOptions } from "./options.ts";
 
-// Applications copy and merge attributes, so forwarded ones are recognized by their values, in all clients of the process.
+// Applications copy and merge attributes, so forwarded ones are recognized by value, across all clients of the process.
 
 type Attributes = Readonly<Record<string, string>>;
 
 const remembered = 2_000;
 const received = /* @__PURE__ */ new RecentSet<string>(remembered);
-/** A value that the application has set by hand may come back to it, and be set again. */
+/** Values that the application set manually. It may receive one of them and then legitimately set it again. */
 const setByHand = /* @__PURE__ */ new RecentSet<string>(remembered);
 
-/** The attributes by which a message would expire, be cancelled, or be taken for a request. */
+/** Returns the attribute values that could make a message expire, be canceled, or be treated as a request. */
 function riskyValues(attributes: Attributes): string[] | undefined {
   const { [attribute.deadline]: deadline, [attribute.root]: task, [attribute.replyTo]: replyTo } = attributes;
   if (deadline === undefined && task === undefined && replyTo === undefined) {
@@ -31,7 +31,7 @@ export function noteReceived(attributes: Attributes): void {
   }
 }
 
-/** The `attributes` option after `controlAttributes`. Warns if that is missing, and they come from a received message. */
+/** Applies `controlAttributes` to `attributes`. If it is unset, warns about values copied from a received message. */
 export function givenAttributes(options: SendOptions, events: EventLog): Attributes | undefined {
   const { attributes, controlAttributes } = options;
   if (attributes === undefined || controlAttributes === "keep") {
@@ -45,7 +45,7 @@ export function givenAttributes(options: SendOptions, events: EventLog): Attribu
       setByHand.add(value);
     } else if (!isReplaced(value, options)) {
       const problem =
-        "a message was sent with the deadline, reply address or task of a received one, and may expire or be dropped with it";
+        "a sent message has the deadline, reply address or task of a received message, and may expire or be dropped with it";
       events.warn(
         "ATTRIBUTES_FORWARDED",
         `${problem}; set "controlAttributes" to "drop", or to "keep" if that is intended`,

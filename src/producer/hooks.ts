@@ -1,16 +1,16 @@
 import type { ResolvedProducerOptions } from "./options.ts";
 
-/** A message that goes to a broker. */
+/** Describes one attempt to send a message to a broker. */
 export interface SentMessage {
-  /** The topic, without the partition. */
+  /** Topic name, without the partition suffix. */
   topic: string;
-  /** The partition, of a partitioned topic. */
+  /** Partition index, or `undefined` if the topic is not partitioned. */
   partition: number | undefined;
-  /** The URL of the broker. */
+  /** URL of the broker. */
   url: string;
-  /** The bytes of the payload. */
+  /** Payload size in bytes. */
   size: number;
-  /** A copy of what `send` was given, with its symbols. */
+  /** A copy of the attributes passed to `send`, including symbol keys and any attributes that the client added. */
   attributes: Readonly<Record<string, string>>;
 }
 
@@ -18,16 +18,16 @@ export interface SentMessage {
 export type SendAttemptHook = (message: SentMessage) => void;
 
 /**
- * What `createProducer` needs from the consuming side of its client. Brokers keep messages only for subscriptions that
- * exist, and only a consumer can create one.
+ * The consumer operations that `createProducer` depends on. Brokers retain messages only for existing subscriptions,
+ * and only a consumer can create one.
  */
 export interface SubscriptionHooks {
   /**
-   * Rejects if the `subscriptions` option cannot work, before the topic is created. Resolves to the subscriptions that
-   * it has found on the way.
+   * Rejects if the `subscriptions` option is not supported. Runs before the topic is created. Resolves to the
+   * subscriptions that the check found to exist.
    */
   checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<ReadonlySet<string>>;
-  /** Creates those of the `subscriptions` option that are missing. */
+  /** Creates the missing subscriptions listed in the `subscriptions` option. */
   createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<void>;
   /** A producer without the `subscriptions` option has created this reliable topic. */
   onTopicCreated(topic: string, partitions: number): void;

@@ -9,20 +9,23 @@ import { dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 
-/** Creates a topic, or a partition, that is missing. Only the administration takes an intent, and a client needs no right to that where all is there. */
+/**
+ * Creates a missing topic or its missing partitions. Only the admin API accepts an intent, so it is called only for
+ * missing topics: clients need no admin permission if the topic exists.
+ */
 export async function createWithIntent(
   cluster: Cluster,
   { topic, intent, partitions }: { topic: string; intent: Intent; partitions?: number | undefined },
   signal: AbortSignal,
 ): Promise<void> {
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
-  const instead = `without it, dispatch: "${dispatchOfIntent(intent)}" comes nearest`;
+  const instead = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
   const judge = judgeFor({ name: `the intent "${intent}"`, instead });
-  // The highest first, by which other clients count them.
+  // Highest partition first, because other clients derive the partition count from it.
   for (const name of namesAtBrokers(topic, partitions).reverse()) {
     const create = (url: string) =>
       brokers.unary(directTarget(url), createTopic, { name, intent }, { timeoutMs, signal }).catch((reason) => {
-        // Another client was faster.
+        // Ignore a lost race with another client.
         if (!(isAnswer(reason) && reason.message.includes(`'${name}' already exists`))) {
           throw reason;
         }

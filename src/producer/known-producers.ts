@@ -6,7 +6,7 @@ import { partitionsTrustMs, type TopicProducersState } from "./producer-state.ts
 import { defaultRoute, type Route } from "./routing.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
-/** The producers that earlier requests of a Worker have set up. With one of them, `createProducer` makes no call. */
+/** Producers that earlier requests of a Worker set up. On a hit, `createProducer` makes no broker call. */
 export interface KnownProducers {
   find(options: ResolvedProducerOptions): TopicProducersState | undefined;
   add(options: ResolvedProducerOptions, state: TopicProducersState): void;

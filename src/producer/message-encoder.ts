@@ -3,33 +3,33 @@ import { writeUint32 } from "../lib/uint32.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
 
-// SendMessage is the one call that is made for every message, and a general encoder would take most of what it costs. This one
-// knows the message; test/unit/producer holds it against protobuf-es.
+// A hand-written encoder for SendMessage, the only call made for every message: a generic encoder would dominate its
+// cost. test/unit/producer compares the output with protobuf-es.
 
-/** The part of a message that is fixed when `send` is called, beside the payload. */
+/** The fields, other than the payload, that are fixed when `send` is called. */
 export interface MessageFields {
   readonly payloadLength: number;
   readonly attributes: Readonly<Record<string, string>>;
   readonly key: string | undefined;
-  /** Counts the messages of one `createProducer`, from 1. */
+  /** Sequence number within one `createProducer` session, starting at 1. */
   readonly sequence: number;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly publishTime: number;
 }
 
-/** The part that depends on where it goes, and changes when the topic moves. */
+/** The fields that depend on the destination, and change when the topic moves. */
 export interface MessageAddress {
   readonly topic: string;
   readonly producerName: string;
   readonly producerId: bigint;
   readonly brokerUrl: string;
-  /** What the payload is, in the registry of these brokers. */
+  /** The payload's schema ID and version in the cluster's registry. */
   readonly schema: { readonly schemaId: bigint; readonly version: number } | undefined;
-  /** Private to the encoder: the same in all messages that go there. */
+  /** Encoder cache, shared by all messages to this address. */
   encoded?: EncodedAddress | undefined;
 }
 
-/** The fields of an address as they stand in a message, each with its tag. */
+/** The encoded fields of an address, including their tags. */
 interface EncodedAddress {
   /** `msg_id` (2). */
   readonly id: Uint8Array;
@@ -39,7 +39,7 @@ interface EncodedAddress {
   readonly schema: Uint8Array;
 }
 
-/** The bytes of the encoded message, which is what the broker's limit counts, without encoding it. */
+/** Computes the encoded size of a message without encoding it. The broker's size limit applies to this value. */
 export function encodedSize(fields: MessageFields, address: MessageAddress): number {
   const { id, name, schema } = encodedAddress(address);
   const { payloadLength, attributes, key, sequence, publishTime } = fields;
@@ -58,12 +58,12 @@ export function encodedSize(fields: MessageFields, address: MessageAddress): num
   return size;
 }
 
-/** Most messages have none. */
+/** Shared by all messages without attributes, and compared by identity as a fast path. */
 export const noAttributes: Readonly<Record<string, string>> = Object.freeze({});
 
 /**
- * Writes the request of SendMessage, with its gRPC prefix, in the order of the fields' numbers. `bytes`: as many as the prefix and the
- * {@link encodedSize} take, whatever is in them.
+ * Writes the SendMessage request with its gRPC prefix, in field number order. `bytes` must have the length of the
+ * prefix plus {@link encodedSize}, and does not need to be zeroed.
  */
 export function writeRequest(
   bytes: Uint8Array,
@@ -115,7 +115,7 @@ export function writeRequest(
   }
 }
 
-/** Where the payload lies in a request that these made. */
+/** Returns a view of the payload in a request written by {@link writeRequest}. */
 export function payloadIn(
   request: Uint8Array,
   { payloadLength, sequence }: MessageFields,
@@ -126,14 +126,14 @@ export function payloadIn(
   return payloadLength === 0 ? nothing : request.subarray(start, start + payloadLength);
 }
 
-/** What {@link encodedSize} says of the message in it. */
+/** Returns the {@link encodedSize} of the message in a request. */
 export function requestSize(request: Uint8Array): number {
   return request.length - prefixBytes;
 }
 
 const nothing = new Uint8Array(0);
 
-/** Lets go of what is kept of an address, until a message goes there again. */
+/** Frees the cached encoding of an address. The next message rebuilds it. */
 export function releaseAddress(address: MessageAddress): void {
   address.encoded = undefined;
 }
@@ -145,7 +145,7 @@ function encodedAddress(address: MessageAddress): EncodedAddress {
 
 function encodeAddress({ topic, producerName, producerId, brokerUrl, schema }: MessageAddress): EncodedAddress {
   return {
-    // Brokers crash the call without it.
+    // The broker's handler crashes if `msg_id` is missing.
     id: StreamMessage.encode({ msgId: { producerId, topicName: topic, brokerAddr: brokerUrl, topicOffset: 0n } }),
     name: StreamMessage.encode({ producerName }),
     schema: StreamMessage.encode({ schemaId: schema?.schemaId, schemaVersion: schema?.version }),
@@ -156,7 +156,7 @@ function varintField(value: number): number {
   return value === 0 ? 0 : 1 + varintLength(value);
 }
 
-/** A map's entry is a message of its own, that always has both its fields. */
+/** A map entry is a nested message in which both fields are always written. */
 function attributeSize(name: string, value: string): number {
   return 2 + lengthPrefixed(utf8Length(name)) + lengthPrefixed(utf8Length(value));
 }

@@ -12,29 +12,29 @@ import {
   writeRequest,
 } from "./message-encoder.ts";
 
-/** What `send` takes without a schema: bytes, and strings as UTF-8. */
+/** The payload type of a producer without a schema. Strings are encoded as UTF-8. */
 export type Payload = Uint8Array | string;
 
 /**
- * Identifies a message. No two are equal. The client makes it, because brokers return no offset. `JSON.stringify`
- * writes `sequence`, a bigint, as a string.
+ * Unique ID of a sent message. The client generates it, because brokers do not return an offset. `JSON.stringify`
+ * serializes `sequence` as a string.
  */
 export interface MessageId {
-  /** The topic, without the partition. */
+  /** Topic name, without the partition suffix. */
   readonly topic: string;
-  /** The partition, if the topic has partitions. */
+  /** Partition index. Absent if the topic is not partitioned. */
   readonly partition?: number | undefined;
-  /** The producer's name. */
+  /** Producer name. */
   readonly producer: string;
-  /** A random value for each `createProducer`. */
+  /** Random session ID, generated for each `createProducer` call. */
   readonly session: string;
-  /** Counts the messages of the session, from 1. */
+  /** Sequence number within the session, starting at 1. */
   readonly sequence: bigint;
 }
 
 type Draft = { -readonly [Name in keyof MessageId]: MessageId[Name] };
 
-/** No literal, nor a class: there is one for every message, and its prototype has to be there from the beginning. */
+/** A constructor function, because every message needs an ID with a custom prototype, and setting it later is slow. */
 function Id(
   this: Draft,
   topic: string,
@@ -53,7 +53,7 @@ function Id(
 }
 Id.prototype = withDigits;
 
-/** Makes the id of the `count`th message of a session. */
+/** Creates the ID of the `count`th message of a session. */
 export const NewMessageId = Id as unknown as new (
   topic: string,
   partition: number | undefined,
@@ -62,30 +62,27 @@ export const NewMessageId = Id as unknown as new (
   count: number,
 ) => MessageId;
 
-/**
- * A message that was accepted: encoded as it goes over the wire, for one address. The payload is kept in these bytes only: they are
- * the copy of it that `send` makes.
- */
+/** A queued message in wire format, encoded for one address. `request` holds the client's only copy of the payload. */
 export interface EncodedMessage {
   readonly fields: MessageFields;
-  /** What made the payload. */
+  /** The codec that encoded the payload. */
   readonly codec: Codec;
-  /** What it is encoded for. */
+  /** The address that the message is encoded for. */
   readonly address: MessageAddress;
-  /** The request of SendMessage, with its gRPC prefix. */
+  /** The SendMessage request, with its gRPC prefix. */
   readonly request: Uint8Array;
-  /** What it lies in, if not alone. */
+  /** The pooled buffer that holds `request`, if any. */
   readonly buffer: PooledBuffer | undefined;
 }
 
-/** Small, since a message that waits for long keeps all of its slab. */
+/** Kept small, because a message that stays queued retains its whole slab. */
 const slabBytes = 4_096;
-/** Larger ones have bytes of their own. */
+/** Larger messages get a dedicated buffer. */
 const largestInSlab = slabBytes >> 1;
-/** So many messages as are answered in one turn of the event loop, and then some, leave their slabs to the next ones: 512 KiB. */
+/** Keeps up to 512 KiB of spare slabs, more than the messages acknowledged in one event loop turn release. */
 const pool = createBufferPool(slabBytes, 128);
 
-/** `payload` may be changed afterwards. `size`: the {@link encodedSize}, where it is known. */
+/** Copies `payload`, so the caller may modify it afterwards. Pass `size` if the {@link encodedSize} is known. */
 export function encodeMessage(
   fields: MessageFields,
   payload: Uint8Array,
@@ -100,21 +97,21 @@ export function encodeMessage(
   return { fields, codec, address, request, buffer };
 }
 
-/** The message was answered: its bytes are no longer needed, and others will lie there. To be said once, or not at all. */
+/** Returns the buffer of an acknowledged message to the pool. Call it at most once per message. */
 export function release({ buffer }: EncodedMessage): void {
   if (buffer) {
     pool.free(buffer);
   }
 }
 
-/** Whether it can go there as it is. */
+/** Whether the message can be sent to `address` without re-encoding. */
 export function isFor(message: EncodedMessage, address: MessageAddress, codec: Codec): boolean {
   return message.address === address && message.codec === codec;
 }
 
 /**
- * The message for where it goes now: its owner's name and number are part of it, and so is the payload, which brokers of another
- * generation may want in other bytes. The same one where nothing is different.
+ * Re-encodes a message for a new address, or returns it if nothing changed. The request contains the broker URL and
+ * producer ID, and another protocol version may require a different payload encoding.
  */
 export function readdressed(message: EncodedMessage, address: MessageAddress, codec: Codec): EncodedMessage {
   if (isFor(message, address, codec)) {
@@ -129,12 +126,12 @@ export function readdressed(message: EncodedMessage, address: MessageAddress, co
   return encodeMessage({ ...fields, payloadLength: anew.length }, anew, codec, address);
 }
 
-/** A view: it must not be changed. */
+/** Returns a view of the payload, which must not be modified. */
 export function payloadOf({ fields, address, request }: EncodedMessage): Uint8Array {
   return payloadIn(request, fields, address);
 }
 
-/** The bytes of the encoded message, which is what the broker's limit counts. */
+/** Returns the encoded size of the message. The broker's size limit applies to this value. */
 export function sizeOf({ request }: EncodedMessage): number {
   return requestSize(request);
 }

@@ -30,160 +30,170 @@ import type { Payload } from "./message.ts";
 import { defaultRoute, type Route } from "./routing.ts";
 
 /**
- * The order in which messages of one topic (or partition) are sent. Brokers give no order to concurrent calls, so what
- * must stay in order is sent one after the other:
+ * The ordering guarantee within a topic or partition. Brokers do not order concurrent calls, so ordered messages are
+ * sent one at a time.
  *
- * - `"partition"`: all of them.
- * - `"key"`: those with the same key. Messages without a key count as one key.
- * - `"none"`: none.
+ * - `"partition"`: all messages are ordered.
+ * - `"key"`: messages with the same key are ordered. Messages without a key are treated as having the same key.
+ * - `"none"`: messages are not ordered.
  */
 export type Order = "partition" | "key" | "none";
 
-/** Whether a message that may have arrived is sent again; see `ProducerOptions.resend`. */
+/** Whether to retry a message that the broker may already have accepted. See {@link ProducerOptions.resend}. */
 export type Resend = "always" | "never";
 
 /** A subscription that `createProducer` creates. */
 export interface ProducerSubscription {
-  /** The name that consumers give to `subscribe`. */
+  /** Subscription name, as consumers pass it to `subscribe`. */
   name: string;
-  /** That of its consumers. Default `"shared"`, as there. */
+  /** Subscription type. Must match the `type` that consumers pass to `subscribe`. Default `"shared"`. */
   type?: "shared" | "exclusive" | "failover" | "key-shared" | undefined;
 }
 
-/** Options of `createProducer`. Only `topic` is required. `T` is the type that `send` takes. */
+/** Options for `createProducer`. Only `topic` is required. `T` is the payload type that `send` accepts. */
 export interface ProducerOptions<T = Payload> {
   /**
-   * `/namespace/topic`, and from Danube 0.17 on also `/namespace/several.v2/parts`. A topic that does not exist is created by
-   * the broker, a namespace is not.
+   * Topic name, as `/namespace/topic`. Danube 0.17 or later also accepts names such as `/namespace/several.v2/parts`.
+   * The broker creates a missing topic, but not a missing namespace.
    */
   topic: string;
   /**
-   * The producer's name, which every message carries. The broker takes two producers with the same name on a topic for
-   * one, and remembers the name until the topic is unloaded. Default `"danube-js"`, the same in every process.
+   * Producer name, included in every message. The broker treats producers with the same name on a topic as one
+   * producer, and remembers the name until the topic is unloaded. Default `"danube-js"`, in every process.
    */
   name?: string | undefined;
   /**
-   * What `send` takes, and how it is encoded: `text("subject")`, `json<Order>("orders", { schema })`, … The client
-   * looks the subject up in the registry once, and registers it if it is missing. Every message carries its id and
-   * version. The broker refuses a subject other than the topic's. Default: bytes and strings, unchanged.
+   * The schema that defines the payload type and encoding, such as `text("subject")` or
+   * `json<Order>("orders", { schema })`. The client looks up the subject in the registry once, and by default registers
+   * it if it is missing. Every message carries the schema ID and version. The broker rejects a subject that differs
+   * from the topic's. Default: no schema; bytes and strings are sent as is.
    */
   schema?: Schema<T, unknown> | undefined;
   /**
-   * The number of partitions. Each is a topic with its own owner, `{topic}-part-0` and so on, and has its own producer,
-   * `{name}-0` and so on. `1` is one partition, not none. Another number than the topic's fails with `TOPIC_CONFLICT`.
-   * Default: the topic's; a new topic has none.
+   * Number of partitions. Each partition is a separate topic (`{topic}-part-0`, …) with its own broker and producer
+   * (`{name}-0`, …). `1` creates a partitioned topic with one partition. A mismatch with an existing topic fails with
+   * `TOPIC_CONFLICT`. Default: the existing topic's count; a new topic is not partitioned.
    */
   partitions?: number | undefined;
-  /** Adds partitions if the topic has fewer than `partitions`. Keys then move to other partitions. Default `false`. */
+  /** Adds partitions if the topic has fewer than `partitions`. This remaps keys to partitions. Default `false`. */
   grow?: boolean | undefined;
   /**
-   * Chooses the partition of each message. Default: by the key's hash (FNV-1a, as the Rust, Go and Python clients do),
-   * and without a key each partition in turn.
+   * Custom partitioner. Default: the FNV-1a hash of the key, as in the Rust, Go and Python clients, and round-robin for
+   * messages without a key.
    */
   route?: Route | undefined;
   /**
-   * What the broker does with messages. `"reliable"`: it keeps them in the topic's log, on disk within about 5 s, until
-   * every subscription has acknowledged them. `"non-reliable"`: it passes them to the consumers that are connected, if
-   * there are any. A topic keeps the dispatch that it was created with: another one fails with `DISPATCH_MISMATCH`.
-   * `reliable({ … })` is `"reliable"` with settings for brokers up to 0.4. Default: the topic's; a new topic is
-   * `"non-reliable"`.
+   * The topic's dispatch strategy:
+   *
+   * - `"reliable"`: the broker stores messages in the topic's log until every subscription has acknowledged them. They
+   *   reach the disk within about 5 seconds.
+   * - `"non-reliable"`: the broker delivers messages to connected consumers only, and does not store them.
+   * - `reliable({ … })`: `"reliable"` with retention settings for Danube 0.4 and earlier.
+   *
+   * The strategy is fixed when the topic is created, and a mismatch fails with `DISPATCH_MISMATCH`. Default: the
+   * existing topic's strategy; a new topic is `"non-reliable"`.
    */
   dispatch?: Dispatch | ReliableDispatch | undefined;
   /**
-   * Creates the topic with an intent, if it does not exist. That needs Danube 0.17, and the permission `ManageTopic`.
-   * With `false`, a topic that does not exist is `TOPIC_NOT_FOUND`, also when it is deleted later.
+   * Controls topic creation. `{ intent }` creates a missing topic with that intent, which requires Danube 0.17 or later
+   * and the `ManageTopic` permission. With `false`, the producer fails with `TOPIC_NOT_FOUND` if the topic is missing
+   * or is deleted later. Default: the broker creates a missing topic.
    */
   create?: { intent: Intent } | false | undefined;
   /**
-   * Subscriptions that are there before the first message, for consumers that are started later. Brokers keep messages for subscriptions that there are, and
-   * nothing for one that comes after them. Those that are missing are created; consumers that run are not disturbed. The topic is reliable then.
+   * Subscriptions to create before the first message, for consumers that start later. Brokers retain messages only for
+   * subscriptions that already exist. Running consumers are not affected. A non-empty list implies reliable dispatch.
    *
-   * If the topic was there before, it is up to the brokers whether the client can see what is missing: they tell it from Danube 0.17 on, and earlier ones with
-   * `admin`. Otherwise there is a warning, `SUBSCRIPTION_MISSING`. An empty array says that nothing has to wait. Not available in the publish-only
-   * entry points.
+   * On an existing topic, detecting missing subscriptions requires Danube 0.17 or later, or the `admin` option.
+   * Otherwise the client emits the `SUBSCRIPTION_MISSING` warning. Pass an empty array to declare that no subscription
+   * needs the first messages. Not available in the publish-only entry points.
    */
   subscriptions?: readonly ProducerSubscription[] | undefined;
-  /** What `connectAdmin` gives, to look for `subscriptions`. */
+  /** Admin client from `connectAdmin`, used to check which `subscriptions` already exist. */
   admin?: Admin | undefined;
   /**
-   * `"exclusive"` asks to be the topic's only producer. Brokers do not enforce it. The client does among
-   * its own producers, with `EXCLUSIVE_PRODUCER`. Default `"shared"`.
+   * Access mode. `"exclusive"` requests to be the topic's only producer. Brokers do not enforce this; the client
+   * enforces it only among its own producers, with `EXCLUSIVE_PRODUCER`. Default `"shared"`.
    */
   access?: Access | undefined;
   /**
-   * Which messages arrive in the order of the calls to `send`, also across retries. `"partition"` (default): all, with
-   * one message in flight. `"key"`: those with the same key. `"none"`: none.
+   * Which messages keep the order of the `send` calls within a partition, even across retries:
+   *
+   * - `"partition"` (default): all messages, with one message in flight at a time.
+   * - `"key"`: messages with the same key.
+   * - `"none"`: no ordering.
    */
   order?: Order | undefined;
   /**
-   * What happens if it is unknown whether the broker accepted a message: the connection broke before the answer, a
-   * proxy answered for the broker, or the attempt timed out. `"always"` (default) sends it again until it is
-   * acknowledged, so it may arrive twice (at least once). `"never"` rejects it with `outcome: "unknown"`, so it arrives
-   * once or not at all (at most once). The code is `UNAVAILABLE`, which is `retryable` although the message may then
-   * arrive twice, or another one if a retry cannot help. With both, messages that were certainly not accepted are sent
-   * again.
+   * Whether to retry a message whose outcome is unknown because the connection failed before the response, a proxy
+   * responded instead of the broker, or the attempt timed out:
+   *
+   * - `"always"` (default): retry until the message is acknowledged or times out. It may be stored twice (at least
+   *   once).
+   * - `"never"`: reject with `outcome: "unknown"` (at most once). The code is `UNAVAILABLE` if the failure is
+   *   transient; that error is `retryable`, but retrying may create a duplicate. Permanent failures keep their code.
+   *
+   * In both modes, transient failures are retried if the broker definitely did not accept the message.
    */
   resend?: Resend | undefined;
   /**
-   * Marks messages, so that `subscribe` gives each to the program once, also if it was sent again because its outcome was unknown. The attribute
-   * `x-deduplication-id` is the mark. Default `false`.
+   * Adds the `x-deduplication-id` attribute to each message, so that `subscribe` can discard duplicates caused by
+   * retries. Deduplication happens in the memory of the consuming process, not on the broker. Default `false`.
    */
   deduplicate?: boolean | undefined;
-  /** How many messages of each partition are in flight at once, if `order` allows more than one. Default 256. */
+  /** Maximum number of in-flight messages per partition, if `order` allows more than one. Default 256. */
   maxInFlight?: number | undefined;
-  /** While this many messages are not settled, `send` rejects with `QUEUE_FULL`. Default 65,536. */
+  /** Maximum number of queued and in-flight messages. Beyond it, `send` rejects with `QUEUE_FULL`. Default 65,536. */
   maxQueuedMessages?: number | undefined;
   /**
-   * The same limit in bytes of encoded messages, those in flight included. Default 67,108,864 (64 MiB). `ready()` waits
-   * for room for the largest message allowed, so less than a few times `maxMessageBytes` makes it wait more than
-   * needed.
+   * Maximum encoded size of all queued and in-flight messages, in bytes. Beyond it, `send` rejects with `QUEUE_FULL`.
+   * `ready()` waits until a message of `maxMessageBytes` fits, so use at least a few times that value to avoid
+   * unnecessary waiting. Default 67,108,864 (64 MiB).
    */
   maxQueuedBytes?: number | undefined;
-  /** Time limit of `createProducer`, in milliseconds. Default: the client's `createTimeoutMs`. */
+  /** Timeout for `createProducer`, in milliseconds. Default: the client's `createTimeoutMs`. */
   createTimeoutMs?: number | undefined;
-  /** Time limit of `send`, in milliseconds. Default: the client's `sendTimeoutMs`. */
+  /** Timeout for `send`, in milliseconds. Default: the client's `sendTimeoutMs`. */
   sendTimeoutMs?: number | undefined;
-  /** Ends `createProducer` with `CANCELED`. */
+  /** Aborts `createProducer`, which then rejects with `CANCELED`. */
   signal?: AbortSignal | undefined;
 }
 
-/** Options of `send`. */
+/** Options for `send`. */
 export interface SendOptions {
-  /** Strings that consumers get with the payload. */
+  /** String key-value pairs (headers) delivered to consumers with the payload. */
   attributes?: Readonly<Record<string, string>> | undefined;
   /**
-   * What happens to a deadline, reply address, correlation ID or task in `attributes`. Use `"drop"` to pass the attributes of a
-   * received message on to a new one, and `"keep"` to forward a request. Default: keep them, with the warning
-   * `ATTRIBUTES_FORWARDED` if they come from a received message.
+   * How to handle a deadline, reply address, correlation ID or task in `attributes`. Use `"drop"` when copying the
+   * attributes of a received message to a new one, and `"keep"` when forwarding a request. Default: keep them, and emit
+   * the `ATTRIBUTES_FORWARDED` warning if they come from a received message.
    */
   controlAttributes?: "keep" | "drop" | undefined;
-  /**
-   * The routing key. It decides the partition, and which messages the order `"key"` and KeyShared subscriptions keep
-   * together.
-   */
+  /** Routing key. Selects the partition, and groups messages for `order: "key"` and key-shared subscriptions. */
   key?: string | undefined;
-  /** Cancels the message: `send` rejects with `CANCELED`. The `outcome` tells whether the message may still arrive. */
+  /** Aborts `send`, which then rejects with `CANCELED`. The error's `outcome` shows if the message may still arrive. */
   signal?: AbortSignal | undefined;
-  /** Time limit of this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
+  /** Timeout for this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
   timeoutMs?: number | undefined;
   /**
-   * Your idempotency key, such as the ID of an outbox row: 1 to 256 characters, unique in the topic. It becomes `message.id`.
-   * A consuming process discards a message whose ID its subscription has handled among the process's last 50,000.
+   * Idempotency key, such as the ID of an outbox row: 1 to 256 characters, unique within the topic. Consumers receive
+   * it as `message.id`. A consuming process remembers at least the last 50,000 IDs it has handled, and discards a
+   * message whose ID was already handled for the same subscription.
    */
   deduplicationId?: string | undefined;
-  /** Consumers skip the message so many milliseconds after this call. */
+  /** Time to live in milliseconds, measured from this call. Consumers skip expired messages. Default: no expiry. */
   ttlMs?: number | undefined;
-  /** The piece of work that the message belongs to, for `danube.cancel`. Use a new id for each. */
+  /** ID of the task that the message belongs to, for use with `danube.cancel`. Use a unique ID for each task. */
   task?: string | undefined;
-  /** A message that was received, whose task this one belongs to. If it has none, the task is its `id`. */
+  /** A received message whose task this message inherits. If the parent has no task, its `id` is the task ID. */
   parent?: { readonly id: string; readonly attributes: Readonly<Record<string, string>> } | undefined;
 }
 
-/** {@link ProducerOptions} with nothing left open. */
+/** {@link ProducerOptions}, validated and with their defaults. */
 export interface ResolvedProducerOptions {
   topic: string;
   name: string;
-  /** Of whatever type: `send` is typed by the options it was made from. */
+  /** The payload type is erased here; `send` gets it from the original options. */
   schema: Schema<never, unknown>;
   partitions: number | undefined;
   grow: boolean;
@@ -192,7 +202,7 @@ export interface ResolvedProducerOptions {
   admin: Admin | undefined;
   route: Route;
   dispatch: Dispatch | undefined;
-  /** For brokers that want it. */
+  /** Retention settings, used by Danube 0.4 and earlier. */
   retention: ReliableDispatch | undefined;
   access: Access;
   order: Order;
@@ -231,7 +241,7 @@ export function resolveProducerOptions<T>(
     createTimeoutMs = defaults.createTimeoutMs,
     sendTimeoutMs = defaults.sendTimeoutMs,
     signal,
-    // `checkOptions` rejects missing options, with their names.
+    // `checkOptions` rejects null and undefined below.
   } = options ?? ({} as typeof options);
   const all = {
     topic,
@@ -295,14 +305,14 @@ function resolveDispatch({
     dispatch = dispatchOfIntent(create.intent, dispatch);
   }
   if (subscriptions && dispatch === "non-reliable") {
-    throw optionError("subscriptions", 'needs dispatch "reliable": brokers keep nothing for those of other topics');
+    throw optionError("subscriptions", 'requires dispatch "reliable": non-reliable topics do not store messages');
   }
   return { dispatch: subscriptions?.length ? "reliable" : dispatch, retention };
 }
 
 function checkSubscriptions(name: string, subscriptions: unknown): void {
   if (!Array.isArray(subscriptions)) {
-    throw optionError(name, `must be an array, as [{ name: "billing" }], not ${describe(subscriptions)}`);
+    throw optionError(name, `must be an array such as [{ name: "billing" }]; received ${describe(subscriptions)}`);
   }
   const names = new Set<string>();
   for (const [i, subscription] of subscriptions.entries()) {
@@ -313,7 +323,7 @@ function checkSubscriptions(name: string, subscriptions: unknown): void {
       checkOneOf(`${path}.type`, subscription.type, subscriptionTypes);
     }
     if (names.has(subscription.name)) {
-      throw optionError(name, `has ${describe(subscription.name)} twice`);
+      throw optionError(name, `contains the duplicate name ${describe(subscription.name)}`);
     }
     names.add(subscription.name);
   }
@@ -342,12 +352,12 @@ export function checkSendOptions(options: SendOptions): void {
     checkOneOf("controlAttributes", controlAttributes, ["keep", "drop"]);
   }
   if (attributes !== undefined) {
-    // What is iterable (a Map, Headers, an array) would lose its entries in silence.
+    // An iterable (Map, Headers, array) would silently lose its entries.
     if (typeof attributes !== "object" || attributes === null || Symbol.iterator in attributes) {
       throw optionError("attributes", "must be a plain object of strings");
     }
     for (const [attribute, value] of Object.entries(attributes)) {
-      checkString("attributes: a name", attribute);
+      checkString("attributes (key)", attribute);
       checkString(`attributes.${attribute}`, value);
     }
   }
@@ -369,11 +379,11 @@ export function checkSendOptions(options: SendOptions): void {
   }
 }
 
-/** Options of `close`. */
+/** Options for `close`. */
 export interface CloseOptions {
   /**
-   * After this many milliseconds, messages that are not settled are rejected with `CLOSED`. Default: each message keeps
-   * its own time limit.
+   * Maximum time to wait, in milliseconds. Sends that are still pending then reject with `CLOSED`. Default: wait until
+   * each message is settled or reaches its own timeout.
    */
   timeoutMs?: number | undefined;
 }

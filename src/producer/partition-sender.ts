@@ -25,22 +25,22 @@ export interface PartitionSenderOptions {
 }
 
 /**
- * The messages of one topic (or partition) on their way to its owner: in the order asked for, as many at once as
- * allowed, each until it is acknowledged, refused, or its time is over.
+ * Sends the messages of one topic or partition to its owner, within the ordering and concurrency limits. Retries each
+ * message until it is acknowledged, is rejected, or times out.
  */
 export interface PartitionSender extends MessageSender {
-  /** Takes a message. It is settled exactly once, later. */
+  /** Queues a message. It is settled asynchronously, exactly once. */
   add(entry: QueueEntry): void;
   readonly counts: Readonly<SenderCounts>;
 }
 
 /** The progress of a sender. */
 interface SenderCounts {
-  /** Number of messages that it has taken. */
+  /** Number of messages added. */
   added: number;
-  /** Number of those that are settled. */
+  /** Number of messages settled. */
   settled: number;
-  /** Number of those that the broker has acknowledged or rejected. */
+  /** Number of messages that the broker has acknowledged or rejected. */
   answered: number;
 }
 
@@ -52,7 +52,7 @@ export function createPartitionSender(
   const { topic, order, resend, maxInFlight, maxMessageBytes, onSendAttempt } = options;
   const { brokers, events, backoff } = cluster;
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
-  // Since when messages were given up to a producer that has acknowledged none meanwhile.
+  // When in-flight messages started timing out on this producer, with no acknowledgment since.
   let doubt: { producer: BrokerProducer; since: number } | undefined;
   const counts: SenderCounts = { added: 0, settled: 0, answered: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
@@ -68,7 +68,7 @@ export function createPartitionSender(
     entry.open = false;
     counts.settled++;
     counts.answered++;
-    // The next message first: its write is then due before the callers of this one go on.
+    // Start the next message first, so that its write is scheduled before this message's callers resume.
     window.done(entry);
     entry.settle(undefined);
     release(entry.message);
@@ -79,13 +79,13 @@ export function createPartitionSender(
     void deliver(entry, [reason]);
   }
 
-  /** As long as all goes well a message is one call, and nothing is waited for before it. */
+  /** Fast path: if the producer is known, the call starts synchronously, without the retry loop. */
   function start(entry: QueueEntry): void {
     const producer = topicProducer.current();
     if (producer && isFor(entry.message, producer.address, producer.codec)) {
       entry.producer = producer;
       const call = createCall(entry);
-      // Before it begins: on the way there are functions of the user's, who may give the message up.
+      // Assign before `begin()`, which runs user callbacks that may cancel the message.
       entry.call = call;
       call.begin();
     } else {
@@ -101,7 +101,7 @@ export function createPartitionSender(
     if (!error || error.outcome === "rejected") {
       counts.answered++;
     }
-    // What waits behind others must not be kept for them.
+    // Remove the entry now, so that it is not retained until the messages ahead of it complete.
     window.remove(entry);
     if (error?.code === "TIMEOUT" && entry.outcome === "unknown") {
       doubted(error);
@@ -111,12 +111,12 @@ export function createPartitionSender(
     if (call) {
       entry.call = undefined;
       call.cancel();
-      // Not at once: those that are given up together must not begin one after the other.
+      // Deferred, so that messages that are canceled together do not start one after another.
       nextMicrotask(() => window.done(entry));
     }
   }
 
-  /** Where messages have less time than an attempt may take, none comes to tell that its owner has gone silent. */
+  /** Detects an unresponsive owner when messages time out sooner than attempts, so that no attempt ever times out. */
   function doubted(error: DanubeError): void {
     const producer = topicProducer.current();
     if (!producer) {
@@ -130,7 +130,7 @@ export function createPartitionSender(
     }
   }
 
-  /** Sends a message until it is settled, by whatever there is to recover from. `tried`: the failure of an attempt that was made already. */
+  /** Sends a message with retries until it is settled. `tried` holds the failure of a fast-path attempt, if any. */
   async function deliver(entry: QueueEntry, tried: unknown[]): Promise<void> {
     const over = cluster.outages.trying(entry.limitMs);
     await send(entry, tried).then(
@@ -149,7 +149,7 @@ export function createPartitionSender(
       entry.producer = undefined;
       const producer = await topicProducer.get(entry.signal);
       entry.message = readdressed(entry.message, producer.address, producer.codec);
-      // The owner's name is part of the message, so a move can make it larger.
+      // The owner's URL is part of the message, so a move can make it larger.
       const size = sizeOf(entry.message);
       if (size > maxMessageBytes) {
         throw tooLarge(size, maxMessageBytes);
@@ -171,13 +171,13 @@ export function createPartitionSender(
       judge: async (reason) => {
         const { producer } = entry;
         if (!producer) {
-          // Failures on the way to the producer were judged, and recovered from, there.
+          // The failure occurred while creating the producer, which has already retried it.
           return judge("CreateProducer", reason, topic);
         }
         const verdict = judge("SendMessage", reason, topic);
         note(entry, verdict.error);
         const decided = await decide(verdict, producer, entry.signal);
-        // Of words that are new to us it is not known what they say of the message.
+        // An unrecognized broker error does not show whether the message was accepted.
         const doubtful = verdict.action === "ask" && decided.action === "locate";
         return resend === "never" && (doubtful || entry.outcome === "unknown")
           ? giveUp(decided, entry, producer)
@@ -187,7 +187,7 @@ export function createPartitionSender(
     });
   }
 
-  /** The end of this message; the next one goes by what was learnt from it. */
+  /** Fails the message without a retry, but still invalidates the owner for the next message if needed. */
   function giveUp({ error, action }: Verdict, entry: QueueEntry, producer: BrokerProducer): Verdict {
     entry.outcome = "unknown";
     if (action === "locate") {
@@ -196,7 +196,7 @@ export function createPartitionSender(
     return { error: action === "fail" ? error : asUnknown(error), action: "fail" };
   }
 
-  /** Answers "ask": words that no row knows are judged by whether the broker still knows the producer. */
+  /** Resolves the "ask" action: classifies an unrecognized error by whether the broker still knows the producer. */
   async function decide(verdict: Verdict, producer: BrokerProducer, signal: AbortSignal): Promise<Verdict> {
     if (verdict.action !== "ask") {
       return verdict;
@@ -222,7 +222,7 @@ function describeAttempt({ result, target, message }: QueueEntry): SentMessage {
   return { topic, partition, url: brokerUrlOf(target), size, attributes };
 }
 
-/** What is known about a message only ever gets less certain: one attempt of unknown outcome stays one. */
+/** Records a failure. Once an attempt has an unknown outcome, the message's outcome stays unknown. */
 function note(entry: QueueEntry, error: DanubeError): void {
   const { before } = entry;
   entry.failure = error;
@@ -230,12 +230,12 @@ function note(entry: QueueEntry, error: DanubeError): void {
 }
 
 export function tooLarge(size: number, limit: number): DanubeError {
-  const message = `the encoded message has ${size} bytes, and the limit is ${limit} (with attributes, key and names)`;
+  const message = `encoded message size ${size} exceeds the limit of ${limit} bytes (including attributes, key and names)`;
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });
 }
 
-/** What the caller is told of a message that may have been accepted and is not sent again. */
+/** The error for a message that may have been accepted and is not retried. */
 function asUnknown(error: DanubeError): DanubeError {
-  const message = `${error.message}; the message may have been accepted, and is not sent again`;
+  const message = `${error.message}; the message may have been accepted and was not retried`;
   return new DanubeError("UNAVAILABLE", message, { cause: error, outcome: "unknown" });
 }

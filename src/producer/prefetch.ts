@@ -17,7 +17,10 @@ export function prefetchOwners(
 
 export type PrefetchedShape = Promise<TopicShape | undefined>;
 
-/** Resolves to the topic's layout only if it has partitions: another client may be creating it, which would outdate any other response. */
+/**
+ * Resolves to the topic's layout only if it is partitioned. Any other result may be stale, because another client may
+ * be creating the topic.
+ */
 export function prefetchShape({ shape }: Cluster, topic: string, signal: AbortSignal): PrefetchedShape {
   return shape(topic, signal).then(
     (found) => (found.kind === "partitioned" ? found : undefined),

@@ -15,7 +15,7 @@ import { type ProducerStateStore, partitionsTrustMs, type TopicProducersState } 
 import { hashModulo } from "./routing.ts";
 import type { BrokerProducer, TopicProducerState } from "./topic-producer.ts";
 
-/** Without it everything works, if slower. */
+/** Timeout for reading the store. It is short, because a miss only costs a lookup. */
 const patienceMs = 500;
 const longestValue = 2 ** 20;
 
@@ -24,27 +24,30 @@ const longestValue = 2 ** 20;
  * functions may return a promise.
  */
 export interface CacheStore {
-  /** The value last stored under the key, if there is one. */
+  /** Returns the value stored under the key, or `null` or `undefined` if there is none. */
   get(key: string): string | null | undefined | Promise<string | null | undefined>;
   /** Stores a value. The client does not wait for the promise. */
   put(key: string, value: string): unknown;
 }
 
-/** What is needed of a client. */
+/** The parts of a client that the cache uses. */
 type Options = Pick<ClusterOptions, "seeds" | "gateway">;
 type KnownToClient = Pick<ClientState, "addressing" | "events">;
 
-/** A producer, as it is kept. */
+/** The stored form of a producer. */
 type Part = [seed: string, connectUrl: string, proxy: boolean, brokerUrl: string, producerId: string, sure: boolean];
 
 /**
- * Keeps what is known of producers without a schema in a store of your own: the topic's owner, and the producer's id
- * there. A producer that is in the store needs no lookup and no CreateProducer: its first call is its first message.
- * Messages and tokens are never stored.
+ * Creates a producer cache backed by a key-value store. For producers without a schema, it stores the topic's owner and
+ * the producer ID, so that a later client can send without TopicLookup and CreateProducer calls. Messages and tokens
+ * are never stored.
  *
- * Entries may be outdated or damaged: the first message finds out, and the entry is replaced. A store that fails raises
- * the warning `CACHE_FAILED`. One that does not answer delays `createProducer` by half a second. A program that can write to
- * the store can lead your messages to a broker of their own, as far as a broker could: keep it private.
+ * Stale or corrupt entries are replaced, at the latest when the first message is sent. If the store fails, the client
+ * emits the `CACHE_FAILED` warning. An unresponsive store delays `createProducer` by 500 ms.
+ *
+ * Keep the store private: write access allows redirecting messages to any address that a broker could advertise.
+ *
+ * @throws `TypeError` if `store` lacks a `get` or `put` method.
  *
  * @example
  * ```ts
@@ -53,22 +56,21 @@ type Part = [seed: string, connectUrl: string, proxy: boolean, brokerUrl: string
  */
 export function cacheIn(store: CacheStore): ProducerCache {
   if (typeof store?.get !== "function" || typeof store.put !== "function") {
-    throw new TypeError(`what cacheIn() is given must have the functions "get" and "put"`);
+    throw new TypeError(`the store passed to cacheIn() must have "get" and "put" methods`);
   }
   return { open: (options: Options, clientState: KnownToClient) => createStateStore(store, options, clientState) };
 }
 
-// Of producers with a schema it was decided when they were created which version their messages are marked with: that is not to be what was
-// true last month.
+// Producers with a schema are not cached: their schema version is resolved at creation, and must not be a stale one.
 function createStateStore(
   store: CacheStore,
   { seeds, gateway }: Options,
   { addressing, events }: KnownToClient,
 ): ProducerStateStore {
   const complain = (what: string, error: unknown) =>
-    events.warn("CACHE_FAILED", `the cache failed to ${what}: ${printable(errorText(error), 200)}`);
+    events.warn("CACHE_FAILED", `cache ${what}() failed: ${printable(errorText(error), 200)}`);
 
-  /** Names are short in many a cache, and whose they are is told by the value. */
+  /** Many stores limit key length, so the key has only a hash. The value holds the full identity. */
   function identityOf({ topic, name, partitions, dispatch, access }: ResolvedProducerOptions) {
     const identity = JSON.stringify([seeds, gateway, topic, name, partitions, dispatch, access]);
     return { identity, key: `danube:1:${hashModulo(identity, 2 ** 48).toString(16)}:${topic.slice(0, 200)}` };
@@ -91,7 +93,7 @@ function createStateStore(
       .catch((error) => complain("put", error));
   }
 
-  /** Writes again when all are known anew of which some were lost. */
+  /** Rewrites the entry once all lost producers have been recreated. */
   function follow(key: string, identity: string, saved: TopicProducersState): void {
     for (const state of saved.producers) {
       state.changed = () => {
@@ -102,7 +104,7 @@ function createStateStore(
     }
   }
 
-  /** Throws for what cannot be. */
+  /** Throws for a malformed entry. */
   function read(text: string, mine: string, options: ResolvedProducerOptions): TopicProducersState | undefined {
     const [identity, at, partitions, dispatch, parts] = JSON.parse(text) as [string, number, number, string, Part[]];
     const young = at <= Date.now() && Date.now() - at < partitionsTrustMs;
@@ -118,7 +120,8 @@ function createStateStore(
     if (!isRight) {
       return undefined;
     }
-    // Who wrote so may have taken a reliable topic for a non-reliable one, since 0.17 takes both producers: the next CreateProducer finds out.
+    // Danube 0.17 accepts non-reliable producers on reliable topics, so a stored "non-reliable" may be wrong. The next
+    // CreateProducer verifies it.
     const canBeSure = dispatch === "reliable";
     const producers = parts.map((part, i): TopicProducerState => {
       const { topic, name, schema } = options;
@@ -139,19 +142,19 @@ function createStateStore(
       ![seed, connectUrl, brokerUrl, id].every((word) => typeof word === "string") ||
       producerId !== BigInt.asUintN(64, producerId)
     ) {
-      throw new TypeError("no producer");
+      throw new TypeError("invalid producer in cache entry");
     }
     const owner = ownerOf(topic, { connectUrl, proxy: proxy === true, brokerUrl }, seed);
     const address = { topic, producerName, producerId, brokerUrl: owner.brokerUrl, schema: undefined };
     return { owner, producerId, address, codec, dispatchIsSure: dispatchIsSure === true };
   }
 
-  /** By the rules of a lookup's answer that comes now: throws where it leads to where it may not. */
+  /** Validates a stored address like a lookup response, and throws if the client must not connect to it. */
   function ownerOf(topic: string, told: AdvertisedAddress, seed: string): Owner {
-    // Who may have said so, and is to be believed the least.
+    // If the seed that returned the address is unknown, assume the one with the strictest redirect rules.
     const asked = directTarget(seed || (seeds.find((url) => url.startsWith("https:")) ?? (seeds[0] as string)));
     if (!seeds.includes(asked.url)) {
-      throw new TypeError("no seed");
+      throw new TypeError("unknown bootstrap broker in cache entry");
     }
     const target = addressing.shared(addressing.targetOf(told, seed === "" ? "redirect" : "connect", asked));
     return { topic, target, brokerUrl: nameIn(told, target.url), assigned: true, certain: false };
@@ -167,7 +170,7 @@ function createStateStore(
       const asked = Promise.resolve().then(() => store.get(key));
       const text = await unlessAborted(asked, limit.signal).catch((error) => {
         if (!signal.aborted) {
-          complain("get", limit.isOver() ? `nothing within ${patienceMs} ms` : error);
+          complain("get", limit.isOver() ? `timed out after ${patienceMs} ms` : error);
         }
       });
       limit.end();
@@ -181,7 +184,7 @@ function createStateStore(
         }
         return saved;
       } catch {
-        // Rubbish, or an address that may not be gone to: as if there were nothing.
+        // Treat a malformed entry or a disallowed address as a miss.
         return undefined;
       }
     },

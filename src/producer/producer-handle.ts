@@ -31,7 +31,7 @@ export interface Numbering {
   sequence: number;
 }
 
-/** What a producer is made of. In a Worker, another request can build its own producer from the same parts. */
+/** The inputs of a producer. In a Worker, another request can build its own producer from the same parts. */
 export interface ProducerParts {
   readonly options: ResolvedProducerOptions;
   readonly topicProducers: TopicProducers;
@@ -89,7 +89,7 @@ export function createProducerHandle<T>(
     return !pipeline || closed !== undefined;
   }
 
-  // Not async: a caller that awaits a send goes on before one that awaits the flush that it was the last of.
+  // Not async, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
   function send(payload: T, sendOptions: SendOptions = noOptions): Promise<MessageId> {
     try {
       return enqueue(payload, sendOptions);
@@ -109,7 +109,7 @@ export function createProducerHandle<T>(
     const topicProducer = topicProducers[partition ?? 0] as TopicProducer;
     const { address, codec } = topicProducer.latest();
     const bytes = encode(codec as Codec<T>, payload);
-    // The user's own functions may have closed the producer, or given the message up.
+    // `route` or the schema's encoder may have closed the producer or aborted the signal.
     throwIfClosedOrAborted(signal);
     const sequence = numbering.sequence + 1;
     const publishTime = Date.now();
@@ -134,7 +134,7 @@ export function createProducerHandle<T>(
     const { limit, queue, senders, progress } = ensurePipeline();
     if (!limit.enter(size)) {
       const held = `${limit.messages()} messages, ${limit.bytes()} bytes`;
-      const message = `the producer of ${topic} holds ${held}; await ready() before send()`;
+      const message = `send queue for ${topic} is full (${held}); await ready() before send()`;
       throw new DanubeError("QUEUE_FULL", message, { outcome: "not-sent" });
     }
     numbering.sequence = sequence;
@@ -149,11 +149,11 @@ export function createProducerHandle<T>(
     return settled;
   }
 
-  /** A user's route that answers rubbish is the program's mistake. */
+  /** An invalid result from `route` is a programming error, so it is a `TypeError`. */
   function partitionOf(message: RoutedMessage): number {
     const index = syncResult(route(message, partitions));
     if (!Number.isInteger(index) || index < 0 || index >= partitions) {
-      throw new TypeError(`"route" must give an integer from 0 to ${partitions - 1}, not ${String(index)}`);
+      throw new TypeError(`"route" must return an integer from 0 to ${partitions - 1}; received ${String(index)}`);
     }
     return index;
   }
@@ -163,7 +163,7 @@ export function createProducerHandle<T>(
       throw withOutcome(closedError(`the producer of ${topic}`), "not-sent");
     }
     if (signal?.aborted) {
-      throw new DanubeError("CANCELED", "the message was given up", { cause: signal.reason, outcome: "not-sent" });
+      throw new DanubeError("CANCELED", "send() was aborted", { cause: signal.reason, outcome: "not-sent" });
     }
   }
 
@@ -177,10 +177,10 @@ export function createProducerHandle<T>(
   }
 
   function beginClose(): Closing {
-    // Not ensurePipeline(): the sweeper would hold a producer that has sent nothing, and is closed.
+    // Not ensurePipeline(), which would make the sweeper retain a closed producer that never sent anything.
     const { limit, queue, progress } = pipeline ?? createSendPipeline(context, options, topicProducers);
     const begun = closeSendQueue(topic, queue);
-    // Senders that wait for room find the producer closed.
+    // Release `ready()` waiters; their next `send` rejects with CLOSED.
     limit.releaseAll();
     void begun.done.then(() => {
       for (const topicProducer of topicProducers) {

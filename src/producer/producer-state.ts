@@ -3,30 +3,30 @@ import type { ClusterOptions } from "../cluster/options.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducerState } from "./topic-producer.ts";
 
-/** The producers of a topic: with them, nothing has to be asked before the first message. */
+/** The state of a topic's producers. It is enough to send the first message without any other call. */
 export interface TopicProducersState {
   /** 0 for a plain topic. */
   readonly partitions: number;
   readonly producers: readonly TopicProducerState[];
 }
 
-/** Partitions may be added by others, and who does not say how many there are wants all of them. */
+/** How long a stored partition count is trusted if `partitions` is unset. Other clients may add partitions. */
 export const partitionsTrustMs = 60_000;
 
-/** What is known of producers from before. It may be old: what is wrong in it, messages find out, as they do of any producer. */
+/** Stores producer state between clients. Stale state is detected when sending, as for any other producer. */
 export interface ProducerStateStore {
-  /** The producers that such options have led to, if that is known. Never rejects, but with the reason of `signal`. */
+  /** Returns the state stored for these options, if any. Rejects only with the reason of `signal`. */
   load(
     options: ResolvedProducerOptions,
     signal: AbortSignal,
   ): Promise<TopicProducersState | undefined> | TopicProducersState | undefined;
-  /** They have led to these. */
+  /** Stores the state of the producers created with these options. */
   save(options: ResolvedProducerOptions, saved: TopicProducersState): void;
 }
 
-/** The result of `cacheIn`, for `ConnectOptions.cache`. */
+/** A producer cache created by `cacheIn`. Pass it as `ConnectOptions.cache`. */
 export interface ProducerCache {
-  /** Internal. */
+  /** For internal use by the client. Do not call it. */
   open(options: never, knowledge: never): unknown;
 }
 

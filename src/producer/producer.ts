@@ -4,70 +4,100 @@ import type { MessageId, Payload } from "./message.ts";
 import type { CloseOptions, ProducerOptions, SendOptions } from "./options.ts";
 import type { WritableOptions } from "./writable.ts";
 
-/** A producer of values of type `T`. Its functions do not use `this`, so you can destructure it. */
+/** Publishes values of type `T` to a topic. Its methods do not use `this`, so they can be destructured. */
 export interface Producer<T = Payload> {
   /**
-   * Publishes a message (SendMessage), and resolves with its id when the broker has accepted it. A reliable topic then
-   * has it in its log, and on disk within about 5 s. A non-reliable topic has passed it to the consumers that are
-   * connected, if there are any. The producer's schema encodes the payload during the call.
+   * Publishes a message, and resolves with its ID when the broker has accepted it. At that point, a reliable topic has
+   * the message in its log, and writes it to disk within about 5 seconds. A non-reliable topic has passed it to the
+   * connected consumers, if any. The payload is encoded synchronously, during the call.
    *
-   * While the broker is away, the message waits, and is sent again to the topic's new owner. If the outcome of an
-   * attempt is unknown, it may arrive twice. Rejects with a {@link DanubeError} whose `outcome` tells whether the
-   * message may have arrived: `TIMEOUT` after `timeoutMs`, `QUEUE_FULL` and `MESSAGE_TOO_LARGE` at once,
-   * `SCHEMA_REJECTED` at once if the schema checks values, `CANCELED`, `CLOSED`, or the broker's reason. Wrong
-   * arguments are a `TypeError`.
+   * While the broker is unavailable, the message stays queued and is retried on the topic's new owner. Retrying an
+   * attempt with an unknown outcome may create a duplicate; see {@link ProducerOptions.resend}.
+   *
+   * Rejects with a `TypeError` for invalid arguments, or with a {@link DanubeError} whose `outcome` shows whether the
+   * message may have arrived:
+   *
+   * - `TIMEOUT` after `timeoutMs`.
+   * - `QUEUE_FULL` or `MESSAGE_TOO_LARGE`, immediately if a client limit is exceeded.
+   * - `SCHEMA_REJECTED`, immediately if the schema validates payloads.
+   * - `CANCELED`, `CLOSED`, or an error from the broker.
+   *
+   * @example
+   * ```ts
+   * const id = await producer.send("hello", { key: "user-17", attributes: { source: "web" } });
+   * ```
    */
   readonly send: (payload: T, options?: SendOptions) => Promise<MessageId>;
   /**
-   * Resolves when the queue has room and, at the present rate, the next message would leave it within a quarter of
-   * `sendTimeoutMs`. Await it before each `send` to publish as fast as the broker accepts messages.
+   * Applies backpressure. Resolves when the queue has capacity and, at the current rate, the next message would be sent
+   * within a quarter of `sendTimeoutMs`. Await it before each `send` to publish as fast as the broker allows.
+   *
+   * @example
+   * ```ts
+   * for (const line of lines) {
+   *   await producer.ready();
+   *   producer.send(line).catch(console.error);
+   * }
+   * await producer.flush();
+   * ```
    */
   ready(): Promise<void>;
   /**
-   * A stream that publishes what is written to it, with backpressure: `readable.pipeTo(writable())`. Closing it flushes
-   * the queue and leaves the producer open. The first failed send errors it.
+   * Returns a stream that publishes each written value, with backpressure. Closing the stream flushes the queue and
+   * leaves the producer open. The first failed send errors the stream.
+   *
+   * @example
+   * ```ts
+   * await ReadableStream.from(["a", "b"]).pipeTo(producer.writable<string>());
+   * ```
    */
   writable<V extends T = T>(options?: WritableOptions<V>): WritableStream<V>;
-  /** Resolves when everything sent before this call is settled. Never rejects. */
+  /** Resolves when every message sent before this call has been acknowledged or has failed. Never rejects. */
   flush(): Promise<void>;
   /**
-   * Accepts no more messages, and waits until the queued ones are settled. After `timeoutMs` milliseconds it rejects
-   * the rest with `CLOSED`; by default each message keeps its own time limit. The broker is not told, and keeps the
-   * producer's name. You can call it again. It rejects only with a `TypeError`, for wrong options.
+   * Stops accepting messages, and waits until the queued ones are settled. If `timeoutMs` is set, sends that are still
+   * pending after that time reject with `CLOSED`. The broker is not notified, and keeps the producer's name.
+   *
+   * Idempotent. Rejects only with a `TypeError`, for invalid options.
+   *
+   * @example
+   * ```ts
+   * await producer.close({ timeoutMs: 5_000 });
+   * ```
    */
   close(options?: CloseOptions): Promise<void>;
-  /** The topic, as it was given. */
+  /** Topic name, as passed to `createProducer`. */
   readonly topic: string;
-  /** The producer's name, given or by default. */
+  /** Producer name. */
   readonly name: string;
-  /** The number of partitions, or 0 if the topic has none. */
+  /** Number of partitions, or 0 if the topic is not partitioned. */
   readonly partitions: number;
-  /** The topic's dispatch: the one asked for, or the one that the topic has. */
+  /** The topic's dispatch strategy, as requested or as detected from the existing topic. */
   readonly dispatch: Dispatch;
-  /** `close()`, for `await using`. */
+  /** Calls `close()` at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A producer, in `status()`. */
+/** A snapshot of a producer's state, as listed in `status().producers`. */
 export interface ProducerStatus {
-  /** The topic. */
+  /** Topic name. */
   topic: string;
-  /** The producer's name. */
+  /** Producer name. */
   name: string;
-  /** Messages that are not settled. */
+  /** Number of queued and in-flight messages. */
   queuedMessages: number;
-  /** The same in bytes of encoded messages. */
+  /** Encoded size of the queued and in-flight messages, in bytes. */
   queuedBytes: number;
-  /** Messages that the broker has accepted. */
+  /** Number of messages acknowledged by the broker. */
   acknowledged: bigint;
-  /** Messages that were queued and then rejected. */
+  /** Number of messages that failed after being queued. */
   failed: bigint;
-  /** The topic or the partitions that have no known owner. The client looks for it while messages wait. */
+  /** The topic or partitions that have no known owner. The client looks up the owner while messages are queued. */
   recovering: {
     topic: string;
-    /** Milliseconds since 1970. */
+    /** When the owner was lost, as Unix time in milliseconds. */
     since: number;
-    /** The latest failure. */
+    /** The most recent failure. */
     error: DanubeError;
   }[];
 }

@@ -23,7 +23,7 @@ import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProduce
 export interface Producers {
   /** Implements `createProducer`. The `subscriptions` option requires `hooks`. */
   create<T>(options: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>>;
-  /** Continues a producer of another request of a Worker. Does no I/O. */
+  /** Resumes a producer that another request of a Worker created. Does no I/O. */
   resume<T>(parts: ProducerParts): ProducerHandle<T>;
   /** Creates a topic if it is missing. */
   createTopic(options: ProducerOptions): Promise<void>;

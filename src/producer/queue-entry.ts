@@ -11,61 +11,64 @@ import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-
 import { type EncodedMessage, sizeOf } from "./message.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
-/** Told once how an attempt to send a message ended. */
+/** Notified once with the result of a send attempt. */
 export interface AttemptListener {
   acknowledged(entry: QueueEntry): void;
   failed(entry: QueueEntry, reason: unknown): void;
 }
 
-/** The sender of a partition, as its messages see it. */
+/** The interface through which an entry uses its partition's sender. */
 export interface MessageSender extends AttemptListener {
-  /** Of one attempt. The message's own deadline says nothing about the broker, and this time-out does. */
+  /** Timeout of one attempt. Unlike the message's deadline, its expiry indicates an unresponsive broker. */
   readonly timeoutMs: number;
-  /** Settles a message that is still under way with an error. */
+  /** Fails a pending message. */
   drop(entry: QueueEntry, error: DanubeError): void;
-  /** The latest failure on the way to the owner, while there is none. */
+  /** The latest failure to reach the owner, while disconnected. */
   trouble(): DanubeError | undefined;
 }
 
-/** Told what becomes of the entries that it keeps. */
+/** Notified when entries are settled or expire. */
 export interface SettlementListener {
   /** Called once for each entry. */
   settled(entry: QueueEntry, error: DanubeError | undefined): void;
-  /** Its time is over. */
+  /** Called when the entry's deadline has passed. */
   expired(entry: QueueEntry): void;
 }
 
-/** A message between `send` and its settlement, and the request of each attempt. A class, because there is one for every message: its methods are made once. */
+/**
+ * A message between `send` and its settlement. It also serves as the request object of each attempt. It is a class so
+ * that no closures are allocated per message.
+ */
 export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequest<unknown> {
   readonly sender: MessageSender;
   readonly listener: SettlementListener;
-  /** How long it may take in all. */
+  /** Total timeout, including queueing and retries. */
   readonly limitMs: number;
   readonly deadline: number;
-  /** Bytes of the encoded message, as counted against the queue. */
+  /** Encoded size in bytes, as counted against the queue limit. */
   readonly size: number;
-  /** As it was encoded last. */
+  /** The most recent encoding of the message. */
   message: EncodedMessage;
-  /** Until it is settled. */
+  /** `true` until the entry is settled. */
   open = true;
-  /** What would be known about the message if it were given up now. */
+  /** The outcome to report if the message failed now. */
   outcome: SendOutcome = "not-sent";
-  /** Of the latest attempt: the producer that it went to, the outcome before it, and its listener where that is not the sender. */
+  /** State of the latest attempt: its producer, the outcome before it, and its listener if that is not the sender. */
   producer: BrokerProducer | undefined;
   before: SendOutcome = "not-sent";
   told: AttemptListener | undefined;
   /** The latest failure. */
   failure: DanubeError | undefined;
-  /** The call under way, where nothing else is done for the message. */
+  /** The in-flight call, on the fast path only. */
   call: Cancelable | undefined;
-  /** The promise that `send` gave for it, and what that resolves with. */
+  /** The resolvers and the result of the promise that `send` returned. */
   resolve: ((result: never) => void) | undefined;
   reject: ((error: DanubeError) => void) | undefined;
   result: unknown;
   waitsIn: InFlightItem["waitsIn"];
   older: QueueEntry | undefined;
   newer: QueueEntry | undefined;
-  /** The user's. */
+  /** Removes the listener from the caller's signal. */
   readonly #stopListening: (() => void) | undefined;
   #ended: AbortController | undefined;
 
@@ -86,7 +89,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
       signal &&
       onAbort(signal, () => {
         const { outcome } = this;
-        this.drop(new DanubeError("CANCELED", "the message was given up", { cause: signal.reason, outcome }));
+        this.drop(new DanubeError("CANCELED", "send() was aborted", { cause: signal.reason, outcome }));
       });
   }
 
@@ -94,7 +97,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     return this.message.fields.key;
   }
 
-  /** Ends what is being done for the message when it is given up. Few ever need it. */
+  /** Aborts when the message fails. Created lazily, because only the retry path needs it. */
   get signal(): AbortSignal {
     if (!this.#ended) {
       this.#ended = new AbortController();
@@ -126,7 +129,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   onAnswer(_answer: unknown, lease: Lease): void {
     (this.told ?? this.sender).acknowledged(this);
-    // After it: the connection that is let go now may be a user's own transport.
+    // Last, because releasing the connection may run the code of a custom transport.
     lease.done();
   }
 
@@ -138,10 +141,10 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     this.sender.drop(this, error);
   }
 
-  /** The sender's last word. */
+  /** Called by the sender with the final result. */
   settle(error: DanubeError | undefined): void {
     this.open = false;
-    // First: a caller that awaits a send goes on before one that awaits the flush that it was the last of.
+    // First, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
     if (error) {
       this.reject?.(error);
     } else {

@@ -2,32 +2,32 @@ import { nextMicrotask } from "../lib/next-microtask.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import type { SendRate } from "./send-rate.ts";
 
-/** What a producer's queue may hold. */
+/** The limits of a producer's queue. */
 export interface QueueLimitOptions {
   maxMessages: number;
   maxBytes: number;
-  /** The largest message: a sender that was told that there is room has room for one of these. */
+  /** The maximum message size. Each resolved `ready()` reserves this many bytes. */
   maxMessageBytes: number;
-  /** Whether one more than so many messages would not be sent in its time. */
+  /** Whether a message queued behind this many others would wait too long. */
   late(messages: number): boolean;
   rate: Pick<SendRate, "begin" | "step">;
 }
 
-/** Counts what is queued, and lets senders wait for room. */
+/** Tracks the queue size, and lets callers wait for capacity. */
 export interface QueueLimit {
-  /** Takes a message into account, or returns `false` when there is no room for it. */
+  /** Counts a new message, or returns `false` if the queue is full. */
   enter(size: number): boolean;
-  /** A message is through, or was given up, which says nothing about the pace. */
+  /** Removes a message. `through` is `false` for a failed message, which does not count toward the send rate. */
   leave(size: number, through?: boolean): void;
-  /** Resolves when there is room for a message, and time. */
+  /** Resolves when a new message would fit and would be sent in time. */
   ready(): Promise<void>;
-  /** Lets all senders go that wait: there is nothing to wait for any more. */
+  /** Resolves all pending `ready()` calls. */
   releaseAll(): void;
   messages(): number;
   bytes(): number;
 }
 
-/** A sender that has not come after so many milliseconds will not. A timer for each turn of the event loop would be felt where a broker is slow. */
+/** Unused reservations expire after this time. A timer per event loop turn would be costly with a slow broker. */
 const forgetMs = 10;
 
 export function createQueueLimit({
@@ -39,14 +39,14 @@ export function createQueueLimit({
 }: QueueLimitOptions): QueueLimit {
   let messages = 0;
   let bytes = 0;
-  // Told that there is room, and yet to come: many may ask at once for the one place that is left.
+  // Reservations: resolved `ready()` calls not yet followed by `send`. Many callers may compete for the last slot.
   let promised = 0;
   let forgetting: ReturnType<typeof setTimeout> | undefined;
   let waiting: (() => void)[] = [];
 
   function hasRoom(): boolean {
     const count = messages + promised;
-    // One message is always let in, so that a limit below the size of a message does not stop everything.
+    // An empty queue always accepts a message, so that a limit below the message size does not block forever.
     return count === 0 || (count < maxMessages && bytes + (promised + 1) * maxMessageBytes <= maxBytes && !late(count));
   }
 
@@ -63,7 +63,7 @@ export function createQueueLimit({
   function admit(): void {
     while (waiting.length > 0 && hasRoom()) {
       waiting.shift()?.();
-      // Most senders have come by then. A timer that is due so soon makes each sleep of the process dearer.
+      // Most callers have sent by then, which avoids a short timer that makes every event loop sleep more expensive.
       if (promised++ === 0) {
         nextMicrotask(forgetLater);
       }

@@ -1,28 +1,28 @@
 import { utf8 } from "../lib/utf8.ts";
 
-/** What `route` knows of a message. */
+/** The message fields that are passed to a {@link Route}. */
 export interface RoutedMessage {
   /** The routing key, if the message has one. */
   key: string | undefined;
-  /** The attributes. */
+  /** The message attributes. */
   attributes: Readonly<Record<string, string>>;
 }
 
-/** Chooses the partition of a message: an index from 0 to `partitions - 1`. */
+/** A partitioner. Returns the partition index for a message, from 0 to `partitions - 1`. */
 export type Route = (message: RoutedMessage, partitions: number) => number;
 
 /**
- * As the Rust, Go and Python clients do: with a key by its hash, so that clients of every language agree; without one
- * each partition in turn.
+ * Routes by key hash, like the Rust, Go and Python clients, so that all of them map a key to the same partition.
+ * Messages without a key are distributed round-robin.
  */
 export function defaultRoute(): Route {
   let turn = 0;
   return ({ key }, partitions) => (key === undefined ? turn++ % partitions : hashModulo(key, partitions));
 }
 
-/** FNV-1a, 64 bits, of the key's UTF-8 bytes, modulo `n`. */
+/** Returns the 64-bit FNV-1a hash of the key's UTF-8 bytes, modulo `n`. */
 export function hashModulo(key: string, n: number): number {
-  // In two halves, since a product of 64 bits is more than a number holds. The prime is 2^40 + 0x1b3.
+  // Uses two 32-bit halves, because a 64-bit product does not fit in a number. The FNV prime is 2^40 + 0x1b3.
   let high = 0xcbf29ce4;
   let low = 0x84222325;
   for (const byte of utf8.encode(key)) {

@@ -10,23 +10,23 @@ import { createSendQueue, type SendQueue } from "./send-queue.ts";
 import { createSendRate } from "./send-rate.ts";
 import type { TopicProducer } from "./topic-producer.ts";
 
-/** What the producers of one client need to send. */
+/** The send dependencies shared by all producers of a client. */
 export interface SendContext extends ClientContext {
   /** One timer for the messages of all producers. */
   readonly deadlines: Deadlines<QueueEntry>;
   readonly onSendAttempt: SendAttemptHook | undefined;
 }
 
-/** What a producer needs to send: made with its first message, since many producers never have one. */
+/** A producer's queue and senders. Created on first use, because many producers never send. */
 export interface SendPipeline {
   readonly limit: QueueLimit;
   readonly queue: SendQueue;
-  /** By partition. */
+  /** Indexed by partition. */
   readonly senders: readonly PartitionSender[];
   readonly progress: SendProgress;
 }
 
-/** The share of its time that a message may wait before `ready()` holds back the next ones. */
+/** The fraction of `sendTimeoutMs` that a message may wait before `ready()` applies backpressure. */
 const lateShare = 0.25;
 
 export function createSendPipeline(
@@ -35,7 +35,7 @@ export function createSendPipeline(
   topicProducers: readonly TopicProducer[],
 ): SendPipeline {
   const { topic, order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
-  // A broker may be too slow for what the queue could hold: its messages would be over before their turn came.
+  // With a slow broker, messages in a full queue would time out before they are sent.
   const horizonMs = options.sendTimeoutMs * lateShare;
   const rate = createSendRate(horizonMs);
   const late = (messages: number) => !rate.allows(messages) || queue.oldestAgeMs() > horizonMs;

@@ -9,23 +9,23 @@ import type { ResolvedProducerOptions } from "./options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
 import type { SendQueue } from "./send-queue.ts";
 
-/** A partition stays stalled for this long after its last message has timed out. Only new messages could prove more. */
+/** How long a partition stays stalled after its last message timed out. Without new messages, its state is unknown. */
 const forgetAfterMs = 10_000;
 /** A queue is growing if it has grown over this time, and its oldest message has waited for `longWaitMs`. */
 const growthMs = 15_000;
 const longWaitMs = 2_000;
-/** Less growth than this factor is the noise of an application that limits its own concurrency. */
+/** Growth below this factor is noise from an application that limits its own concurrency. */
 const minGrowth = 1.2;
 
-/** What the samples have shown of one partition. Times count samples, so that a suspended process does not look stalled. */
+/** The sampled state of one partition. Durations count samples, so that a suspended process does not look stalled. */
 interface PartitionProgress {
   readonly name: string;
   readonly sender: PartitionSender;
   added: number;
   answered: number;
-  /** For how long it has had messages, and no response. */
+  /** How long the partition has had pending messages without a response. */
   unansweredMs: number;
-  /** For how long it has had no message. */
+  /** How long the partition has had no messages. */
   idleMs: number;
 }
 
@@ -37,7 +37,7 @@ export class SendProgress implements ProgressSource {
   readonly #partitions: PartitionProgress[];
   #isWatched = false;
   #isPaced = false;
-  /** The lengths of the queue in the last samples, while it was acknowledged and not paced. */
+  /** Queue lengths in the latest samples, while the broker responded and the application did not call `ready()`. */
   #lengths: number[] = [];
   #isGrowing = false;
 
@@ -71,7 +71,7 @@ export class SendProgress implements ProgressSource {
 
   sample(): boolean {
     this.#partitions.forEach(samplePartition);
-    // A queue that grows behind a silent partition is not a matter of throughput.
+    // Growth caused by an unresponsive partition is not a throughput problem.
     const isAnswered = this.#partitions.every(({ unansweredMs }) => unansweredMs < longWaitMs);
     const length = this.#length();
     this.#sampleGrowth(length, isAnswered);
@@ -103,7 +103,7 @@ export class SendProgress implements ProgressSource {
     } else {
       this.#lengths = [...this.#lengths.slice(-growthMs / sampleMs), length];
     }
-    // The peaks of both halves, so that bursts which drain do not count.
+    // Compare the peaks of both halves, so that bursts that drain do not count.
     const half = Math.ceil(this.#lengths.length / 2);
     const hasGrown =
       this.#lengths.length > growthMs / sampleMs &&
@@ -117,11 +117,11 @@ export class SendProgress implements ProgressSource {
     const { topic, order } = this.#options;
     const waitSeconds = Math.round(this.#queue.oldestAgeMs() / 1_000);
     const fixes = {
-      partition: 'order: "partition", the default, allows one message per round trip: set order: "key" or "none"',
-      key: 'order: "key" allows one message per key and round trip: use more keys, or raise "maxInFlight"',
-      none: 'raise "maxInFlight", or add partitions',
+      partition: 'order: "partition" (the default) allows one message per round trip; set order: "key" or "none"',
+      key: 'order: "key" allows one message per key per round trip; use more keys, raise "maxInFlight"',
+      none: 'raise "maxInFlight", add partitions',
     };
-    return `the send queue of ${topic} keeps growing (${this.#length()} messages, the oldest ${waitSeconds} s old); ${fixes[order]}, or await ready() before send()`;
+    return `send queue for ${topic} keeps growing (${this.#length()} messages, oldest ${waitSeconds} s); ${fixes[order]}, or await ready() before send()`;
   }
 }
 
@@ -142,6 +142,6 @@ function describeStalled(stalled: readonly PartitionProgress[]): string {
   const seconds = Math.max(...stalled.map(({ unansweredMs }) => unansweredMs)) / 1_000;
   const trouble = stalled.map(({ sender }) => sender.trouble()).find(Boolean);
   const fix =
-    'check its broker. If that is up, a subscription may block the topic, as on Danube 0.15 and earlier after a failover: pass "admin" to subscribe(), or delete the subscription';
-  return `no message to ${names} was acknowledged for ${seconds} s (${trouble?.message ?? "the broker does not respond"}); ${fix}`;
+    'check the broker. If it is up, a subscription may be blocking the topic, as happens after a failover on Danube 0.15 and earlier; pass "admin" to subscribe(), or delete the subscription';
+  return `no message to ${names} was acknowledged for ${seconds} s (${trouble?.message ?? "no response from the broker"}); ${fix}`;
 }

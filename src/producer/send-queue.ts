@@ -8,9 +8,9 @@ import type { PartitionSender } from "./partition-sender.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
 
-/** The messages of a producer that are not settled: each is settled once, in its time. */
+/** The pending messages of a producer. Each is settled exactly once, by its deadline. */
 export interface SendQueue {
-  /** Resolves with `result` when the message is acknowledged, and rejects with what became of it otherwise. */
+  /** Resolves with `result` when the message is acknowledged, and rejects if it fails. */
   add<T>(
     message: EncodedMessage,
     timeoutMs: number,
@@ -18,17 +18,17 @@ export interface SendQueue {
     sender: PartitionSender,
     result: T,
   ): Promise<T>;
-  /** Resolves when everything posted before is settled. */
+  /** Resolves when all previously added messages are settled. */
   flush(): Promise<void>;
-  /** Settles everything that is left with what `error` makes of it. */
+  /** Fails each pending message with the result of `error`. */
   giveUp(error: (entry: QueueEntry) => DanubeError): void;
-  /** For how long the oldest message has been here, in milliseconds; 0 when there is none. */
+  /** Age of the oldest message in milliseconds, or 0 if the queue is empty. */
   oldestAgeMs(): number;
   acknowledged(): number;
   failed(): number;
 }
 
-/** `tally`: of the client. */
+/** `tally` holds the client-wide counters. */
 export function createSendQueue(
   topic: string,
   limit: QueueLimit,
@@ -43,8 +43,8 @@ export function createSendQueue(
 
   function timedOut({ sender, failure, outcome, limitMs }: QueueEntry): DanubeError {
     const cause = sender.trouble() ?? failure;
-    const waiting = outcome === "unknown" ? "the broker has not answered" : "others are before it";
-    const message = `not acknowledged within ${limitMs} ms by ${topic}: ${cause?.message ?? waiting}`;
+    const waiting = outcome === "unknown" ? "no response from the broker" : "queued behind earlier messages";
+    const message = `message to ${topic} was not acknowledged within ${limitMs} ms: ${cause?.message ?? waiting}`;
     return new DanubeError("TIMEOUT", message, { cause, outcome });
   }
 
@@ -103,10 +103,10 @@ export function createSendQueue(
   };
 }
 
-/** A close that is under way: ends when the queue is empty, or is made to. */
+/** A close in progress. It completes when the queue is empty. */
 export interface Closing {
   done: Promise<void>;
-  /** Gives up what is left after so many milliseconds; the earliest of several counts. */
+  /** Fails the remaining messages after `timeoutMs`. If called several times, the earliest deadline applies. */
   giveUpAfter(timeoutMs: number): void;
 }
 

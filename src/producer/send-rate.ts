@@ -1,30 +1,30 @@
 import { now as clock } from "../lib/time.ts";
 
 /**
- * How fast messages get through while others wait, and so how many of them may wait and still be sent in their time. What a message takes
- * that is alone says nothing of that.
+ * Estimates throughput while there is a backlog, and from that how many messages can be queued and still be sent in
+ * time. The latency of a single message does not indicate throughput.
  */
 export interface SendRate {
-  /** There are messages that wait again. */
+  /** Called when a backlog starts. */
   begin(): void;
-  /** A message is through, and others are left. */
+  /** Called when a message is acknowledged while others are pending. */
   step(): void;
-  /** Whether one more than so many would come to its turn within the horizon. */
+  /** Whether a message queued behind this many others would be sent within the horizon. */
   allows(messages: number): boolean;
 }
 
-/** So many may wait before anything is known: enough to find out, and to keep every order busy until then. */
+/** The minimum backlog allowed: enough to measure the rate, and to keep every ordering mode busy meanwhile. */
 const atLeast = 64;
-/** What one step counts for, beside those before it. */
+/** Weight of one step in the moving average. */
 const weight = 0.05;
-/** A broker that is away is not a slow one. */
+/** Caps a step, so that an outage is not mistaken for a slow broker. */
 const longestMs = 1_000;
-/** Steps that take less than this are timed so many at once: to ask for the time takes longer than the rest of one. */
+/** Steps faster than this are timed in batches of `atOnce`, because reading the clock would dominate their cost. */
 const shortMs = 0.1;
 const atOnce = 8;
 
 export function createSendRate(horizonMs: number, now: () => number = clock): SendRate {
-  // Of a step. Until one was made, none is known to get through.
+  // Average duration of a step. Infinite until the first measurement.
   let averageMs = Number.POSITIVE_INFINITY;
   let since = 0;
   let steps = 0;

@@ -26,7 +26,7 @@ export interface SetupContext extends ClientContext {
   readonly cache: ProducerStateStore | undefined;
 }
 
-/** The calls to brokers that `createProducer` makes: the topic, the producers on its owners, and the subscriptions. */
+/** Makes the broker calls of `createProducer`: creates the topic, the producers on its owners, and subscriptions. */
 export function setUpProducer(
   context: SetupContext,
   options: ResolvedProducerOptions,
@@ -118,7 +118,7 @@ function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHoo
 /** The usual advice, to omit `dispatch`, does not help here. */
 function explainMismatch(error: unknown, topic: string): unknown {
   if (isDanubeError(error) && error.code === "DISPATCH_MISMATCH") {
-    const message = `${topic} is non-reliable, and keeps no messages for "subscriptions"`;
+    const message = `"subscriptions" requires a reliable topic, but ${topic} is non-reliable`;
     return new DanubeError(error.code, message, { cause: error });
   }
   return error;

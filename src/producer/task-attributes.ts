@@ -2,7 +2,7 @@ import { checkInteger, checkNonEmptyString, describe } from "../lib/check.ts";
 import { attribute } from "../wire/attributes.ts";
 import type { SendOptions } from "./options.ts";
 
-/** A task as brokers know it. They would take a plain number for an offset, and cancel that message. */
+/** Returns the task ID to send. Numeric IDs get a prefix, because brokers would cancel the message at that offset. */
 export function taskId(task: unknown): string {
   checkNonEmptyString("task", task);
   return /^\s*\+?\d+\s*$/.test(task) ? `task:${task}` : task;
@@ -23,7 +23,7 @@ export function withTaskAttributes(
   }
   if (parent !== undefined) {
     if (typeof parent?.id !== "string" || !parent.attributes) {
-      throw new TypeError(`"parent" must be a message that was received, not ${describe(parent)}`);
+      throw new TypeError(`"parent" must be a message from a subscription; received ${describe(parent)}`);
     }
     attributes[attribute.parent] = taskId(parent.id);
     attributes[attribute.root] = parent.attributes[attribute.root] ?? taskId(parent.id);

@@ -24,68 +24,68 @@ import { currentShape, type PrefetchedShape } from "./prefetch.ts";
 export interface BrokerProducer {
   readonly owner: Owner;
   readonly producerId: bigint;
-  /** What goes into a message that is sent to it. */
+  /** The destination fields of each message. */
   readonly address: MessageAddress;
-  /** What makes the bytes that its topic's consumers read. */
+  /** Encodes payloads in the format that the topic's consumers expect. */
   readonly codec: Codec;
-  /** Whether the topic has the dispatch that was asked for, as far as its brokers tell. */
+  /** Whether the broker confirmed the topic's dispatch strategy. */
   readonly dispatchIsSure: boolean;
 }
 
-/** What is known of a producer on its owner, and no more than that: all requests of a Worker share it. */
+/** The state of a producer on its owner. Plain data, because all requests of a Worker share it. */
 export interface TopicProducerState {
-  /** The producer there is, as far as is known. */
+  /** The producer that is believed to exist on the owner. */
   current: BrokerProducer | undefined;
-  /** The producer there is, or was last. */
+  /** The current or most recent producer. */
   last: BrokerProducer | undefined;
   dispatch: Dispatch;
-  /** Called when another producer has taken its place. */
+  /** Called when the producer has been recreated. */
   changed?: (() => void) | undefined;
 }
 
 export interface TopicProducerOptions {
   topic: string;
   name: string;
-  /** `undefined`: the topic's own, whatever it is. */
+  /** `undefined` adopts the topic's dispatch strategy. */
   dispatch: Dispatch | undefined;
-  /** What a topic that does not exist gets where `dispatch` is left open. Default `"non-reliable"`. */
+  /** The strategy for a new topic if `dispatch` is unset. Default `"non-reliable"`. */
   likely?: Dispatch | undefined;
   access: Access;
-  /** For brokers that want it. */
+  /** Retention settings, used by Danube 0.4 and earlier. */
   retention: ReliableDispatch | undefined;
-  /** Not a partition: there may be partitions of its name. */
+  /** Whether this is a whole topic rather than a partition. A partitioned topic with the same name may exist. */
   plain: boolean;
   /** Only for a plain topic. */
   shape?: PrefetchedShape | undefined;
   mustExist?: boolean;
-  /** What is known already. */
+  /** Existing state to resume from. */
   state?: TopicProducerState | undefined;
 }
 
 /**
- * The producer of one topic (or partition) on its owner: created when first needed, created again after it was lost,
- * once for however many messages wait for it.
+ * Manages the producer of one topic or partition on its owner. The producer is created on first use and recreated when
+ * it is lost. Concurrent callers share one attempt.
  */
 export interface TopicProducer {
-  /** The producer on the owner, if there is one as far as is known. */
+  /** Returns the producer on the owner, if one is believed to exist. */
   current(): BrokerProducer | undefined;
-  /** The same, made if it has to be. Recovers until it is there, its failure is final, or `signal` ends the wait. */
+  /** Returns the producer, creating it if needed. Retries until it succeeds, fails permanently, or `signal` aborts. */
   get(signal: AbortSignal): Promise<BrokerProducer>;
-  /** `producer` turned out to be gone, or its owner to be another. */
+  /** Invalidates `producer`, because it no longer exists or the topic has moved. */
   lost(producer: BrokerProducer, because: DanubeError): void;
-  /** Whether the broker still knows the producer: the judge of failures whose text is unknown. */
+  /** Whether the broker still knows the producer. Used to classify unrecognized errors. */
   alive(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
-  /** The topic, or the partition. */
+  /** Topic or partition name. */
   readonly topic: string;
-  /** The producer there is, or was last. There must have been one. */
+  /** Returns the current or most recent producer. One must have been created. */
   latest(): BrokerProducer;
-  /** The latest failure on the way to the producer, while there is none. */
+  /** The latest failure, while there is no current producer. */
   trouble(): DanubeError | undefined;
-  /** Milliseconds since 1970 at which it was lost, while there is trouble. */
+  /** When the producer was lost, as Unix time in milliseconds. Valid only while `trouble` returns an error. */
   troubledSince(): number;
   dispatch(): Dispatch;
   readonly state: TopicProducerState;
-  /** The producer is closed: the topic's owner is no longer needed. */
+  /** Releases the reference to the topic's owner when the producer closes. */
   leave(): void;
 }
 
@@ -99,7 +99,7 @@ export function createTopicProducer(
   const dispatch = options.dispatch ?? likely ?? "non-reliable";
   const state: TopicProducerState = options.state ?? { current: undefined, last: undefined, dispatch };
   const adopting = options.dispatch === undefined;
-  // Only while there is no producer: programs may have thousands of them.
+  // Allocated only while attaching, because applications may have thousands of producers.
   let flight: SingleFlight<"attach", BrokerProducer> | undefined;
   let trouble: DanubeError | undefined;
   let troubledAt = 0;
@@ -139,7 +139,7 @@ export function createTopicProducer(
         : await creations.attempt(topic, () => create(owner, signal), signal);
     } catch (reason) {
       if (adopting && judge("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
-        // The topic exists with the other strategy, and no strategy was asked for.
+        // The topic exists with the other strategy, and the caller did not request one.
         state.dispatch = state.dispatch === "reliable" ? "non-reliable" : "reliable";
         return create(owner, signal);
       }
@@ -147,11 +147,11 @@ export function createTopicProducer(
     }
   }
 
-  /** Brokers before 0.6.2 let a plain topic be made beside the partitions of its name. */
+  /** Danube 0.6.1 and earlier allow creating a plain topic with the same name as a partitioned one. */
   async function refusePartitions(signal: AbortSignal): Promise<void> {
     const partitions = partitionCount(await currentShape(cluster, topic, options.shape, signal));
     if (partitions > 0) {
-      throw new DanubeError("TOPIC_CONFLICT", `${topic} exists, with ${partitions} partitions`);
+      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${partitions} partitions`);
     }
   }
 
@@ -221,14 +221,14 @@ export function createTopicProducer(
   };
 }
 
-/** What the broker's words mean for who asked, where they do not say it. */
+/** Replaces unclear broker errors with actionable messages. */
 function explain({ error, action }: Verdict, owner: Owner | undefined, asked: Dispatch): Verdict {
   let message: string | undefined;
   if (owner && error.code === "DISPATCH_MISMATCH") {
     const is = asked === "reliable" ? "non-reliable" : "reliable";
-    message = `${owner.topic} is ${is}, and ${asked} was asked for; leave "dispatch" out to take the topic as it is`;
+    message = `dispatch mismatch for ${owner.topic}: requested ${asked}, found ${is}; omit "dispatch" to use the topic's strategy`;
   } else if (owner?.assigned === false && /served by another broker/i.test(error.message)) {
-    // It looks like one that is being moved; the difference is only time.
+    // The broker's error is the same as for a topic that is being moved; only the duration differs.
     message = `${owner.topic} exists, but no broker serves it`;
   }
   return {

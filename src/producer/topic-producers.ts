@@ -10,7 +10,7 @@ import { currentShape, prefetchOwners, prefetchShape } from "./prefetch.ts";
 import type { TopicProducersState } from "./producer-state.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./topic-producer.ts";
 
-/** The producers of a topic on their owners: one of a plain topic, one of each partition. */
+/** The producers of a topic: one for a plain topic, or one per partition. */
 export interface TopicProducers {
   /** 0 for a plain topic. */
   partitions: number;
@@ -41,12 +41,12 @@ export function releaseTopicProducers({ all }: Pick<TopicProducers, "all">): voi
   }
 }
 
-/** What is known of the producers, for others. */
+/** Returns the shareable state of the producers. */
 export function stateOf({ partitions, all }: TopicProducers): TopicProducersState {
   return { partitions, producers: all.map((topicProducer) => topicProducer.state) };
 }
 
-/** The producers that are remembered. Does no I/O: what of them is gone, or has moved, is found out by the first message. */
+/** Restores producers from saved state. Does no I/O: the first message detects a lost or moved producer. */
 export function resumeTopicProducers(
   context: ClientContext,
   options: ResolvedProducerOptions,
@@ -56,7 +56,7 @@ export function resumeTopicProducers(
   return { partitions, all: producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined)) };
 }
 
-/** Makes the topic producer of a plain topic, or of one of its partitions. */
+/** Returns a function that creates the topic producer for a plain topic or for one partition. */
 function topicProducerFactory(
   { cluster, protocol, registry }: ClientContext,
   options: ResolvedProducerOptions,
@@ -123,7 +123,7 @@ async function attach(
     const known = copiesDispatch ? one({}, existing - 1) : undefined;
     const like = await known?.get(signal);
     if (like && !like.dispatchIsSure && count > existing) {
-      const message = `${topic} cannot grow unless "dispatch" is given: brokers of 0.4 do not tell it`;
+      const message = `cannot add partitions to ${topic}: Danube 0.4 does not report the dispatch strategy; set "dispatch"`;
       throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["dispatch"] });
     }
     const all = Array.from({ length: count }, (_, i) =>
@@ -135,8 +135,9 @@ async function attach(
 }
 
 /**
- * Only what the broker refuses as a plain topic can be a partitioned one. Throws `reason` where it is none. 0 for a plain
- * one: where two create it at once, brokers take the other's for a partition of it.
+ * Returns the partition count after the broker rejected a plain topic with `TOPIC_CONFLICT`. Rethrows other errors, and
+ * conflicts with a topic that does not exist. Returns 0 for a plain topic: if two clients create one concurrently,
+ * brokers mistake the other client's topic for a partition.
  */
 async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicShape>): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
@@ -151,12 +152,15 @@ async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicS
 
 function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
   if (shape.kind === "plain") {
-    throw new DanubeError("TOPIC_CONFLICT", `${topic} exists without partitions, and ${partitions} are asked for`);
+    throw new DanubeError(
+      "TOPIC_CONFLICT",
+      `partition count mismatch for ${topic}: requested ${partitions}, found a non-partitioned topic`,
+    );
   }
   if (shape.kind === "none" || shape.partitions === partitions || (grow && shape.partitions < partitions)) {
     return;
   }
-  const remedy = shape.partitions < partitions ? '; "grow: true" adds them, and moves keys' : "";
-  const message = `${topic} has ${shape.partitions} partitions, and ${partitions} are asked for${remedy}`;
+  const remedy = shape.partitions < partitions ? '; set "grow: true" to add partitions, which remaps keys' : "";
+  const message = `partition count mismatch for ${topic}: requested ${partitions}, found ${shape.partitions}${remedy}`;
   throw new DanubeError("TOPIC_CONFLICT", message);
 }

@@ -2,11 +2,11 @@ import { syncResult } from "../lib/user-callbacks.ts";
 import type { MessageId } from "./message.ts";
 import type { SendOptions } from "./options.ts";
 
-/** Options of `writable`. Functions get the value that is written. */
+/** Options for `writable`. */
 export interface WritableOptions<T> {
-  /** The routing key. */
+  /** Routing key for all messages, or a function that returns the key for each written value. */
   key?: string | ((value: T) => string | undefined) | undefined;
-  /** The attributes. */
+  /** Attributes for all messages, or a function that returns the attributes for each written value. */
   attributes?: Readonly<Record<string, string>> | ((value: T) => Readonly<Record<string, string>>) | undefined;
 }
 
@@ -18,8 +18,8 @@ interface Sink<T> {
 }
 
 /**
- * A stream into a producer. Takes values while the queue has room, so that what is piped into it goes as fast as the
- * broker does. The first send that fails errors it; its end waits for all that was written.
+ * Returns a stream that writes to a producer. It accepts values while the queue has capacity, so a pipe runs at the
+ * broker's speed. The first failed send errors the stream, and closing it waits for all written values.
  */
 export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): WritableStream<T> {
   const { key, attributes } = options;
@@ -31,17 +31,17 @@ export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): W
         key: typeof key === "function" ? syncResult(key(value)) : key,
         attributes: typeof attributes === "function" ? syncResult(attributes(value)) : attributes,
       });
-      // Not awaited, or one message would be under way at a time; a failure ends the stream all the same.
+      // Not awaited, which would allow only one message in flight. A failure still errors the stream.
       sent.catch((reason: unknown) => {
         failure ??= { reason };
         controller.error(reason);
       });
-      // What is refused at once is this write's own failure.
+      // An immediate rejection fails this write.
       await Promise.race([sent, Promise.resolve()]);
     },
     async close() {
       await sink.flush();
-      // A failure of the last messages comes when the stream is closing, and can no longer be errored.
+      // The last messages may fail while the stream is closing, when `controller.error` no longer has an effect.
       if (failure) {
         throw failure.reason;
       }
