@@ -1,16 +1,16 @@
-/** How long to wait between attempts. */
+/** Exponential backoff settings for retries. */
 export interface BackoffOptions {
-  /** The first wait, in milliseconds. Default 50. */
+  /** Delay before the first retry, in milliseconds. Default 50. */
   initialMs?: number | undefined;
-  /** The longest wait, in milliseconds. Default 2,000. */
+  /** Maximum delay, in milliseconds. Default 2,000. */
   maxMs?: number | undefined;
-  /** Each wait is this many times the one before. Default 2. */
+  /** Multiplier applied to the delay after each failure, from 1 to 100. Default 2. */
   factor?: number | undefined;
-  /** The share of a wait that is random, 0 to 1, so that clients do not come back all at once. Default 0.5. */
+  /** Fraction of each delay that is randomized, from 0 to 1, so that clients do not retry in sync. Default 0.5. */
   jitter?: number | undefined;
 }
 
-/** Returns the milliseconds to wait after failure number `attempt`, which counts from 1. */
+/** Returns the delay in milliseconds before the next retry. `attempt` is the number of failures so far, from 1. */
 export type Backoff = (attempt: number) => number;
 
 export function exponentialBackoff(options: BackoffOptions = {}, random: () => number = Math.random): Backoff {

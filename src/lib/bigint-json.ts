@@ -1,14 +1,14 @@
-// JSON.stringify throws at a bigint. What users are given with bigints in it is written with their decimal digits, as a string:
-// most readers of JSON lose digits of numbers beyond 2^53, and protobuf's JSON has its 64-bit integers so, too.
+// JSON.stringify throws on bigints, so public objects serialize them as decimal strings. Most JSON parsers lose
+// precision above 2^53, and the Protobuf JSON mapping also uses strings for 64-bit integers.
 
-/** How a value goes into JSON, where not as it is. */
+/** Converts a bigint to a decimal string, and returns other values unchanged. */
 export function digits(value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
 /**
- * A prototype for objects that JSON.stringify writes by `write`, a member each. Without a constructor of its own, so that they are
- * what literals are to a program that compares or prints them.
+ * Returns a prototype whose `toJSON` converts each property with `write`. It has no constructor of its own, so objects
+ * compare and print like object literals.
  */
 export function jsonForm(write: (value: unknown) => unknown): object {
   function toJSON(this: object): object {
@@ -17,10 +17,10 @@ export function jsonForm(write: (value: unknown) => unknown): object {
   return Object.create(Object.prototype, { toJSON: { value: toJSON } });
 }
 
-/** The prototype of what has bigints in it. */
+/** The prototype for objects with bigint properties. */
 export const withDigits: object = jsonForm(digits);
 
-/** The same object, for JSON.stringify to write. */
+/** Makes `value` serializable with JSON.stringify by replacing its prototype. */
 export function jsonable<T extends object>(value: T): T {
   return Object.setPrototypeOf(value, withDigits);
 }

@@ -1,33 +1,33 @@
-/** Bytes that lie in a slab beside others. */
+/** A view into a shared slab. */
 export interface PooledBuffer {
   readonly bytes: Uint8Array;
   readonly slab: Slab;
-  /** Where it ends in the slab. */
+  /** End offset in the slab. */
   readonly end: number;
 }
 
 interface Slab {
   readonly memory: ArrayBuffer;
-  /** Those that are taken, and behind them some of before. */
+  /** The first `taken` views are allocated. The rest are from earlier use, and may be reused. */
   readonly buffers: PooledBuffer[];
   taken: number;
-  /** How many of the taken ones are needed still. */
+  /** Number of allocated views that have not been freed. */
   needed: number;
 }
 
 /**
- * Room for small things. A buffer each would cost more than what is written into it, and the collector minds the memory of buffers more
- * than the number of them: so slabs are used again. And so are the views of them, where things have the same lengths as before: to make one
- * costs JavaScriptCore more than to fill it.
+ * A slab allocator for small buffers. Allocating an ArrayBuffer costs more than filling it, and garbage collection
+ * depends more on buffer memory than on buffer count, so slabs are reused. Views of the same position and length are
+ * also reused, because creating one costs JavaScriptCore more than filling it.
  */
 export interface BufferPool {
-  /** Room for so many bytes. What is in them is left from before. */
+  /** Allocates `length` bytes. They are not zeroed. */
   place(length: number): PooledBuffer;
-  /** The thing in it is no longer needed, and is not read any more: to be said once. Never said, the slab goes to the collector. */
+  /** Frees a buffer, which must not be used afterwards. Call it at most once. Unfreed slabs are garbage-collected. */
   free(buffer: PooledBuffer): void;
 }
 
-/** `maxSpare`: how many slabs are kept while there is no use for them. */
+/** `maxSpare` is the maximum number of unused slabs to keep. */
 export function createBufferPool(slabBytes: number, maxSpare: number): BufferPool {
   const spare: Slab[] = [];
   let current: Slab | undefined;

@@ -1,13 +1,13 @@
 import { optionError } from "./error-details.ts";
 
-// Wrong arguments are the program's mistakes, not the broker's: TypeErrors that name the option, before any I/O.
+// Invalid arguments are programming errors, so they cause a TypeError that names the option, before any I/O.
 
 export function checkString(name: string, value: unknown): asserts value is string {
   if (typeof value !== "string") {
-    throw optionError(name, `must be a string, not ${kindOf(value)}`);
+    throw optionError(name, `must be a string; received ${kindOf(value)}`);
   }
   if (!value.isWellFormed()) {
-    throw optionError(name, "is not well-formed Unicode: it has half of a surrogate pair");
+    throw optionError(name, "is not well-formed Unicode: it contains a lone surrogate");
   }
 }
 
@@ -27,24 +27,24 @@ export function checkInteger(
   if (typeof value !== "number" || !Number.isInteger(value) || value < min || value > max) {
     throw optionError(
       name,
-      `must be an integer of at least ${min}${max < Number.MAX_SAFE_INTEGER ? ` and at most ${max}` : ""}, not ${describe(value)}`,
+      `must be an integer of at least ${min}${max < Number.MAX_SAFE_INTEGER ? ` and at most ${max}` : ""}; received ${describe(value)}`,
     );
   }
 }
 
 export function checkBoolean(name: string, value: unknown): asserts value is boolean {
   if (typeof value !== "boolean") {
-    throw optionError(name, `must be true or false, not ${describe(value)}`);
+    throw optionError(name, `must be true or false; received ${describe(value)}`);
   }
 }
 
 export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== "function") {
-    throw optionError(name, `must be a function, not ${describe(value)}`);
+    throw optionError(name, `must be a function; received ${describe(value)}`);
   }
 }
 
-/** Checks each option that is given. Integers must be at least 1. */
+/** Checks each option that is not `undefined`. Integers must be at least 1. */
 export function checkGiven(
   check: (name: string, value: unknown, min: number) => void,
   options: Readonly<Record<string, unknown>>,
@@ -58,7 +58,7 @@ export function checkGiven(
 
 export function checkOneOf<T extends string>(name: string, value: unknown, choices: readonly T[]): asserts value is T {
   if (!(choices as readonly unknown[]).includes(value)) {
-    throw optionError(name, `must be one of ${quoted(choices)}, not ${describe(value)}`);
+    throw optionError(name, `must be one of ${quoted(choices)}; received ${describe(value)}`);
   }
 }
 
@@ -66,27 +66,27 @@ function quoted(names: readonly string[]): string {
   return `"${names.join('", "')}"`;
 }
 
-/** Misspelt options would otherwise be left out in silence. */
+/** Rejects unknown properties, so that misspelled options are not silently ignored. */
 export function checkOptions(what: string, options: unknown, known: readonly string[]): void {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
-    throw new TypeError(`${what} must be an object, not ${describe(options)}`);
+    throw new TypeError(`${what} must be an object; received ${describe(options)}`);
   }
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) {
-      throw new TypeError(`${what} cannot have "${name}"; there are ${quoted(known)}`);
+      throw new TypeError(`unknown property "${name}" in ${what}; expected one of ${quoted(known)}`);
     }
   }
 }
 
 export function checkSignal(name: string, value: unknown): asserts value is AbortSignal {
-  // Those of other realms and of polyfills are signals too.
+  // Duck-typed, to accept signals from other realms and from polyfills.
   const { aborted, addEventListener, removeEventListener } = Object(value) as Partial<AbortSignal>;
   if (typeof aborted !== "boolean" || typeof (addEventListener && removeEventListener) !== "function") {
-    throw optionError(name, `must be an AbortSignal, not ${describe(value)}`);
+    throw optionError(name, `must be an AbortSignal; received ${describe(value)}`);
   }
 }
 
-/** A value, for the end of a sentence. Not one that could be a token, or a part of a message: see {@link kindOf}. */
+/** Formats a value for an error message. For values that may be a token or message content, use {@link kindOf}. */
 export function describe(value: unknown): string {
   return typeof value === "string"
     ? JSON.stringify(value.slice(0, 100))
@@ -95,7 +95,7 @@ export function describe(value: unknown): string {
       : kindOf(value);
 }
 
-/** What a value is, without saying it. */
+/** Returns the type of a value without revealing its content. */
 export function kindOf(value: unknown): string {
   return value === null ? "null" : Array.isArray(value) ? "an array" : typeof value;
 }

@@ -1,6 +1,6 @@
 import { now } from "./time.ts";
 
-/** Returns a function that gives the whole milliseconds left of `timeoutMs`, or `undefined` if there is no limit. */
+/** Returns a function that returns the remaining milliseconds, rounded, or `undefined` if there is no timeout. */
 export function countdown(timeoutMs: number | undefined): () => number | undefined {
   const startedAt = now();
   return () => (timeoutMs === undefined ? undefined : Math.max(0, Math.round(timeoutMs - (now() - startedAt))));

@@ -1,12 +1,12 @@
-// Frames, node:vm, jest and jsdom have built-in classes of their own, for which `instanceof` is false here. Runtimes' own
-// errors are of another realm in jest. These know the values of all of them.
+// Type checks that work across realms. Frames, node:vm, Jest and jsdom have their own built-in classes, for which
+// `instanceof` is false. In Jest, even the runtime's errors come from another realm.
 
-/** The built-in class of a value, whatever its realm: `"Uint8Array"`, `"Map"`, `"Object"` for what has none. */
+/** Returns the built-in class name of a value, such as `"Uint8Array"` or `"Map"`, or `"Object"` if it has none. */
 export function classOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
 
-/** Also a Buffer. */
+/** Whether `value` is a Uint8Array, including a Buffer. */
 export function isBytes(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || (ArrayBuffer.isView(value) && classOf(value) === "Uint8Array");
 }
@@ -30,7 +30,7 @@ export function isTypeError(value: unknown): boolean {
   return isError(value) && value.name === "TypeError";
 }
 
-/** As a literal makes it, and no instance of a class. */
+/** Whether `value` is a plain object rather than a class instance. */
 export function isPlain(value: unknown): value is Record<string, unknown> {
   const prototype = typeof value === "object" && value !== null ? Object.getPrototypeOf(value) : undefined;
   return (

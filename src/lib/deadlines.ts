@@ -4,41 +4,40 @@ import { createLinkedList, type LinkedItem, type LinkedList } from "./linked-lis
 import { maxTimerMs } from "./sleep.ts";
 import { clearTimeout, now, setTimeout } from "./time.ts";
 
-/** Something with a time at which it is over, by the clock of `time.ts`. */
+/** An item with a deadline, on the clock of `time.ts`. */
 export interface Due<T> extends LinkedItem<T> {
   readonly deadline: number;
 }
 
-/** Things with a time at which they are over, each in one of several groups. */
+/** Tracks the deadlines of items, each of which belongs to one group. */
 export interface Deadlines<T extends Due<T>> {
-  /** A group of its own. Its items leave it when their time is over. */
+  /** Creates a group. Items are removed from it when they expire. */
   group(): LinkedList<T>;
-  /** Forgets them all, and keeps no timer. */
+  /** Stops tracking all items, and clears the timer. */
   close(): void;
 }
 
 /** Items that come due within this many milliseconds of each other are handled together. */
 const resolutionMs = 20;
 
-/** What runtimes whose timers are no numbers have. */
+/** The timer methods of runtimes whose timers are objects. */
 interface Timer {
   ref?(): void;
   unref?(): void;
 }
 
 /**
- * One timer for many deadlines: most items are gone before theirs, and a timer each would cost more than the item. So would one
- * that is started and stopped with each item where they come one by one: it runs on when the last one has gone, and holds no process.
+ * Uses one timer for many deadlines, because most items complete early and a timer would cost more than the item.
+ * Restarting the timer for each sequential item would too, so it keeps running, unreferenced, when no items remain.
  */
 export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): Deadlines<T> {
-  // Those with something in them, and some that had: to take one out as soon as it is empty, and in again, makes V8 lay out a new table
-  // each time, where items come one by one.
+  // Empty groups are removed lazily: deleting and re-adding one for each sequential item makes V8 rebuild the table.
   const groups = new Set<LinkedList<T>>();
-  // In all groups.
+  // Total across all groups.
   let count = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let timerAt = Number.POSITIVE_INFINITY;
-  // When something was found to be over, and from when on it is, if it is still there.
+  // When an overdue item was found, and when its grace period ends.
   let foundAt = 0;
   let sureAt: number | undefined;
 
@@ -57,7 +56,7 @@ export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): De
     timerAt = Number.POSITIVE_INFINITY;
     timer = undefined;
     const sure = sureAt !== undefined && at >= sureAt;
-    // Held up once more: only of what was found before it is known that nothing has come for it.
+    // If this timer was late too, expire only the items that were already overdue: responses for others may be unread.
     const over = !sure ? Number.NEGATIVE_INFINITY : graceMs(lateMs) > 0 ? foundAt : at;
     let next = Number.POSITIVE_INFINITY;
     const due: [LinkedList<T>, T][] = [];
@@ -74,7 +73,7 @@ export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): De
       }
     }
     for (const [group, item] of due) {
-      // Unless it was taken out for one before it.
+      // Expiring an earlier item may have removed this one.
       if (group.delete(item)) {
         count--;
         expire(item);

@@ -1,8 +1,8 @@
 import { nextMicrotask } from "./next-microtask.ts";
 import { real } from "./time.ts";
 
-/** Node's, which Deno, Bun and some other runtimes have, too. */
+/** Available in Node, Deno, Bun and some other runtimes. */
 const afterTurn = real("setImmediate" as keyof typeof globalThis) as ((work: () => void) => unknown) | undefined;
 
-/** Runs a function, which must not throw, when all is done that follows from what has come in by now; where the runtime cannot tell, soon. */
+/** Runs `work` after pending I/O is processed, or in a microtask without `setImmediate`. `work` must not throw. */
 export const endOfTurn: (work: () => void) => void = afterTurn ? (work) => void afterTurn(work) : nextMicrotask;

@@ -1,6 +1,6 @@
 /**
- * Tells what goes on for something that it is over. An `AbortSignal` costs half a KiB, and there may be thousands that do nothing for hours: so there is
- * one only while a caller needs it.
+ * A lazily allocated abort signal. An `AbortSignal` costs 0.5 KiB, and thousands of owners may be idle for hours, so
+ * one exists only while a caller uses it.
  */
 export class EndSignal {
   #isOver = false;
@@ -11,7 +11,7 @@ export class EndSignal {
     return this.#isOver;
   }
 
-  /** Does `work`, with a signal that is aborted by `end()`, and good for as long as it takes. */
+  /** Runs `work` with a signal that `end()` aborts. The signal is valid only until `work` settles. */
   async during<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#controller ??= new AbortController();
     if (this.#isOver) {

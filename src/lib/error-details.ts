@@ -1,6 +1,6 @@
 /**
- * Facts about an error or a warning, for our own code. Nothing may depend on the wording of a message, and these are
- * kept out of the public types and of JSON.
+ * Internal metadata about an error or a warning, so that no code depends on the wording of a message. It is kept out of
+ * the public types and of JSON.
  */
 export interface ErrorDetails {
   /** The options that the message mentions, each as `"name"`. The CLI shows its flags instead. */

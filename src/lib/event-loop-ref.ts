@@ -1,8 +1,9 @@
 import { nextMicrotask } from "./next-microtask.ts";
 
 /**
- * What keeps the process while it is needed, `apply` says how. It is let go when those have run who are told now: where something is awaited
- * again and again it would else be let go, and held, each time, which takes as long as the rest of it.
+ * Returns a setter for whether to keep the process alive; `apply` performs the ref or unref. The unref is deferred by a
+ * microtask, because a loop that awaits one operation at a time would otherwise ref and unref in every iteration, which
+ * costs as much as the operation.
  */
 export function createEventLoopRef(apply: (on: boolean) => void): (needed: boolean) => void {
   let needed = true;

@@ -1,32 +1,32 @@
 import { createQueue, type Queue } from "./queue.ts";
 
 /**
- * What must stay in order, and so begins when the item before it is through: `"partition"`: all items. `"key"`: those with the same key; items
- * without a key have one in common. `"none"`: nothing.
+ * Which items run sequentially: all of them (`"partition"`), those with the same key (`"key"`), or none (`"none"`).
+ * Items without a key are treated as having the same key.
  */
 export type InFlightOrder = "partition" | "key" | "none";
 
-/** What a window needs of an item. */
+/** The state that a window stores on each item. */
 export interface InFlightItem {
-  /** The window's own note: the queue that the item waits in. */
+  /** The queue that the item is waiting in. Private to the window. */
   waitsIn?: Queue<object> | undefined;
 }
 
 export interface InFlightWindowOptions<T> {
   order: InFlightOrder;
-  /** How many are under way at once, at most. */
+  /** Maximum number of concurrent items. */
   maxInFlight: number;
   keyOf(item: T): string | undefined;
-  /** Begins with an item; {@link InFlightWindow.done} must follow, later. */
+  /** Starts an item. {@link InFlightWindow.done} must be called for it later, asynchronously. */
   start(item: T): void;
 }
 
-/** Lets items begin, in order and so many at once. */
+/** Starts items in order, with limited concurrency. */
 export interface InFlightWindow<T> {
   add(item: T): void;
-  /** An item that was started is through. */
+  /** Marks a started item as complete. */
   done(item: T): void;
-  /** Takes an item out that has not been started. Gives whether it was still there. */
+  /** Removes an item that has not started. Returns whether it was still waiting. */
   remove(item: T): boolean;
 }
 
@@ -37,7 +37,7 @@ export function createInFlightWindow<T extends InFlightItem>({
   start,
 }: InFlightWindowOptions<T>): InFlightWindow<T> {
   const limit = order === "partition" ? 1 : maxInFlight;
-  // Of each key that has an item runnable or under way: the items that wait for it.
+  // For each key with a runnable or in-flight item, the items waiting behind it.
   const busy = order === "key" ? new Map<string, Queue<T>>() : undefined;
   const runnable = createQueue<T>();
   let inFlight = 0;
@@ -59,7 +59,7 @@ export function createInFlightWindow<T extends InFlightItem>({
     }
   }
 
-  /** The item is out of the way: the next of its key can go. */
+  /** Makes the next item with the same key runnable. */
   function next(item: T): void {
     const strand = keyOf(item) ?? "";
     const follower = busy?.get(strand)?.shift();

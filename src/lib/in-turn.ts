@@ -1,16 +1,16 @@
 import { clearTimeout, setTimeout } from "./time.ts";
 export interface InTurnOptions<C> {
-  /** The next candidate is tried when one has failed, or has not answered for this many milliseconds. */
+  /** The next candidate is tried when one fails, or does not respond within this many milliseconds. */
   patienceMs: number;
-  /** Whether a candidate is only busy, by what else is known of it: it is waited for once more. */
+  /** Whether a slow candidate is known to be alive. If so, it gets another `patienceMs`. */
   isBusy?(candidate: C): boolean;
-  /** A failure that the others would repeat. */
+  /** Whether the other candidates would fail in the same way. */
   isFinal(reason: unknown): boolean;
 }
 
 /**
- * Tries candidates one after the other, and does not wait long for a slow one: the first success wins, slower ones
- * are let run and ignored. Rejects with a final failure, or with an `AggregateError` of all of them, in order.
+ * Tries candidates in order, with hedging: the first success wins, and slower attempts keep running but are ignored.
+ * Rejects with a final failure, or with an `AggregateError` of all failures, in order.
  */
 export function inTurn<C, T>(
   candidates: readonly C[],
@@ -52,7 +52,7 @@ export function inTurn<C, T>(
             next = candidates.length;
             reject(reason);
           } else if (failed === candidates.length) {
-            reject(new AggregateError(failures, "none succeeded"));
+            reject(new AggregateError(failures, "all attempts failed"));
           } else {
             tryNext();
           }

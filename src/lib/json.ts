@@ -10,7 +10,10 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** The index after the JSON string that begins at `open`; beyond the text if it does not end. A pattern would overflow the stack on many escapes. */
+/**
+ * Returns the index after the JSON string that starts at `open`, or an index past the end if it is unterminated. A
+ * regular expression would overflow the stack on many escapes.
+ */
 export function endOfString(text: string, open: number): number {
   let at = open + 1;
   while (at < text.length && text[at] !== '"') {
@@ -40,7 +43,7 @@ const fixes: Readonly<Record<string, string>> = {
   Set: "convert it with Array.from()",
 };
 
-/** What to await if `value` has its content only later. */
+/** Returns advice on what to await if the content of `value` is only available asynchronously. */
 export function whatToAwait(value: unknown): string | undefined {
   const fix = fixes[classOf(value)];
   if (fix?.startsWith("await")) {

@@ -1,6 +1,6 @@
 import { unlessAborted } from "./single-flight.ts";
 
-/** Has work of the same key done one after the other. A caller whose `signal` is aborted begins at once. */
+/** Runs work with the same key sequentially. If `signal` aborts, the caller stops waiting and starts immediately. */
 export type KeyedLock = <T>(key: string, signal: AbortSignal, work: () => Promise<T>) => Promise<T>;
 
 export function createKeyedLock(): KeyedLock {

@@ -1,17 +1,17 @@
-/** What can be in a chain, and in one only: its neighbours, which are the chain's own. */
+/** An item that can be in one list at a time. The links are private to the list. */
 export interface LinkedItem<T> {
   older: T | undefined;
   newer: T | undefined;
 }
 
 /**
- * Items in the order of their coming, of which any can be taken out. A Set does the same and makes garbage of its own: here the links
- * are in the items. Not to be changed while it is gone through.
+ * An intrusive doubly linked list, in insertion order. Unlike a Set, it does not allocate. It must not be modified
+ * during iteration.
  */
 export interface LinkedList<T> extends Iterable<T> {
-  /** The item must not be in a chain. */
+  /** The item must not already be in a list. */
   add(item: T): void;
-  /** Gives whether it was there. */
+  /** Returns whether the item was in the list. */
   delete(item: T): boolean;
   oldest(): T | undefined;
   size(): number;

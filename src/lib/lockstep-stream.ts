@@ -2,7 +2,7 @@ import { endOfTurn } from "./end-of-turn.ts";
 import { unlessAborted } from "./single-flight.ts";
 import { sleep } from "./sleep.ts";
 
-/** The part of Node's `Writable` that is used. `_readableState` is a `Transform`'s, and the one way to see where that is piped to. */
+/** The subset of Node's `Writable` used here. Only `_readableState` shows where a `Transform` is piped to. */
 interface NodeWritable {
   write(value: unknown, done: (error?: unknown) => void): unknown;
   end(): unknown;
@@ -16,8 +16,9 @@ interface NodeWritable {
 type Listener = (error?: unknown) => void;
 
 /**
- * A web stream that asks its iterator for the next value only when the one before was written, whatever buffers its destination has. Node's `pipeline`
- * would fill those from a web stream, so it also has the methods by which that takes it for a stream of Node's, and calls `pipe`.
+ * Returns a web stream that pulls the next value only after the previous one was written, regardless of the
+ * destination's buffers. Node's `pipeline` would fill those buffers from a web stream, so the result also has the
+ * methods that make `pipeline` treat it as a Node stream and call `pipe`.
  */
 export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
   const listeners = new Map<string, Set<Listener>>();
@@ -61,7 +62,7 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
     await pipeInto((value) => writer.write(value).then(passed), sink, options).finally(() => writer.releaseLock());
   }
 
-  /** A value counts as written when the transform has taken it, and the next stream has asked for more than came out. */
+  /** A value counts as written when the transform has accepted it and the next stream has read all output so far. */
   function pipeThrough<R>(pair: ReadableWritablePair<R, V>, options?: StreamPipeOptions): ReadableStream<R> {
     const reader = pair.readable.getReader();
     const canceled = new AbortController();
@@ -73,7 +74,7 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
       }
       canceled.signal.throwIfAborted();
     }
-    // Its failure is that of the transform's readable side.
+    // A failure also surfaces on the transform's readable side.
     const piped = pipeTo(pair.writable, options, passed).catch(() => {});
     return lockstepStream<R>({
       async next() {
@@ -118,16 +119,16 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
   const removeListener = (event: string, listener: Listener) => listeners.get(event)?.delete(listener);
   const destroy = (error?: unknown) => {
     destroyed.abort(error ?? undefined);
-    // At once: `pipeline` does not wait for it.
+    // Cancel immediately, because `pipeline` does not wait for the pipe to abort.
     void source.cancel?.();
   };
   return Object.assign(stream, { pipeTo, pipeThrough, pipe, on, once: on, removeListener, destroy });
 }
 
-/** Resolves when the value has left the buffers of the stream, and of all that it is piped to. */
+/** Resolves when the value has left the buffers of the stream and of all downstream streams. */
 async function writeThrough(first: NodeWritable, value: unknown, signal: AbortSignal): Promise<void> {
   const chainOf = (one: NodeWritable): NodeWritable[] => [one, ...(one._readableState?.pipes ?? []).flatMap(chainOf)];
-  // Before the write: a stream that fails is taken out of it.
+  // Collect the chain before writing, because a stream that fails is unpiped.
   const chain = chainOf(first);
   const write = new Promise<void>((resolve, reject) =>
     first.write(value, (error) => (error ? reject(error) : resolve())),

@@ -1,8 +1,8 @@
 const settled = Promise.resolve();
 
 /**
- * Runs a function, which must not throw, when those have run who were told something now. By a promise: queueMicrotask does the same, and
- * takes longer than all that a message needs of HTTP/2.
+ * Runs `work` after the microtasks that are already queued. `work` must not throw. Uses a promise, because
+ * `queueMicrotask` costs more than all the HTTP/2 processing of a message.
  */
 export function nextMicrotask(work: () => void): void {
   void settled.then(work);

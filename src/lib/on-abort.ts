@@ -1,4 +1,4 @@
-/** What is to be done when a signal is aborted. */
+/** The callbacks for one signal. The set itself is the event listener. */
 class Waiting extends Set<() => void> {
   handleEvent(): void {
     for (const work of this) {
@@ -10,8 +10,8 @@ class Waiting extends Set<() => void> {
 const waiting = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Does `work` when `signal` is aborted, at once where that was before. Gives a function that prevents it. Any number may wait for one signal, which gets one listener: of more than ten, Node 20
- * warns as of a leak.
+ * Runs `work` when `signal` aborts, or immediately if it already has. Returns a function that unregisters it. All
+ * callbacks for a signal share one listener, because Node 20 warns about a leak at more than ten.
  */
 export function onAbort(signal: AbortSignal | undefined, work: () => void): (() => void) | undefined {
   if (signal?.aborted) {

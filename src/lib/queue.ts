@@ -1,18 +1,18 @@
-/** First in, first out, and what waits in between can be taken out. */
+/** A FIFO queue that supports removing any item. */
 export interface Queue<T> {
   push(item: T): void;
-  /** The oldest, or `undefined` when there is none. */
+  /** Removes and returns the oldest item, or returns `undefined` if the queue is empty. */
   shift(): T | undefined;
-  /** Takes an item out that has not come to its turn. It must be in the queue. */
+  /** Removes an item, which must be in the queue. */
   remove(item: T): void;
   size(): number;
 }
 
-/** An array that is compacted when half of it is gone: each operation costs the same on average, however long it is. */
+/** Backed by an array that is compacted when half of it is unused, so each operation is amortized O(1). */
 export function createQueue<T extends object>(): Queue<T> {
   let items: (T | undefined)[] = [];
   let head = 0;
-  // Items that were removed and still have their place. Few queues ever have some.
+  // Removed items that are still in the array. Allocated lazily, because removal is rare.
   let removed: Set<T> | undefined;
 
   function compact(): void {

@@ -1,4 +1,4 @@
-/** Remembers at least the last `size` values, and at most twice as many: to delete each old one by itself would cost more. */
+/** Remembers between `size` and twice `size` recent values. Evicting them individually would cost more. */
 export class RecentSet<T> {
   readonly #size: number;
   #newer: Set<T> | undefined;

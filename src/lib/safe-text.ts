@@ -1,4 +1,4 @@
-/** More of a remote party's text than a log should have. */
+/** The default length limit for remote text in logs. */
 const maxShown = 4_096;
 
 /** Characters that can move a terminal's cursor, reverse the direction of writing, or start a line. */
@@ -7,11 +7,11 @@ export const controlCharacters: RegExp = /[\p{Cc}\u2028\u2029\u061c\u200e\u200f\
 /** Text from a server or a callback as one line without control characters, of at most `limit` characters. */
 export function printable(text: string, limit: number = maxShown): string {
   const rest = text.length - limit;
-  const kept = rest > 0 ? `${text.slice(0, limit)}… (${rest} characters more)` : text;
+  const kept = rest > 0 ? `${text.slice(0, limit)}… (${rest} more characters)` : text;
   return kept.replace(controlCharacters, " ");
 }
 
-/** How `JSON.parse` quotes its input: V8 a part of it, and JavaScriptCore the token. */
+/** Matches `JSON.parse` errors that quote their input: V8 quotes an excerpt, and JavaScriptCore the token. */
 const quotedJson =
   /(?:Unexpected token '.{1,2}', )?(?:\.\.\.)?".{0,48}"(?:\.\.\.)? is not valid JSON|JSON Parse error: [^;]*/gs;
 const privateKey = /-----BEGIN [A-Z\d ]{0,20}PRIVATE KEY-----.*?(?:-----END [A-Z\d ]{0,20}PRIVATE KEY-----|$)/gs;

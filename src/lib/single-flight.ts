@@ -1,9 +1,9 @@
 import { onAbort } from "./on-abort.ts";
 
 /**
- * Runs one `work` per key at a time: a caller that asks while it runs gets its result. Nothing is kept
- * once it has settled. A caller that gives a `signal` stops waiting when it is aborted (with the signal's reason); when
- * none waits any more, the work's own signal is aborted, and the next to ask starts anew.
+ * Deduplicates concurrent calls: callers with the same key share one run of `work`. Results are not cached. A caller
+ * whose `signal` aborts is rejected with the signal's reason. When no caller is left, the signal passed to `work`
+ * aborts, and the next caller starts a new run.
  */
 export type SingleFlight<K, V> = (
   key: K,
@@ -50,7 +50,7 @@ export function singleFlight<K, V>(): SingleFlight<K, V> {
   };
 }
 
-/** Settles as `promise` does, or rejects with the reason of `signal` when that is aborted first. */
+/** Settles like `promise`, or rejects with the reason of `signal` if it aborts first. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) {
     return promise;

@@ -2,7 +2,7 @@ import { onAbort, untilAborted } from "./on-abort.ts";
 import { clearTimeout, setTimeout } from "./time.ts";
 import { unrefTimer } from "./unref-timer.ts";
 
-/** The longest time that a timer can be set to, in milliseconds (25 days); a longer one would be over at once. */
+/** The maximum timer delay in milliseconds (about 25 days). A longer delay would fire immediately. */
 export const maxTimerMs = 0x7fff_ffff;
 
 /** Resolves after `ms` milliseconds, or as soon as `signal` is aborted; never rejects. */
@@ -26,7 +26,7 @@ export function delay(work: () => void, ms: number): () => void {
   return () => clearTimeout(timer);
 }
 
-/** As {@link sleep}, by a timer for which no process is kept. */
+/** Like {@link sleep}, but does not keep the process alive. */
 export async function sleepUnref(ms: number, signal: AbortSignal): Promise<void> {
   const over = new AbortController();
   const stop = delay(() => over.abort(), ms);

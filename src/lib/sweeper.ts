@@ -1,11 +1,11 @@
 import { clearInterval, setInterval } from "./time.ts";
 import { unrefTimer } from "./unref-timer.ts";
 
-/** Visits things from time to time, until they need no more visits. One timer for all, which keeps no process alive. */
+/** Runs cleanup callbacks periodically, with one shared timer that does not keep the process alive. */
 export interface Sweeper {
-  /** `visit`, which must not throw, is called again and again until it gives `true`. Adding it again changes nothing. */
+  /** Calls `visit` on every sweep until it returns `true`. It must not throw. Adding it again has no effect. */
   add(visit: () => boolean): void;
-  /** Ends the visits, and takes no more. */
+  /** Stops sweeping, and ignores later calls to `add`. */
   close(): void;
 }
 

@@ -1,13 +1,13 @@
 import { expireAfter } from "./expiry.ts";
 import { onAbort } from "./on-abort.ts";
 
-/** The time that something may take. */
+/** A timeout for one operation. */
 export interface TimeLimit {
-  /** Aborted when the time is over, when one of the other signals is, or when it has ended. */
+  /** Aborts when the timeout expires, when one of the other signals aborts, or when `end()` is called. */
   readonly signal: AbortSignal;
-  /** Whether the time was over before it ended. */
+  /** Whether the timeout expired before `end()` was called. */
   isOver(): boolean;
-  /** It is done, or has failed: whatever still goes on for it is given up. Must be called. */
+  /** Clears the timer and aborts any remaining work. Must be called when the operation completes or fails. */
   end(): void;
 }
 
@@ -15,7 +15,7 @@ export function timeLimit(ms: number, ...others: (AbortSignal | undefined)[]): T
   const own = new AbortController();
   const abort = () => own.abort();
   let over = false;
-  // Not by AbortSignal.any: Node (24) keeps something of each of its signals for as long as one that it was made of lives.
+  // Not AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
   const stops = others.map((signal) => onAbort(signal, abort));
   stops.push(
     expireAfter(ms, () => {

@@ -1,7 +1,7 @@
-// Taken when the library is loaded: a program's tests may replace the global clock and timers while calls are under way, and its
-// messages would end too early or never.
+// The clock and timers are captured at load time. An application's tests may install fake ones while calls are in
+// flight, which would make messages time out too early or never.
 
-/** Where they were replaced before: fake timers (sinon's, which Vitest and Jest have, too) keep the real ones. */
+/** Set if fake timers are already installed. Sinon's, which Vitest and Jest also use, keep the real functions here. */
 const { clock } = globalThis.setTimeout as { clock?: Record<string, unknown> };
 export const real = <K extends keyof typeof globalThis>(name: K): (typeof globalThis)[K] =>
   (clock?.[`_${name}`] ?? globalThis[name]) as (typeof globalThis)[K];
@@ -9,8 +9,8 @@ export const real = <K extends keyof typeof globalThis>(name: K): (typeof global
 const performance: Performance = real("performance");
 
 /**
- * Milliseconds of any beginning, which cannot be set: for durations. The time of day, `Date.now()`, is for what others read or stored:
- * when tokens expire, when messages were published, how old a stored value is.
+ * A monotonic clock in milliseconds, for durations. Use `Date.now()` only for times that are shared or stored, such as
+ * token expiry, publish times and the age of a cache entry.
  */
 export const now: () => number = performance.now.bind(performance);
 

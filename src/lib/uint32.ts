@@ -1,4 +1,4 @@
-// 32 bits in four bytes, the highest first: as HTTP/2 and gRPC write their numbers. Without a DataView, which would be made for each message.
+// Big-endian 32-bit integers, as used by HTTP/2 and gRPC. Avoids allocating a DataView for each message.
 
 export function readUint32(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16);

@@ -1,10 +1,10 @@
 import { classOf, isError } from "./cross-realm.ts";
 
-// What comes of functions that are the user's own.
+// Helpers for calling application callbacks safely.
 
 /**
- * What a function gave that was to answer at once. An async one gives a promise, which is no answer; its
- * rejection would have no handler, and would end the process.
+ * Returns the result of a callback that must be synchronous. If it is a promise, marks it as handled, because an
+ * unhandled rejection would terminate the process.
  */
 export function syncResult<T>(given: T): T {
   if (typeof given === "object" && classOf(given) === "Promise") {
@@ -13,23 +13,23 @@ export function syncResult<T>(given: T): T {
   return given;
 }
 
-/** Calls one whose result no caller waits for. The console is told if it fails, as `failure`. */
+/** Calls a fire-and-forget callback. If it fails, logs the error to the console with the `failure` prefix. */
 export function callAside(callback: () => unknown, failure: string): void {
   const complain = (error: unknown) => console.error(`danube: ${failure}`, error);
   try {
-    // One that is async rejects instead of throwing.
+    // An async callback rejects instead of throwing.
     Promise.resolve(callback()).catch(complain);
   } catch (error) {
     complain(error);
   }
 }
 
-/** What was thrown, in words. Anything can be, also what has none. */
+/** Converts a thrown value to a string. Never throws, even if the value cannot be converted. */
 export function errorText(thrown: unknown): string {
   try {
     return String(thrown);
   } catch {
-    return "something that has no words";
+    return "[unprintable value]";
   }
 }
 

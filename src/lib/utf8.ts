@@ -1,2 +1,2 @@
-/** Makes UTF-8 of texts: one for all, since it keeps nothing. */
+/** A shared encoder. `TextEncoder` is stateless. */
 export const utf8: TextEncoder = new TextEncoder();

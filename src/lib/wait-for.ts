@@ -1,7 +1,7 @@
 import { unlessAborted } from "./single-flight.ts";
 import { timeLimit } from "./time-limit.ts";
 
-/** Waits for something to settle, but not for longer than so many milliseconds. Never rejects. */
+/** Waits until `work` settles, for at most `ms` milliseconds. Never rejects. */
 export async function waitFor(work: Promise<unknown>, ms: number): Promise<void> {
   const limit = timeLimit(ms);
   await unlessAborted(work, limit.signal).catch(() => {});

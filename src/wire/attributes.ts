@@ -1,22 +1,22 @@
 /** The attributes for long-running jobs and requests. Brokers and other clients use the same names. */
 export const attribute = {
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   deadline: "x-danube-deadline-ms",
   root: "x-danube-root-msg-id",
   parent: "x-danube-parent-msg-id",
   checkpoint: "x-danube-checkpoint-b64",
   correlation: "x-danube-correlation-id",
   replyTo: "x-danube-reply-to",
-  /** Of a request. Other clients would take an error for the answer. */
+  /** Set on requests that accept an error reply. Other clients would mistake an error for a normal reply. */
   acceptsError: "x-danube-js-accepts-error",
   error: "x-danube-js-error",
-  /** Of a producer with `deduplicate`. */
+  /** Set by a producer with `deduplicate`. */
   sentId: "x-deduplication-id",
-  /** For `SendOptions.deduplicationId`. Consumers that do not know it treat it like any other. */
+  /** Carries `SendOptions.deduplicationId`. Other consumers treat it as an ordinary attribute. */
   givenId: "x-application-deduplication-id",
 } as const;
 
-/** The attributes that a dead letter has more than its message. Brokers write the same ones, except `schema`. */
+/** The attributes added to a message when it is dead-lettered. Brokers write the same ones, except `schema`. */
 export const deadLetterAttribute = {
   topic: "x-original-topic",
   subscription: "x-original-subscription",
@@ -30,7 +30,7 @@ export const deadLetterAttribute = {
   poisonPolicy: "x-poison-policy",
 } as const;
 
-/** The attributes that a dead letter's message had. */
+/** Returns the attributes that a message had before it was dead-lettered. */
 export function originalAttributes(attributes: Readonly<Record<string, string>>): Record<string, string> {
   const added: readonly string[] = Object.values(deadLetterAttribute);
   return Object.fromEntries(Object.entries(attributes).filter(([name]) => !added.includes(name)));

@@ -1,6 +1,6 @@
 import { utf8 } from "../lib/utf8.ts";
 
-// What protobuf writes, of which a message has a few each.
+// Protobuf encoding primitives for the per-message hot path.
 
 /** How many bytes {@link writeVarint} writes. */
 export function varintLength(value: number): number {
@@ -11,11 +11,11 @@ export function varintLength(value: number): number {
   return length;
 }
 
-/** Writes a safe integer, seven bits a byte, the lowest first. Gives where the next byte goes. */
+/** Writes a safe integer as a varint. Returns the offset after it. */
 export function writeVarint(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;
-  // What bits can be cut off from is faster by far.
+  // Bitwise operators are much faster, but work only on 32-bit values.
   while (rest > 0x7f_ff_ff_ff) {
     bytes[at++] = (rest % 0x80) | 0x80;
     rest = Math.floor(rest / 0x80);
@@ -28,12 +28,12 @@ export function writeVarint(bytes: Uint8Array, start: number, value: number): nu
   return at;
 }
 
-/** Writes a text in UTF-8 behind its length. Gives where the next byte goes. */
+/** Writes a length-prefixed UTF-8 string. Returns the offset after it. */
 export function writeText(bytes: Uint8Array, start: number, text: string): number {
   const length = utf8Length(text);
   const at = writeVarint(bytes, start, length);
   if (length === text.length && length < 64) {
-    // ASCII, and short: the encoder would cost more than this loop.
+    // For short ASCII strings, this loop is faster than TextEncoder.
     for (let i = 0; i < length; i++) {
       bytes[at + i] = text.charCodeAt(i);
     }

@@ -1,5 +1,5 @@
-// gRPC's status codes, by Connect's names for them: `import * as Code`. Not Connect's own: most of what calls a broker needs nothing else
-// of it. Constants and no object of them, so that bundlers put the numbers where they are used.
+// gRPC status codes with Connect's names, for `import * as Code`. Not imported from Connect, which most callers do not
+// otherwise need. They are separate constants so that bundlers can inline them.
 
 export const Canceled = 1;
 export const Unknown = 2;

@@ -1,6 +1,6 @@
 import { attribute } from "./attributes.ts";
 
-// Control attributes tell brokers and clients how to treat one particular message. docs/tasks.md has the same table.
+// Control attributes determine how brokers and clients treat one particular message. docs/tasks.md has the same table.
 
 export type ControlKind =
   | "deadline"
@@ -33,7 +33,7 @@ export const keptOn: Readonly<Record<ControlOperation, readonly ControlKind[]>> 
   reply:      ["deadline",                 "correlation",                       "trace"],
   deadLetter: [            "replyAddress", "correlation", "task", "checkpoint", "trace"],
   replay:     [            "replyAddress", "correlation", "task", "checkpoint", "trace"],
-  /** `danube consume --json`, and `danube produce --json` of that. */
+  /** `danube consume --json` piped into `danube produce --json`. */
   copy:       ["deadline", "replyAddress", "correlation", "task",               "trace"],
 };
 

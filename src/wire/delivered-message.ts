@@ -7,15 +7,15 @@ import {
 import { map, string } from "./message.ts";
 import type { RpcMethod } from "./rpc.ts";
 
-/** What a payload may keep of the bytes that came with it, to save a copy. */
+/** How many unrelated bytes of the receive buffer a payload may retain, to avoid a copy. */
 const maxBeside = 16_384;
 
 /** A message as brokers deliver it. */
 export type DeliveredMessage = Omit<StreamMessage, "publishTime"> & { publishTime: number };
 
 /**
- * ReceiveMessages with a hand-written decoder, since the generated table would take longer than everything else that a
- * message costs. The decoder leaves all that it does not expect to the table, including new fields and errors.
+ * ReceiveMessages with a hand-written decoder, because the generated one would dominate the cost of a message. Anything
+ * unexpected, including new fields and malformed input, falls back to the generated decoder.
  */
 export const receiveMessages: RpcMethod<ReceiveRequest, DeliveredMessage> = {
   ...receiveByTable,
@@ -33,7 +33,7 @@ function readByTable(encoded: Uint8Array): DeliveredMessage {
 const text = string(5);
 const attributes = map(7);
 
-/** For a message that is kept for long: its payload no longer keeps much of the bytes that came with it. */
+/** Copies the payload of a long-lived message if it would otherwise retain a large receive buffer. */
 export function compact(message: DeliveredMessage): void {
   const { payload } = message;
   if (payload.buffer.byteLength - payload.length > maxBeside) {
@@ -41,10 +41,13 @@ export function compact(message: DeliveredMessage): void {
   }
 }
 
-/** Of the latest id: messages in a row have the same, and digits of base 36 are slow to make. */
+/** Caches parts of the latest ID: consecutive messages share them, and base-36 formatting is slow. */
 const last = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
 
-/** The same for all copies of a message, which brokers do not mark. Offsets begin anew when a log is lost, so the producer's fields are part of it. */
+/**
+ * Returns an ID that is stable across redeliveries, which brokers do not flag. It includes the producer's fields,
+ * because offsets restart when a log is lost.
+ */
 export function idOf({ msgId, publishTime, requestId }: DeliveredMessage): string {
   const { topicOffset = 0n, producerId = 0n, topicName = "" } = msgId ?? {};
   if (producerId !== last.producerId) {
@@ -58,20 +61,20 @@ export function idOf({ msgId, publishTime, requestId }: DeliveredMessage): strin
   return `${topicName}:${topicOffset}:${last.producer}:${last.time}:${requestId.toString(36)}`;
 }
 
-/** Bytes that came before, and what they mean. */
+/** A cache entry: encoded bytes and their decoded value. */
 interface Known<V> {
   readonly bytes: Uint8Array;
   readonly value: V;
 }
 
-/** By a byte of theirs: a few producers at a time. */
+/** Direct-mapped caches, indexed by one byte of the encoded value. Only a few producers are active at a time. */
 const origins: (Known<Omit<MsgID, "topicOffset">> | undefined)[] = new Array(256).fill(undefined);
 const names: (Known<string> | undefined)[] = new Array(256).fill(undefined);
 
-/** Where the number ends that `readNumber` has read. */
+/** The offset after the varint that `readNumber` last read. */
 let next = 0;
 
-/** A number of up to 49 bits, in front of `end`. -1 for anything else. */
+/** Reads a varint of up to 49 bits that ends before `end`. Returns -1 for anything else. */
 function readNumber(encoded: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let at = start, scale = 1; at < end && scale < 2 ** 49; scale *= 0x80) {
@@ -130,13 +133,13 @@ function readName(encoded: Uint8Array, start: number, end: number): string {
   return value;
 }
 
-/** `undefined` for what has to be read by the table. */
+/** Returns `undefined` if the message requires the generated decoder. */
 function read(encoded: Uint8Array): DeliveredMessage | undefined {
-  // A copy: V8 takes literals that outlive a collection for long-lived, and makes all later ones so.
+  // A spread avoids V8's pretenuring: once objects from a literal survive a collection, later ones count as long-lived.
   const result: DeliveredMessage = { ...empty, attributes: {} };
   for (let at = 0; at < encoded.length; ) {
     const tag = encoded[at] as number;
-    // A number, or the length of what follows.
+    // A varint value, or the length of a delimited field.
     const value = readNumber(encoded, at + 1, encoded.length);
     const start = next;
     const end = (tag & 7) === 2 ? start + value : start;
@@ -152,7 +155,7 @@ function read(encoded: Uint8Array): DeliveredMessage | undefined {
         result.msgId = readId(encoded, start, end);
         break;
       case 0x1a:
-        // No copy: programs get one of their own, and see `compact`.
+        // Not copied here: the application gets its own copy. See also `compact`.
         result.payload = encoded.subarray(start, end);
         break;
       case 0x20:

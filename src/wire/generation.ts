@@ -1,18 +1,18 @@
-// What else differs between versions has ranges of its own: protocol/features.ts.
+// Other differences between broker versions have their own version ranges in protocol/features.ts.
 
 /**
- * The protocol of the brokers, named by its first version; see `ConnectOptions.protocol`. No broker can read the
- * CreateProducer of another protocol.
+ * A protocol version, named after the first Danube release that uses it. Each version has an incompatible
+ * CreateProducer request. See `ConnectOptions.protocol`.
  */
 export type Generation = "0.4" | "0.5" | "0.6";
 
-/** All of them, the oldest first. */
+/** All protocol versions, oldest first. */
 export const generations: readonly Generation[] = ["0.4", "0.5", "0.6"];
 
-/** The generation that the cluster is believed to be of: plain, for the requests of a Worker to share. */
+/** The assumed protocol version of the cluster. Plain data, so that the requests of a Worker can share it. */
 export interface ProtocolState {
   generation: Generation;
 }
 
-/** Until a broker shows otherwise. */
+/** The version assumed until another one is detected. */
 export const newest: Generation = "0.6";

@@ -2,29 +2,29 @@ import { concat } from "../lib/concat.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
 
-// Encodes and decodes Protobuf by the field tables that `buf generate` writes to gen/. Loading protobuf-es would take
+// Encodes and decodes Protobuf with the field tables that `buf generate` writes to gen/. Loading protobuf-es would take
 // longer than loading the rest of the client. test/unit/wire compares the two.
 
-/** A value as it stands in a message. Integers are no bigints where they are short, which is faster by far. */
+/** A wire value. Small integers are numbers, which are much faster than bigints. */
 type Raw = number | bigint | Uint8Array;
 
-/** A field, as a table has it. `V`: what it is in an object. */
+/** A field descriptor. `V` is the decoded type. */
 export interface Field<V> {
   readonly no: number;
-  /** How the value stands in a message: as a varint (0), or as bytes behind their length (2). */
+  /** Varint (0) or length-delimited (2). */
   readonly wireType: 0 | 2;
-  /** What is not written, and means the same. `undefined`: the field is left out where it is that, and only there. */
+  /** The default value, which is not encoded. If it is `undefined`, every defined value is encoded. */
   readonly zero: V;
-  /** An array where there are several. */
+  /** Returns an array for a repeated field or a map. */
   write(value: V): Raw | Raw[];
-  /** `before`: what the field is so far. */
+  /** `before` is the field's current value. */
   read(raw: Raw, before: V): V;
 }
 
-/** A message by its fields. */
+/** The codec of a Protobuf message. */
 export interface MessageType<T> {
   encode(message: Partial<T>): Uint8Array;
-  /** Fields that are not in the table are skipped. Throws `RangeError` for what is no such message. */
+  /** Skips unknown fields. Throws `RangeError` for malformed input. */
   decode(bytes: Uint8Array): T;
 }
 
@@ -64,7 +64,7 @@ export function messageType<T>(fields: { readonly [K in keyof T]-?: Field<T[K]> 
           return;
         }
         if (field.wireType !== wireType) {
-          throw new RangeError(`field ${no} has wire type ${wireType}`);
+          throw new RangeError(`field ${no} has unexpected wire type ${wireType}`);
         }
         message[name] = field.read(raw, message[name]);
       });
@@ -77,7 +77,6 @@ function isZero(value: unknown): boolean {
   return isBytes(value) ? value.length === 0 : !value;
 }
 
-/** Seven bits a byte, the lowest first. */
 function varint(value: number | bigint): Uint8Array {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, BigInt(value));
@@ -88,7 +87,7 @@ function varint(value: number | bigint): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Tells of every field; those of four and eight bytes, which no message of ours has, as bytes. */
+/** Calls `told` for each field. Fixed-width fields, which no Danube message uses, are passed as bytes. */
 function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw: Raw) => void): void {
   let at = 0;
   const number = () => {
@@ -104,7 +103,7 @@ function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw:
         return value;
       }
     }
-    throw new RangeError("a number has no end");
+    throw new RangeError("unterminated varint");
   };
   while (at < bytes.length) {
     const tag = Number(number());
@@ -115,7 +114,7 @@ function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw:
     } else {
       const length = wireType === 2 ? Number(number()) : wireType === 1 ? 8 : wireType === 5 ? 4 : Number.NaN;
       if (!(at + length <= bytes.length)) {
-        throw new RangeError(`field ${no} has no end`);
+        throw new RangeError(`field ${no} is truncated or malformed`);
       }
       at += length;
       told(no, wireType, bytes.subarray(at - length, at));
@@ -123,7 +122,7 @@ function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw:
   }
 }
 
-/** Fields of a type that is a varint. */
+/** Defines a varint field type. */
 function number<V>(
   zero: V,
   write: (value: V) => number | bigint,
@@ -132,7 +131,7 @@ function number<V>(
   return (no) => ({ no, wireType: 0, zero, write, read: read as Field<V>["read"] });
 }
 
-/** Fields of a type that is bytes behind their length. */
+/** Defines a length-delimited field type. */
 function delimited<V>(
   zero: V,
   write: (value: V) => Uint8Array,
@@ -148,7 +147,7 @@ export const string: (no: number) => Field<string> = delimited(
   (value) => utf8.encode(value),
   (raw) => decoder.decode(raw),
 );
-// What is kept of an answer does not keep the rest.
+// Copied, so that a retained field does not retain the whole response.
 export const bytes: (no: number) => Field<Uint8Array> = /* @__PURE__ */ delimited(
   /* @__PURE__ */ new Uint8Array(0),
   (value) => value,
@@ -161,21 +160,21 @@ export const uint32: (no: number) => Field<number> = number(0, Number, (raw) =>
 export const uint64: (no: number) => Field<bigint> = number(0n, BigInt, (raw) => BigInt.asUintN(64, BigInt(raw)));
 const int32 = number(0, Number, (raw) => Number(BigInt.asIntN(32, BigInt(raw))));
 
-/** The numbers of an enum, also those that are not in it. */
+/** An enum field. Unknown values are preserved. */
 export function enumeration<E extends number>(no: number): Field<E> {
   return int32(no) as unknown as Field<E>;
 }
 
-/** One of a oneof, or `optional`. */
+/** A field with explicit presence: `optional`, or a member of a oneof. */
 export function optional<V>(field: Field<V>): Field<V | undefined> {
   return { ...field, zero: undefined } as Field<V | undefined>;
 }
 
-/** An array of them. */
+/** A repeated field, decoded as an array. */
 export function repeated<V>({ zero, write, read, ...field }: Field<V>): Field<V[]> {
   return {
     ...field,
-    // One for each message.
+    // A getter, so that each message gets its own array.
     get zero() {
       return [];
     },
@@ -187,7 +186,7 @@ export function repeated<V>({ zero, write, read, ...field }: Field<V>): Field<V[
   };
 }
 
-/** Texts by their names. */
+/** A `map<string, string>` field. */
 export function map(no: number): Field<Record<string, string>> {
   return {
     no,
@@ -198,19 +197,19 @@ export function map(no: number): Field<Record<string, string>> {
     write: (all) => Object.entries(all).map(([key, value]) => entry.encode({ key, value })),
     read(raw, all) {
       const { key = "", value = "" } = entry.decode(raw as Uint8Array);
-      // Also one that is called __proto__.
+      // Unlike assignment, this also works for the key `__proto__`.
       Object.defineProperty(all, key, { value, enumerable: true, configurable: true, writable: true });
       return all;
     },
   };
 }
 
-/** A message within; `undefined` where there is none. */
+/** A nested message field, which is `undefined` if absent. */
 export function message<T>(no: number, type: MessageType<T>): Field<T> {
   return delimited<T>(undefined as T, type.encode, type.decode)(no);
 }
 
-/** Both are always written. */
+/** A map entry. The key and the value are always written. */
 const entry: MessageType<{ key?: string | undefined; value?: string | undefined }> = /* @__PURE__ */ messageType<{
   key?: string | undefined;
   value?: string | undefined;

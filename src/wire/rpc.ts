@@ -2,9 +2,9 @@ import type { MessageType } from "./message.ts";
 
 /** A method of a gRPC service. `gen/` has one for each in `proto/`. */
 export interface RpcMethod<I = unknown, O = unknown> {
-  /** `SendMessage` */
+  /** Method name, such as `SendMessage`. */
   readonly name: string;
-  /** `/package.Service/Method` */
+  /** Request path, as `/package.Service/Method`. */
   readonly path: string;
   readonly input: MessageType<I>;
   readonly output: MessageType<O>;
@@ -19,5 +19,5 @@ export function rpcMethod<I, O>(
   return { name, path: `/${service}/${name}`, input, output };
 }
 
-/** Makes a call at one broker. */
+/** Makes a unary call to one broker. */
 export type Ask = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>) => Promise<O>;
