@@ -3,8 +3,8 @@ import { CallFailure } from "../transport/call-failure.ts";
 import type { BrokerCall } from "./broker-call.ts";
 
 /**
- * A call that tells what came of it by callbacks, as a promise. `make` makes the call, with what it is to tell. When `signal` is aborted it
- * is given up, and the promise rejects with a `CallFailure` of kind `"aborted"`.
+ * Wraps a callback-based call in a promise. `make` creates the call from the promise's callbacks. When `signal` aborts,
+ * the call is cancelled and the promise rejects with a `CallFailure` of kind `"aborted"`.
  */
 export function abortable<T>(
   signal: AbortSignal | undefined,
@@ -18,7 +18,7 @@ export function abortable<T>(
     const call = make(resolve, reject);
     stopListening = onAbort(signal, () => {
       call.cancel();
-      reject(new CallFailure("aborted", "the call was given up"));
+      reject(new CallFailure("aborted", "the call was aborted"));
     });
     if (!signal?.aborted) {
       call.begin();

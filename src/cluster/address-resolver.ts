@@ -8,33 +8,33 @@ import { isSameHost, normaliseUrl, typedUrl } from "./broker-url.ts";
 import { directTarget, type Target, targetKey } from "./connection-pool.ts";
 
 export interface AddressResolverOptions {
-  /** The URLs that the user gave. */
+  /** The configured broker URLs. */
   seeds: readonly string[];
   /** Whether advertised addresses without a scheme mean TLS. */
   secure: boolean;
-  /** Whether brokers reached by TLS may lead to others without. */
+  /** Whether a broker reached over TLS may redirect to one without TLS. */
   allowInsecure: boolean;
-  /** Every call goes to the seed, which passes it on by the broker's name. */
+  /** Whether every call goes to the seed, which routes it by broker name. */
   gateway: boolean;
   mapBrokerUrl: ((url: string) => string) | undefined;
-  /** So many brokers are remembered: more than a cluster has, and a server that makes them up is to fill no memory. Default 4,096. */
+  /** Maximum number of remembered brokers, so that a malicious server cannot exhaust memory. Default 4,096. */
   maxLearned?: number;
 }
 
-/** What a broker says of where a topic is. */
+/** The location of a topic, as a lookup response reports it. */
 export type AdvertisedAddress = Pick<TopicLookupResponse, "connectUrl" | "brokerUrl" | "proxy">;
 
-/** Makes addresses to dial of what brokers say. */
+/** Converts advertised broker addresses into targets to connect to. */
 export interface AddressResolver {
-  /** The same object for the same target: there may be many topics to each, and calls find their connection by it. */
+  /** Interns a target: many topics share one, and calls find their connection by its identity. */
   shared(target: Target): Target;
-  /** Where a broker's answer leads to. Throws {@link CallFailure} where it may not be gone to. */
+  /** The target that a lookup response points to. Throws {@link CallFailure} if it is invalid or not allowed. */
   targetOf(told: AdvertisedAddress, type: "connect" | "redirect", asked: Target): Target;
-  /** The seeds that were asked, and the brokers that brokers told of. */
+  /** The seeds that were queried, and the brokers that lookups returned. */
   learned(): Iterable<Target>;
 }
 
-/** Of a broker's name for itself. */
+/** Maximum length of a broker's advertised name. */
 const maxNameLength = 1_024;
 
 export function createAddressResolver(options: AddressResolverOptions): AddressResolver {
@@ -57,13 +57,13 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
       const url = dialled(asked.url, connectUrl);
       return { url, behindProxy: headerOf(nameIn(found, url), asked.url), advertised: connectUrl };
     }
-    // On Connect the broker that answered is the owner, whatever address it believes to have.
+    // On Connect, the responding broker is the owner, whatever address it advertises.
     return type === "connect" ? asked : { ...directTarget(dialled(asked.url, connectUrl)), advertised: connectUrl };
   }
 
   /**
-   * The address to dial for an advertised one: old brokers leave the scheme out, broken ones could give anything. Whether there is TLS
-   * they know of themselves alone, and not of a proxy before them: where it is known, that counts.
+   * The URL to connect to for an advertised address. Old brokers omit the scheme, and faulty ones may send anything.
+   * A broker cannot know whether a proxy in front of it terminates TLS, so a known URL of the same host takes priority.
    */
   function dialled(asked: string, advertised: string): string {
     try {
@@ -75,11 +75,11 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
         return known;
       }
       if (overTls && !isSecure(mapped) && !allowInsecure) {
-        throw new TypeError('who names it uses TLS, and this address does not; "allowInsecure" would allow it');
+        throw new TypeError('refusing to downgrade from TLS to plaintext; set "allowInsecure" to allow it');
       }
       return mapped;
     } catch (error) {
-      const message = `${asked} names the broker address ${quoted(advertised)}: ${errorText(error)}`;
+      const message = `cannot use the broker address ${quoted(advertised)} advertised by ${asked}: ${errorText(error)}`;
       throw withDetails(new CallFailure("garbled", message, { cause: error }), { options: ["allowInsecure"] });
     }
   }
@@ -95,20 +95,20 @@ function isSecure(url: string): boolean {
   return url.startsWith("https:");
 }
 
-/** A stranger's words within ours. */
+/** Quotes untrusted text for an error message. */
 function quoted(words: string): string {
   return JSON.stringify(printable(words, 200));
 }
 
-/** What a broker calls itself. Need not be an address, and goes into every message. */
+/** The broker's advertised name. It need not be an address, and is part of every message ID. */
 export function nameIn({ brokerUrl, connectUrl }: AdvertisedAddress, otherwise: string): string {
   return printable(brokerUrl || connectUrl || otherwise, maxNameLength);
 }
 
-/** Behind a proxy it goes into a header of every call. Throws {@link CallFailure} where it cannot. */
+/** Behind a proxy, every call has the name in a header. Throws {@link CallFailure} for an invalid header value. */
 function headerOf(name: string, asked: string): string {
   if (!/^[\x21-\x7e]+$/.test(name)) {
-    throw new CallFailure("garbled", `${asked} names the broker ${quoted(name)}, which is no address`);
+    throw new CallFailure("garbled", `invalid broker address ${quoted(name)} advertised by ${asked}`);
   }
   return name;
 }

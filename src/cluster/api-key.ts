@@ -12,10 +12,10 @@ export interface ApiKeyOptions {
   attemptTimeoutMs: number;
 }
 
-/** Brokers do not say how long a token is good. The clients of their time keep it for an hour. */
+/** Brokers do not report the lifetime of a token. The official clients of those versions cache it for an hour. */
 const keptForMs = 3_600_000;
 
-/** Exchanges an API key for a token, with the first seed that answers (Authenticate, until 0.10). */
+/** Exchanges an API key for a token at the first seed that responds (Authenticate, 0.10 and earlier). */
 export function apiKeyTokens(
   apiKey: string,
   options: ApiKeyOptions,
@@ -32,9 +32,11 @@ export function apiKeyTokens(
       if (isAnswer(reason) && action === "fail") {
         throw error;
       }
-      // Of the call that needs the token nothing was sent, whatever became of this one.
+      // The call that needs the token was never sent, whatever the outcome of Authenticate.
       const passes = reason instanceof CallFailure && action !== "fail";
-      throw passes ? new CallFailure("unreachable", `no token: ${error.message}`, { cause: reason }) : reason;
+      throw passes
+        ? new CallFailure("unreachable", `cannot obtain a token: ${error.message}`, { cause: reason })
+        : reason;
     }
   };
 }

@@ -8,26 +8,26 @@ import type { Cluster } from "./cluster.ts";
 import type { Target } from "./connection-pool.ts";
 import { type Judge, judgeWith } from "./error-table.ts";
 
-// biome-ignore format: a table, with a row a line
+// biome-ignore format: one rule per line
 const judge = /* @__PURE__ */ judgeWith<string>([
   { status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { status: NotFound, text: /cannot create|already exist/i, code: "TOPIC_CONFLICT" },
-  // The topic is between two owners, or the brokers elect a leader.
+  // The topic is moving between owners, or a leader election is in progress.
   { status: NotFound, code: "UNAVAILABLE", action: "locate" },
   { status: Internal, code: "UNAVAILABLE", action: "locate" },
 ]);
 
-/** A feature of Danube 0.17, as errors name it. */
+/** Describes a feature that requires Danube 0.17 or later, for error messages. */
 export interface NewFeature {
   readonly name: string;
   /** Default `"ManageTopic"`. */
   readonly permission?: string;
-  /** What a program can do without it. */
+  /** The alternative to suggest when the feature is unavailable. */
   readonly instead: string;
   readonly details?: ErrorDetails;
 }
 
-/** A judge whose errors say what is missing for the feature. */
+/** An error classifier whose messages state the version or permission that the feature requires. */
 export function judgeFor({ name, permission = "ManageTopic", instead, details }: NewFeature): Judge<string> {
   return (call, reason, topic) => {
     const verdict = judge(call, reason, topic);
@@ -36,22 +36,23 @@ export function judgeFor({ name, permission = "ManageTopic", instead, details }:
       return verdict;
     }
     const access =
-      detailsOf(reason).httpStatus === 403
-        ? `a proxy that lets ${call} pass`
-        : `the permission ${permission} on ${topic}`;
-    const message = `${name} needs ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${instead}`;
+      detailsOf(reason).httpStatus === 403 ? `a proxy that allows ${call}` : `the permission ${permission} on ${topic}`;
+    const message = `${name} requires ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${instead}`;
     return { ...verdict, error: withDetails(new DanubeError(code, message, { cause }), details) };
   };
 }
 
-/** Whether `askOwner` has failed because the broker is too old, or the client lacks the permission. */
+/** Whether `askOwner` failed because the broker is too old or the client lacks the permission. */
 export function isUnavailableFeature(error: unknown): boolean {
   return isDanubeError(error) && ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"].includes(error.code);
 }
 
 export type TimedAsk = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
 
-/** Does `work` at the owner of a topic or partition, and again until it succeeds or its failure is final. Other brokers would answer by their own logs. */
+/**
+ * Runs `work` against the owner of a topic or partition, and retries transient failures. Other brokers would respond
+ * from their local logs.
+ */
 export function askOwner<T>(
   cluster: Cluster,
   feature: NewFeature,
@@ -65,7 +66,7 @@ export function askOwner<T>(
     signal,
     async call({ assigned, target }) {
       if (!assigned) {
-        throw new CallFailure("refused", `no broker serves ${topic} at the moment`);
+        throw new CallFailure("refused", `no broker currently serves ${topic}`);
       }
       const ask: TimedAsk = (rpc, request, timeoutMs = cluster.attemptTimeoutMs) => {
         call = rpc.name;

@@ -4,21 +4,21 @@ import type { Verdict } from "./error-table.ts";
 import type { Owner } from "./ownership.ts";
 import { recover } from "./recovery.ts";
 
-/** A call that only a topic's owner answers. */
+/** A call that only a topic's owner can handle. */
 export interface OwnerCall<T> {
   /** The topic, or the partition. */
   topic: string;
-  /** Ends the attempts. */
+  /** Stops the retries. */
   signal: AbortSignal;
-  /** Makes the call, to the owner as it is known now. */
+  /** Sends the call to the currently known owner. */
   call(owner: Owner): Promise<T>;
-  /** What a failure means. Without `owner` it was the lookup that failed. */
+  /** Classifies a failure. `owner` is `undefined` if the lookup failed. */
   judge(reason: unknown, owner: Owner | undefined): Verdict;
-  /** Called before each wait. */
+  /** Called before each backoff delay. */
   onRetry?(error: DanubeError): void;
 }
 
-/** Makes a call at the topic's owner, and again, wherever that is by then, until it succeeds or its failure is final. */
+/** Calls the topic's owner and retries transient failures, following the topic if it moves. */
 export function atOwner<T>(
   { ownership, backoff, events }: Cluster,
   { topic, signal, call, judge, onRetry }: OwnerCall<T>,

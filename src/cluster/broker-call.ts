@@ -10,7 +10,7 @@ import type { Credentials } from "./credentials.ts";
 import { withPlainStatus } from "./error-trailer.ts";
 import { redact } from "./redact.ts";
 
-/** What every call of a client needs. */
+/** State shared by all calls of a client. */
 export interface CallContext {
   readonly pool: ConnectionPool;
   readonly credentials: Credentials;
@@ -19,26 +19,26 @@ export interface CallContext {
   closed(): boolean;
 }
 
-/** What is called, and the listener. A failure is a `CallFailure`, or a `DanubeError`; see `BrokerClient`. */
+/** A call and its callbacks. A failure is a `CallFailure` or a `DanubeError`; see `BrokerClient`. */
 export interface BrokerCallRequest<A> {
   readonly target: Target;
   readonly timeoutMs: number;
-  /** For the call that gets the token. */
+  /** Set for the call that obtains the token. */
   readonly withoutToken?: boolean | undefined;
-  /** Takes a connection. Left out: the one that calls to the target go over. */
+  /** Leases a connection. Default: the target's current connection. */
   lease?(pool: ConnectionPool): Lease;
-  /** Makes the call; `call` is told what it comes to. */
+  /** Sends the request, and reports the result to `call`. */
   send(transport: BrokerTransport, header: Metadata, call: BrokerCall<A>): Cancelable | undefined;
-  /** The request goes out: from here on its fate can be unknown. */
+  /** Called just before the request is sent. From then on, its outcome can be unknown. */
   onSending(): void;
-  /** `lease`: still to be ended, which is all that is left of the call. */
+  /** The callee must release `lease`. */
   onAnswer(answer: A, lease: Lease): void;
   onFailure(reason: unknown): void;
 }
 
 /**
- * A call to a broker: with the token, on the transport that is there or a new one, and once more where the token was refused and
- * there is another. Without promises, since there is one for every message, and a class, whose methods are made once.
+ * A call to a broker. Attaches the token, leases a connection, and retries if the token is rejected and another one is
+ * available. There is one per message, so it avoids promises and per-instance closures.
  */
 export class BrokerCall<A> implements Cancelable {
   readonly #context: CallContext;
@@ -74,21 +74,20 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** The broker answered. Means nothing after `cancel`, as with `onFailure`: some transports tell what became of it all the same. */
+  /** Like `onFailure`, has no effect after `cancel`: some transports still report the result of a cancelled call. */
   onAnswer(answer: A): void {
     const lease = this.#lease;
     if (this.#over || !lease) {
       return;
     }
     lease.answered();
-    // The listener may give the call up when it is told of a new connection.
+    // A listener of the "connected" event may have cancelled the call.
     if (!this.#over) {
       this.#over = true;
       this.#request.onAnswer(answer, lease);
     }
   }
 
-  /** The call failed. */
   onFailure(reason: unknown): void {
     const lease = this.#lease;
     if (this.#over || !lease) {
@@ -96,12 +95,12 @@ export class BrokerCall<A> implements Cancelable {
     }
     const told = this.understood(reason, lease);
     this.#end(told);
-    // And also when it is told of a lost one.
+    // A listener of the "disconnected" event may have cancelled the call.
     if (this.#over) {
       return;
     }
     if (told instanceof CallFailure && this.#hasOtherToken(told)) {
-      // Another one, or the same in another form.
+      // Retry with a new token, or with the other header format.
       this.#refusals++;
       this.begin();
     } else {
@@ -109,7 +108,7 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** What a failure on a lease of this call is to the caller. */
+  /** Normalizes and redacts a failure on a lease of this call. */
   understood(reason: unknown, lease: Lease): unknown {
     return reason instanceof CallFailure
       ? lease.told(redact(withPlainStatus(reason), this.#context.credentials.hide))
@@ -120,7 +119,7 @@ export class BrokerCall<A> implements Cancelable {
     if (!this.#over) {
       this.#over = true;
       this.#running?.cancel();
-      this.#end(new CallFailure("aborted", "the call was given up"));
+      this.#end(new CallFailure("aborted", "the call was aborted"));
     }
   }
 
@@ -130,7 +129,7 @@ export class BrokerCall<A> implements Cancelable {
     this.#authorization = authorization;
     const lease = this.#request.lease?.(pool) ?? pool.lease(target);
     if (this.#over) {
-      // A user's own transport is made with code of the user's.
+      // Creating a custom transport runs user code, which may have cancelled the call.
       lease.done();
       return;
     }
@@ -140,7 +139,7 @@ export class BrokerCall<A> implements Cancelable {
     this.#request.onSending();
     try {
       const running = this.#request.send(lease.transport, this.#context.headers(target, authorization), this);
-      // Unless it is over already, and another one has begun.
+      // The attempt may have failed synchronously and started a retry.
       if (this.#lease === lease) {
         this.#running = running;
       }
@@ -149,7 +148,7 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** A token that does not come is no reason to wait longer than the call may take. */
+  /** The call's timeout also bounds the wait for the token. */
   async #await(ask: (signal: AbortSignal) => Promise<string>): Promise<void> {
     const limit = timeLimit(this.#request.timeoutMs);
     this.#running = { cancel: limit.end };
@@ -160,7 +159,7 @@ export class BrokerCall<A> implements Cancelable {
         this.#send(authorization);
       }
     } catch (reason) {
-      this.#fail(limit.isOver() ? new CallFailure("unreachable", "no token in time") : reason);
+      this.#fail(limit.isOver() ? new CallFailure("unreachable", "timed out waiting for a token") : reason);
     } finally {
       limit.end();
     }
@@ -180,7 +179,7 @@ export class BrokerCall<A> implements Cancelable {
     );
   }
 
-  /** Ends the lease, with what the call failed with. */
+  /** Releases the lease with the call's failure. */
   #end(reason: unknown): void {
     const lease = this.#lease;
     const { timeoutMs } = this.#request;

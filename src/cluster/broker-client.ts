@@ -14,20 +14,20 @@ import {
 import type { Credentials } from "./credentials.ts";
 
 export interface CallOptions {
-  /** Milliseconds for this one attempt. */
+  /** Timeout of this attempt, in milliseconds. */
   timeoutMs: number;
   signal?: AbortSignal | undefined;
-  /** For the call that gets the token. */
+  /** Set for the call that obtains the token. */
   withoutToken?: boolean | undefined;
 }
 
 /**
- * Calls to brokers, over the transports that are there or new ones. All reject with {@link CallFailure}, or with a
- * `DanubeError`: `UNAUTHENTICATED` when there is no token to be had, `CLOSED` after `close()`.
+ * Sends calls to brokers over pooled connections. Calls reject with {@link CallFailure}, or with a `DanubeError`:
+ * `UNAUTHENTICATED` if no token is available, `CLOSED` after `close()`.
  */
 export interface BrokerClient {
   unary<I, O>(target: Target, rpc: RpcMethod<I, O>, request: Partial<I>, options: CallOptions): Promise<O>;
-  /** A call of any kind, to be begun. What it comes to, the request is told. */
+  /** Creates a call of any kind without starting it. The result goes to the callbacks of `request`. */
   call<A>(request: BrokerCallRequest<A>): Pick<BrokerCall<A>, "begin" | "cancel">;
   status(): ConnectionStatus[];
   close(): void;
@@ -65,7 +65,7 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
                 resolve(rpc.output.decode(answer.subarray(prefixBytes)));
                 lease.done();
               } catch (cause) {
-                const words = `${target.url} answered ${rpc.name} with what is no answer to it`;
+                const words = `invalid ${rpc.name} response from ${target.url}`;
                 const failure = new CallFailure("garbled", words, { cause });
                 lease.done(failure);
                 reject(failure);
@@ -83,7 +83,7 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
   };
 }
 
-/** What a call has beside its request. */
+/** The headers of a call, and the values that they were built from. */
 interface CallMetadata {
   authorization: string | undefined;
   behindProxy: string | undefined;
@@ -91,8 +91,8 @@ interface CallMetadata {
 }
 
 /**
- * Calls come in rows with the same metadata, or go to many brokers behind a proxy in turn: it is made once for each, and never
- * changed, so that transports know it again.
+ * Consecutive calls usually have the same metadata, or rotate among brokers behind a proxy. Metadata is built once per
+ * target and never mutated, so that transports can cache by its identity.
  */
 function createHeaders() {
   const made = new WeakMap<Target, CallMetadata>();

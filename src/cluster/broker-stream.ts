@@ -15,41 +15,41 @@ import type { Lease, LongStream } from "./connection.ts";
 import type { ConnectionPool, PooledConnection, Target } from "./connection-pool.ts";
 import { enterRoom, freeOn, offerRoom } from "./stream-room.ts";
 
-/** What is to be streamed, and from where. */
+/** The request and target of a server-streaming call. */
 export interface BrokerStreamRequest<I, O> {
   target: Target;
   rpc: RpcMethod<I, O>;
   request: Partial<I>;
-  /** Milliseconds until the broker must have begun to answer. After that the stream may stay open. */
+  /** Milliseconds to wait for the broker to start responding. After that, the stream may stay open. */
   timeoutMs: number;
 }
 
-/** A stream under way. */
+/** An open stream. */
 export interface BrokerStream extends MessageStream {
   /**
-   * Whether other calls go over a new connection. Not every transport notices that the one before is dead. To be asked when the broker says that the stream is
-   * open.
+   * Whether other calls have moved to a new connection. Not every transport detects that the old one is dead. Call it
+   * when the broker reports the stream as open.
    */
   isLeftBehind(): boolean;
-  /** Whom to ask for it: the broker, over the same connection where that has room for calls, which shows whether it is alive. */
+  /** The target for health checks. Uses the stream's own connection if it has capacity, which proves it alive. */
   readonly probe: Target;
 }
 
-/** Told what comes on a stream, in order. Must not throw. */
+/** Receives the events of a stream, in order. Must not throw. */
 export interface BrokerStreamListener<O> {
-  /** The broker begins to answer. Servers that do so before they look at the token may still refuse the call. */
+  /** The broker started to respond. A server that does so before it checks the token may still reject the call. */
   onOpen(): void;
-  /** A message came. `bytes`: what {@link MessageStream.taken} is to be told when the reader is done with it. */
+  /** A message arrived. Pass `bytes` to {@link MessageStream.taken} once it has been consumed. */
   onMessage(message: O, bytes: number): void;
-  /** The broker ended the stream as it should. Nothing follows. */
+  /** The broker ended the stream normally. No events follow. */
   onEnd(): void;
-  /** It ended otherwise: a `CallFailure` or a `DanubeError`, as for every call of a {@link BrokerClient}. Nothing follows. */
+  /** The stream failed with a `CallFailure` or a `DanubeError`; see {@link BrokerClient}. No events follow. */
   onFailure(reason: unknown): void;
 }
 
 /**
- * Opens a stream from a broker, over a connection that has room for it. It is not a method of {@link BrokerClient}, so that clients that only publish do
- * not load it.
+ * Opens a stream from a broker on a connection with spare capacity. Not a method of {@link BrokerClient}, so that
+ * publish-only builds do not include it.
  */
 export function openBrokerStream<I, O>(
   brokers: Pick<BrokerClient, "call">,
@@ -61,16 +61,16 @@ export function openBrokerStream<I, O>(
   return stream;
 }
 
-/** Told what the transport tells, of the attempt that is under way. */
+/** Receives the transport's events for the current attempt. */
 interface AttemptListener {
   opened(): void;
-  /** `stream`: which the message came on. */
+  /** `stream` is the stream that delivered the message. */
   came(message: Uint8Array, stream: MessageStream | undefined): void;
   ended(): void;
   failed(failure: CallFailure): void;
 }
 
-/** A class, because programs may have thousands of them open: its methods are made once. */
+/** A class avoids per-instance closures: applications may have thousands of streams open. */
 class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongStream {
   readonly target: Target;
   readonly timeoutMs: number;
@@ -80,12 +80,12 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   readonly #brokers: Pick<BrokerClient, "call">;
   #pool: ConnectionPool | undefined;
   #connection: PooledConnection | undefined;
-  // The one that calls went over when it was opened.
+  // The connection that unary calls used when the stream opened.
   #forCalls: PooledConnection | undefined;
   #call: Pick<BrokerCall<void>, "begin" | "cancel"> | undefined;
-  // The one under way: a call is made again with another token, where there is one, until a message came.
+  // The current attempt. Until a message arrives, the call may be retried with another token.
   #attempt: Attempt | undefined;
-  // Whether the call was answered, and the connection is ours to let go.
+  // Once the call has a response, this object must release the connection.
   #isAnswered = false;
   #isOpen = false;
   #isOver = false;
@@ -129,11 +129,11 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   }
 
   isLeftBehind(): boolean {
-    // Where nothing has come yet, it is still the call's.
+    // Until something arrives, the call still holds the lease.
     this.#takeLease();
     const connection = this.#connection;
     if (connection?.current && freeOn(connection) <= 0 && this.#forCalls?.current === false) {
-      // It has no room for calls that would show whether it is alive, and the one that they went over was not.
+      // This connection has no capacity for a probe, and the one that unary calls used has died.
       this.#pool?.replace(connection);
     }
     return connection?.current === false;
@@ -150,7 +150,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
     this.#end();
     if (this.#isOpen) {
-      // It was answered: that it is given up says nothing of the connection, however long it was silent.
+      // The stream was open, so cancelling it is no evidence of a dead connection, however long it was idle.
       this.#takeLease();
     }
     if (this.#isAnswered) {
@@ -163,14 +163,14 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
 
   send(transport: BrokerTransport, header: Metadata, call: BrokerCall<void>): MessageStream {
     if (!transport.stream) {
-      throw new TypeError(`this transport has no streams, which ${this.#rpc.name} needs`);
+      throw new TypeError(`this transport does not support streaming, which ${this.#rpc.name} requires`);
     }
     const attempt = new Attempt(this, call);
     this.#attempt = attempt;
     this.#endWaiting();
     this.#stopWaiting = expireAfter(this.timeoutMs, () => {
       attempt.stream?.cancel();
-      call.onFailure(new CallFailure("deadline", `${this.target.url} did not answer in time`));
+      call.onFailure(new CallFailure("deadline", `${this.target.url} did not respond in time`));
     });
     const request = prefixed(this.#rpc.input.encode(this.#request));
     attempt.stream = transport.stream({ rpc: this.#rpc, request, header, timeoutMs: undefined }, attempt);
@@ -206,12 +206,10 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
       message = this.#rpc.output.decode(bytes.subarray(prefixBytes));
     } catch (cause) {
       stream?.cancel();
-      this.failed(
-        new CallFailure("garbled", `${this.target.url} sent what is no message of ${this.#rpc.name}`, { cause }),
-      );
+      this.failed(new CallFailure("garbled", `invalid ${this.#rpc.name} message from ${this.target.url}`, { cause }));
       return;
     }
-    // The listener may have given the stream up when it was told of a new connection.
+    // A listener of the "connected" event may have cancelled the stream.
     if (!this.#isOver) {
       this.#listener.onMessage(message, bytes.length);
     }
@@ -238,7 +236,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
   }
 
-  /** From here on the call is not made again. */
+  /** After this, the call is no longer retried. */
   #takeLease(): void {
     if (!this.#isAnswered) {
       this.#attempt?.call.onAnswer();
@@ -255,7 +253,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     this.#connection?.streams.delete(this);
   }
 
-  /** The timer is not kept with a stream that may stay open for long. */
+  /** Releases the timer, because the stream may stay open for a long time. */
   #endWaiting(): void {
     this.#stopWaiting?.();
     this.#stopWaiting = undefined;
@@ -266,7 +264,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
 class Attempt implements StreamListener {
   readonly #told: AttemptListener;
   readonly call: BrokerCall<void>;
-  /** A stream that fails at once has none yet. */
+  /** `undefined` while the stream fails synchronously. */
   stream: MessageStream | undefined;
 
   constructor(told: AttemptListener, call: BrokerCall<void>) {

@@ -8,8 +8,8 @@ import { createTokenForm, type TokenForm } from "./token-form.ts";
 import type { CreationState } from "./topic-creations.ts";
 
 /**
- * What a client has learnt: values, and nothing that waits. In a Worker, requests share it; a promise, a timer or a connection of one
- * would never come to an end in another.
+ * The cached state of a client, which the requests of a Worker share. It must hold nothing asynchronous: a promise,
+ * timer or connection of one request would never complete in another.
  */
 export interface ClientState {
   readonly events: EventLog;
@@ -28,7 +28,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     seeds: createSeeds(seeds),
     addressing: createAddressResolver(options),
     tokenState: { kept: undefined, used: [] },
-    // Brokers that give tokens for API keys want them alone.
+    // Brokers that issue tokens for API keys expect them without `Bearer`.
     tokenForm: createTokenForm({ alone: apiKey !== undefined }),
     creationState: new Map(),
     protocolState: { generation: newest },

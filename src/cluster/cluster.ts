@@ -15,19 +15,19 @@ import { createStallMonitor, type StallMonitor } from "./stall-monitor.ts";
 import { createTopicCreations, type TopicCreations } from "./topic-creations.ts";
 import { createShapeLookup, type TopicShape } from "./topic-shape.ts";
 
-/** What a client knows of its cluster: the owners of topics, and the way to them. */
+/** A client's view of its cluster: topic owners and the connections to them. */
 export interface Cluster {
-  /** The brokers that are asked what any broker knows. */
+  /** The brokers that receive the queries that any broker can handle. */
   readonly seeds: Seeds;
   readonly outages: OutageWatch;
   readonly stalls: StallMonitor;
   readonly ownership: Ownership;
-  /** How a topic exists, by the seeds' word. Rejects with `CallFailure`. */
+  /** Queries the seeds for a topic's partition layout. Rejects with `CallFailure`. */
   shape(topic: string, signal: AbortSignal): Promise<TopicShape>;
   readonly creations: TopicCreations;
   readonly brokers: BrokerClient;
   readonly events: EventLog;
-  /** Tidies up after what is no longer used. */
+  /** Releases unused resources. */
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
   readonly attemptTimeoutMs: number;
@@ -35,7 +35,7 @@ export interface Cluster {
   close(): void;
 }
 
-/** How often what is unused is looked for, in milliseconds. */
+/** Interval between sweeps for unused resources, in milliseconds. */
 const sweepMs = 60_000;
 
 /** Does no I/O. The requests of a Worker share `clientState`. `onConnect` is called before each new connection. */
@@ -53,7 +53,7 @@ export function createCluster(
       onConnect?.();
       return createTransport(url, transportOptions);
     },
-    // What a dial waits for is told before the time of the calls is over.
+    // `patienceMs` is below the call timeouts, so that a stuck connection attempt can report its cause first.
     transportOptions: {
       tls,
       proxy,
@@ -68,14 +68,14 @@ export function createCluster(
     }),
     events,
     sweeper,
-    // Where calls have less time than an attempt may take, none comes to tell that it was late.
+    // Calls with a timeout shorter than an attempt never reach the deadline that would expose a dead connection.
     silentMs: attemptTimeoutMs,
   });
   const outages = createOutageWatch(seeds, brokers, events, options.sendTimeoutMs);
   function tokens(): Tokens | undefined {
     const { token, apiKey } = options;
     if (apiKey !== undefined) {
-      // Asked for over the connections that they are for.
+      // Tokens are requested over the connections that they authenticate.
       return (abandoned) => apiKeyTokens(apiKey, { seeds, brokers, attemptTimeoutMs })(abandoned);
     }
     return token === undefined ? undefined : tokensOf(token);

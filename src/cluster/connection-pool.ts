@@ -4,61 +4,61 @@ import { now } from "../lib/time.ts";
 import { callAside } from "../lib/user-callbacks.ts";
 import { type Connection, type ConnectionOptions, type Lease, openConnection } from "./connection.ts";
 
-/** Where calls go. */
+/** The destination of a call. */
 export interface Target {
   /** The URL that is dialled: a broker, or the proxy in front of it. */
   url: string;
-  /** Behind a proxy: the broker that is meant, named in a header of every call. */
+  /** Behind a proxy, the destination broker, which every call specifies in a header. */
   behindProxy: string | undefined;
-  /** What a broker called the URL, where it is one's word: it is dialled as it stands there, or as `mapBrokerUrl` has it. */
+  /** The address as a broker advertised it, before normalization and `mapBrokerUrl`. */
   advertised?: string | undefined;
-  /** Of several connections, which: further ones are numbered from 1 on. */
+  /** Index of an additional connection to the same target, starting at 1. */
   nth?: number;
 }
 
-/** The URL itself, and no broker behind it. */
+/** A target without a proxy. */
 export function directTarget(url: string): Target {
   return { url, behindProxy: undefined };
 }
 
-/** The same for equal targets. */
+/** A map key that is equal for equal targets. */
 export function targetKey({ url, behindProxy, nth }: Target): string {
   return `${url} ${behindProxy} ${nth}`;
 }
 
-/** The URL of the broker that is meant. */
+/** The URL of the destination broker, even behind a proxy. */
 export function brokerUrlOf({ url, behindProxy }: Target): string {
   return behindProxy ?? url;
 }
 
 export type PooledConnection = Connection<Target>;
 
-/** A connection, in `status()`. */
+/** The state of one connection, as reported by `status()`. */
 export interface ConnectionStatus {
   /** The URL that the client connects to. */
   url: string;
-  /** Behind a proxy: the broker that the calls are for. */
+  /** URL of the destination broker, if the connection goes through a proxy. */
   brokerUrl?: string | undefined;
-  /** Whether the broker has answered on it. */
+  /** Whether the broker has responded on this connection. */
   answered: boolean;
-  /** Calls and open streams. */
+  /** Number of in-flight calls and open streams. */
   callsInFlight: number;
 }
 
 /**
- * The connections of a client: one per broker URL (and per broker behind a proxy), opened when first needed, replaced when
- * they fail, let go when unused. stream-room.ts has further ones opened where streams need them.
+ * A client's connections: one per broker URL (and per broker behind a proxy), opened on demand, replaced on failure
+ * and closed when idle. stream-room.ts opens additional ones when streams need them.
  */
 export interface ConnectionPool {
-  /** The connection that calls to the target go over, with one more call on it. */
+  /** Returns the target's current connection, and counts one more call on it. */
   lease(target: Target): Lease;
-  /** The same without a call. */
+  /** Returns the target's current connection without counting a call. */
   connection(target: Target): PooledConnection;
-  /** All that calls to come may go over, by their targets. */
+  /** The current connections, by target key. */
   readonly connections: ReadonlyMap<string, PooledConnection>;
-  /** Calls to the target go over this connection from now on. */
+  /** Routes future calls to the target over this connection. */
   assign(one: PooledConnection, target: Target): void;
-  /** Calls to come, and streams that are looked after, go over another one. */
+  /** Retires a connection: future calls and monitored streams move to another one. */
   replace(one: PooledConnection): void;
   readonly events: EventLog;
   status(): ConnectionStatus[];
@@ -67,19 +67,19 @@ export interface ConnectionPool {
 
 export interface ConnectionPoolOptions extends ConnectionOptions {
   sweeper: Sweeper;
-  /** Connections without a call for this many milliseconds are let go. Default 300,000. */
+  /** Connections without a call for this many milliseconds are closed. Default 300,000. */
   idleMs?: number;
 }
 
 export function createConnectionPool(options: ConnectionPoolOptions): ConnectionPool {
   const { events, sweeper, idleMs = 5 * 60_000 } = options;
-  // Those that calls to come go over.
+  // The connections that new calls use.
   const current = new Map<string, PooledConnection>();
-  // Also those that were replaced, and still carry calls.
+  // Includes replaced connections that still carry calls.
   const all = new Set<PooledConnection>();
   const others = { proven: new Set<string>(), replace, end };
 
-  // What calls in a row go to is the same object.
+  // Avoids building a key: consecutive calls use the same target object.
   let byTarget = new WeakMap<Target, PooledConnection>();
 
   function connection(target: Target): PooledConnection {
@@ -114,7 +114,7 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
 
   function end(one: PooledConnection): void {
     if (all.delete(one)) {
-      // A user's own transport may be in a state of its own when it is let go: no call fails by that.
+      // A custom transport may throw on close, which must not fail a call.
       callAside(() => one.transport.close(), "could not close a transport");
     }
   }

@@ -6,49 +6,49 @@ import type { BrokerTransport, CreateTransport } from "../transport/broker-trans
 import { CallFailure } from "../transport/call-failure.ts";
 import type { BrokerTransportOptions } from "../transport/transport-options.ts";
 
-/** A connection while a call is made on it. */
+/** A connection, as held by one call. */
 export interface Lease {
   readonly transport: BrokerTransport;
-  /** How often the broker has answered: counted, for there is no cheaper clock. */
+  /** Number of responses so far. Serves as a cheap logical clock. */
   readonly answers: number;
-  /** Whether calls that are still to come go over it. */
+  /** Whether new calls use this connection. */
   readonly current: boolean;
-  /** The broker answered, be it with an error. */
+  /** Records a response, even an error response. */
   answered(): void;
-  /** What a failure is to the caller: a certificate that was good and is not is renewed, and waited for as a broker that is away. */
+  /** Makes a certificate failure transient if this URL has worked before: the certificate is probably being renewed. */
   told(failure: CallFailure): CallFailure;
-  /** The call is over. `reason`: what it failed with. `call`: left out where the broker had answered it. */
+  /** Releases the lease. `reason` is the call's failure, if any. Omit `call` if the broker responded. */
   done(reason?: unknown, call?: UnansweredCall): void;
 }
 
-/** A call without an answer. */
+/** A call that received no response. */
 interface UnansweredCall {
   readonly timeoutMs: number;
-  /** {@link Lease.answers} when it began. */
+  /** {@link Lease.answers} when the call started. */
   readonly answersBefore: number;
-  /** Where the transport does not know for how long it was silent. */
+  /** Start time. Set only if the transport does not track its own silence. */
   readonly beganAt: number;
 }
 
 /** A stream that stays open. */
 export interface LongStream {
-  /** There is no room for it: unless the broker has begun with it, it looks for another connection. */
+  /** The connection is over capacity: moves the stream to another one, unless the broker has already opened it. */
   move(): void;
 }
 
-/** A transport to a broker, and what is known of it. */
+/** A transport to a broker, and its state. */
 export interface Connection<T> extends Lease {
-  /** Calls to it go over this connection. */
+  /** The target whose calls use this connection. */
   target: T;
   answers: number;
   current: boolean;
   callsInFlight: number;
-  /** The first sweep that found it without a call, unless there was one since. */
+  /** Time of the first sweep that found it idle. Reset by each call. */
   idleSince?: number | undefined;
   readonly streams: Set<LongStream>;
-  /** How many calls and streams the broker takes on it at a time, as far as is known. */
+  /** The broker's limit of concurrent calls and streams, if known. */
   maxStreams?: number | undefined;
-  /** Told when the broker says so. */
+  /** Called when the broker announces that limit. */
   onMaxStreams?: () => void;
 }
 
@@ -56,21 +56,21 @@ export interface ConnectionOptions {
   createTransport: CreateTransport;
   transportOptions: BrokerTransportOptions;
   events: EventLog;
-  /** A connection on which calls that were given up have waited for so many milliseconds in all, and none was answered, is thrown away. */
+  /** A connection is discarded once cancelled calls have waited this many milliseconds in total without a response. */
   silentMs: number;
 }
 
-/** What a connection has to do with the others. */
+/** The parts of the pool that a connection uses. */
 interface Others<T> {
-  /** The addresses that have answered once: each is a broker, whatever it says later. */
+  /** Addresses that have responded at least once, and so are known to be brokers. */
   proven: Set<string>;
-  /** Has calls that are still to come go over another one. */
+  /** Routes future calls over another connection. */
   replace(connection: Connection<T>): void;
-  /** Ends one that was replaced, after its last call. */
+  /** Closes a replaced connection after its last call. */
   end(connection: Connection<T>): void;
 }
 
-/** The times that transports and calls go by differ by as much. */
+/** Tolerance between the timers of transports and calls. */
 const soonMs = 500;
 
 export function openConnection<T extends { url: string }>(
@@ -86,14 +86,14 @@ export function openConnection<T extends { url: string }>(
       connection.onMaxStreams?.();
     },
   });
-  // Where the transport does not know: for how long calls that were given up have waited after so many answers, and until when.
+  // For transports that do not track silence: how long cancelled calls have waited since the last response.
   let answersBefore = 0;
   let waitedMs = 0;
   let waitedUntil = 0;
 
   /**
-   * For how long calls have waited since the broker was heard last. One that was given up says nothing: it may have been asked of a
-   * second seed, and answered by the first, or had little time. But where all have little time, none ever tells that it was late.
+   * How long calls have waited since the broker last responded. One cancelled call proves nothing: another seed may
+   * have won, or its timeout was short. But if all timeouts are short, no call ever reaches its deadline.
    */
   function silentFor({ beganAt }: UnansweredCall): number {
     if (transport.silentMs) {
@@ -114,21 +114,21 @@ export function openConnection<T extends { url: string }>(
     if (kind !== "aborted" && kind !== "deadline") {
       return kind !== "refused" && kind !== "reset";
     }
-    // The broker may be slow, or not have taken the call yet.
+    // The broker may be slow, or may not have accepted the call yet.
     if (!call || connection.maxStreams === 0) {
       return false;
     }
     if (kind === "aborted") {
       return silentFor(call) >= silentMs;
     }
-    // Not one that answers others, or is heard otherwise.
+    // The connection is alive if it has responded to other calls or received other data.
     const isHeard = transport.silentMs && transport.silentMs() + soonMs < call.timeoutMs;
     return !isHeard && connection.answers === call.answersBefore;
   }
 
   /**
-   * Runtimes differ in whether a transport finds its way back after a failure, so a failed one is replaced. Calls
-   * that are still on it end by themselves: they may have been luckier. Consumers look whether the connection of their stream is current.
+   * Runtimes differ in whether a transport recovers after a failure, so a failed one is replaced. Its remaining calls
+   * are left to finish, since they may still succeed. Consumers check whether their stream's connection is current.
    */
   function failed(failure: CallFailure, call: UnansweredCall | undefined): void {
     const { kind, message } = failure;
@@ -139,7 +139,7 @@ export function openConnection<T extends { url: string }>(
         events.emit({ type: "disconnected", url, error });
       }
     }
-    // A broker that restarts behind a forwarded port is silent too; an address that never was a broker may be wrong.
+    // A broker that restarts behind a forwarded port is silent too, so only warn for an address that never worked.
     if (kind === "silent" && !proven.has(url)) {
       events.warn("BROKER_SILENT", message);
     }
@@ -163,7 +163,7 @@ export function openConnection<T extends { url: string }>(
       if (kind !== "untrusted" || !proven.has(url)) {
         return failure;
       }
-      events.warn("BROKER_UNTRUSTED", `${message}; it is waited for`, detailsOf(failure));
+      events.warn("BROKER_UNTRUSTED", `${message}; retrying`, detailsOf(failure));
       return withDetails(new CallFailure("unreachable", message, { cause }), detailsOf(failure));
     },
     done(reason, call) {

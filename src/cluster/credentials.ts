@@ -4,11 +4,11 @@ import { singleFlight } from "../lib/single-flight.ts";
 import { isLoopback } from "./broker-url.ts";
 import { createTokenForm, type TokenForm } from "./token-form.ts";
 
-/** A JWT, and when it expires. */
+/** A JWT with its expiry time. */
 export interface ExpiringToken {
-  /** The JWT, without `Bearer`. */
+  /** The JWT, without the `Bearer` prefix. */
   token: string;
-  /** Milliseconds since 1970. */
+  /** Expiry time, in milliseconds since the Unix epoch. */
   expiresAtMs: number;
 }
 
@@ -16,51 +16,51 @@ export interface ExpiringToken {
 export type TokenSource = string | (() => string | ExpiringToken | Promise<string | ExpiringToken>);
 
 /**
- * Where the tokens of a client come from. Rejects with `DanubeError`, or with the `CallFailure` of asking for one. The signal:
- * no call waits any more.
+ * A client's token provider. Rejects with `DanubeError`, or with the `CallFailure` of the token request. The signal
+ * aborts when no call is waiting for the token any more.
  */
 export type Tokens = string | ((abandoned: AbortSignal) => Promise<string | ExpiringToken>);
 
 export interface Credentials {
   /**
-   * The `authorization` header for a call to `url`; `undefined` when there is no token; a function that gets it when
-   * the token has to be asked for. Throws `UNAUTHENTICATED` when it must not be sent there.
+   * The `authorization` header for a call to `url`, `undefined` if there is no token, or a function that resolves to
+   * the header if the token must be fetched first. Throws `UNAUTHENTICATED` if the token must not be sent to `url`.
    */
   authorization(url: string): string | undefined | ((signal: AbortSignal) => Promise<string>);
-  /** A broker refused this header, for the first, second, … time in one call. Whether there is another one to try. */
+  /** Records that a broker rejected this header, `times` times in one call. Returns whether to retry with another. */
   refused(header: string, times: number): boolean;
-  /** `text` without the tokens of late, should it repeat one. */
+  /** Redacts recently used tokens from `text`. */
   hide(text: string): string;
 }
 
 export interface CredentialsOptions {
   /** Whether the token may be sent without TLS to other machines. */
   allowInsecure: boolean;
-  /** Default: behind `Bearer`, until a broker shows otherwise. */
+  /** Default: with the `Bearer` prefix, until a broker rejects it. */
   form?: TokenForm | undefined;
-  /** What tokens are given for: to be hidden as they are. */
+  /** The API key that tokens are issued for. It is redacted like them. */
   apiKey?: string | undefined;
-  /** What is kept: plain, for the requests of a Worker to share. */
+  /** The token cache. Plain data, so that the requests of a Worker can share it. */
   tokenState?: TokenState | undefined;
 }
 
-/** The token, and those before it that may still be under way. */
+/** The current token, and earlier ones that in-flight calls may still use. */
 export interface TokenState {
   kept: ExpiringToken | undefined;
   used: string[];
 }
 
-/** So many tokens are hidden: calls that are under way may have one that was replaced since. */
+/** Number of recent tokens to redact: an in-flight call may use one that has since been replaced. */
 const remembered = 8;
-/** What is shorter is no secret, and could be a part of any word. */
+/** Anything shorter is not a real secret, and could match part of any word. */
 const shortestSecret = 8;
 
-/** Tokens are renewed this long before they expire, so that none expires on its way. */
+/** Tokens are renewed this long before they expire, so that none expires in flight. */
 const expiryMarginMs = 5_000;
 
 /**
- * Keeps the token: asks the function once however many calls wait, keeps what it gave until it expires or a broker
- * refuses it, and never sends it in plaintext to another machine.
+ * Caches the token until it expires or a broker rejects it. Concurrent calls share one invocation of the token
+ * function. The token is not sent in plaintext to another machine unless `allowInsecure` is set.
  */
 export function createCredentials(source: Tokens | undefined, options: CredentialsOptions): Credentials {
   const { allowInsecure, form = createTokenForm({ alone: false }), apiKey } = options;
@@ -76,17 +76,17 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
         given,
       ) as Partial<ExpiringToken>;
       if (!isToken(found)) {
-        throw new DanubeError("UNAUTHENTICATED", `the token is not ${tokenForm}`);
+        throw new DanubeError("UNAUTHENTICATED", `the token must be ${tokenForm}`);
       }
       const token = found.trim();
       if (typeof expiresAtMs !== "number" || Number.isNaN(expiresAtMs)) {
-        throw new DanubeError("UNAUTHENTICATED", `the token's "expiresAtMs" is no number`);
+        throw new DanubeError("UNAUTHENTICATED", `the token's "expiresAtMs" must be a number`);
       }
       tokenState.kept = { token, expiresAtMs };
       tokenState.used = [token, ...tokenState.used.filter((other) => other !== token)].slice(0, remembered);
       return form.header(token);
     } catch (error) {
-      // The old token, for as long as it is good.
+      // Fall back to the old token while it is still valid.
       if (before && tokenState.kept === before && Date.now() < before.expiresAtMs) {
         return form.header(before.token);
       }
@@ -100,7 +100,7 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
         return undefined;
       }
       if (!allowInsecure && url.startsWith("http:") && !isLoopback(url)) {
-        const message = `the token is not sent to ${url} without TLS; use https:// or set "allowInsecure"`;
+        const message = `refusing to send the token to ${url} without TLS; use https:// or set "allowInsecure"`;
         throw withDetails(new DanubeError("UNAUTHENTICATED", message, { outcome: "not-sent" }), {
           options: ["allowInsecure"],
         });
@@ -112,18 +112,18 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
       return (signal) => renewal("token", renew, signal);
     },
     refused(header, times) {
-      // The token is renewed first, if it can be, and then put in the other form.
+      // First renew the token, if possible, then try the other header format.
       const changing = canRenew ? 2 : 1;
       const { kept } = tokenState;
       if (!kept || form.header(kept.token) !== header) {
-        // Another call that was refused has seen to it.
+        // Another rejected call has already changed the token or its format.
         return times <= changing;
       }
       if (times < changing) {
         tokenState.kept = undefined;
         return true;
       }
-      // A form that is refused as well is left again.
+      // If the other format is rejected too, this switches back.
       form.change();
       return times === changing;
     },
@@ -134,7 +134,7 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
   };
 }
 
-/** The tokens of the user's own making. */
+/** Adapts the user's `token` option. */
 export function tokensOf(source: TokenSource): Tokens {
   if (typeof source === "string") {
     return source;
@@ -143,18 +143,18 @@ export function tokensOf(source: TokenSource): Tokens {
     try {
       return await source();
     } catch (cause) {
-      // Without the function's own words, which may hold secrets; they are in the cause.
+      // The function's error message may contain secrets, so it only appears in the cause.
       throw new DanubeError("UNAUTHENTICATED", "the token function failed", { cause, retryable: true });
     }
   };
 }
 
-/** What a token must be, for the end of a sentence. */
-export const tokenForm = "printable ASCII without spaces, of 16,384 characters at most";
+/** Completes the message "… must be". */
+export const tokenForm = "printable ASCII without spaces, at most 16,384 characters long";
 
 /**
- * Anything else would be an invalid header, or another header; and all headers of a call that is longer are refused by brokers. Files end with a
- * line end, which is left out.
+ * Other characters would make the header invalid or inject another one, and brokers reject longer headers. Trailing
+ * newlines, as in token files, are allowed and trimmed later.
  */
 export function isToken(token: unknown): token is string {
   return typeof token === "string" && token.length <= 16_384 && /^[\x21-\x7e]+[\r\n]*$/.test(token);

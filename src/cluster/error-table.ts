@@ -21,14 +21,13 @@ import {
 } from "../wire/code.ts";
 import { nameHint } from "./topic-name.ts";
 
-/** What the brokers' Protobuf decoder says of a request that it cannot read. */
+/** Matches the errors of the brokers' Protobuf decoder for a malformed request. */
 export const undecodable: RegExp = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
-// What each failure of each call means, and what recovery does about it. Brokers overload UNAVAILABLE,
-// PERMISSION_DENIED and ALREADY_EXISTS, so some rows go by the text, without regard to case or to what stands
-// around it. The first row that fits decides. No row makes a loop: "again" is counted, "outlast" is timed, "locate" is bounded by
-// the time of the call and slowed by the backoff. Code that makes other calls adds their rows with
-// `judgeWith`.
+// Maps each failure of each call to an error code and a recovery action. Brokers overload UNAVAILABLE,
+// PERMISSION_DENIED and ALREADY_EXISTS, so some rules match a case-insensitive substring of the message. The first
+// matching rule wins. No rule loops forever: "again" is counted, "outlast" is timed, and "locate" is bounded by the
+// call's timeout and slowed by the backoff. Code that makes other calls adds its rules with `judgeWith`.
 
 /** The calls that every producer makes. */
 export type CallName =
@@ -42,19 +41,19 @@ export type CallName =
 export type Action =
   /** Final: the caller gets the error. */
   | "fail"
-  /** The same call to the same broker, a few times. */
+  /** Retry at the same broker, a few times. */
   | "again"
-  /** The same call to the same broker, for some seconds: a proxy may be restarting. */
+  /** Retry at the same broker, for a few seconds: a proxy may be restarting. */
   | "outlast"
-  /** The same call, for as long as it takes: the broker did not begin with it. */
+  /** Retry without a limit: the broker did not start to process the call. */
   | "repeat"
-  /** Forget the owner and the producer, look up, create the producer, make the call again; until the time is over. */
+  /** Forget the owner and the producer, look up, recreate the producer and retry, until the timeout expires. */
   | "locate"
-  /** The text is new to us: the broker's HealthCheck of the producer decides between "locate" and "fail". */
+  /** Unrecognized message: a HealthCheck of the producer decides between "locate" and "fail". */
   | "ask";
 
 export interface Row<C extends string = CallName> {
-  /** The calls it is about; left out: every call. */
+  /** The calls that the rule applies to. Default: all. */
   calls?: readonly C[];
   kind?: FailureKind;
   status?: number;
@@ -67,9 +66,9 @@ export interface Row<C extends string = CallName> {
   code: DanubeErrorCode;
   /** Default `"fail"`. */
   action?: Action;
-  /** What is known about the message when the call was SendMessage. Default: `"rejected"` for a status, else `"unknown"`. */
+  /** The outcome of the message, for SendMessage. Default: `"rejected"` for a status, else `"unknown"`. */
   outcome?: SendOutcome;
-  /** What to do about it, where the broker's words do not tell. Those themselves are in test/errors/rows. */
+  /** Advice to append if the broker's message gives none. The brokers' messages are in test/errors/rows. */
   hint?: string;
   /** The options that `hint` mentions. */
   options?: readonly string[];
@@ -78,16 +77,16 @@ export interface Row<C extends string = CallName> {
 const create: readonly CallName[] = ["CreateProducer"];
 const send: readonly CallName[] = ["SendMessage"];
 
-// biome-ignore format: a table, with a row a line
+// biome-ignore format: one rule per line
 const rows: readonly Row[] = [
-  // The way to the broker.
+  // Transport failures.
   { kind: "unreachable", code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
   { kind: "silent", code: "UNAVAILABLE", action: "locate" },
   { kind: "refused", code: "UNAVAILABLE", action: "repeat", outcome: "not-sent" },
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
-  // The other codes of RST_STREAM stand for statuses that may pass.
+  // The other RST_STREAM codes are transient.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
-  // A proxy restarts, or the broker's handler has crashed, and would again. Callers wait for other calls, and should hear soon.
+  // A proxy is restarting, or the broker's handler crashed and would crash again. Other calls should fail fast.
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage"], kind: "reset", code: "UNAVAILABLE", action: "outlast" },
   { kind: "reset", code: "UNAVAILABLE", action: "again" },
   { kind: "deadline", code: "TIMEOUT", action: "locate" },
@@ -97,7 +96,7 @@ const rows: readonly Row[] = [
   { kind: "forbidden", code: "PERMISSION_DENIED", outcome: "not-sent" },
   { kind: "garbled", code: "PROTOCOL" },
 
-  // Any call: the client's rights, and whether broker and client understand each other.
+  // Any call: permissions and protocol mismatches.
   { status: Unauthenticated, code: "UNAUTHENTICATED" },
   { status: FailedPrecondition, text: /JWT support is not enabled/i, code: "UNAUTHENTICATED" },
   { status: PermissionDenied, text: /no binding grants/i, code: "PERMISSION_DENIED" },
@@ -105,36 +104,36 @@ const rows: readonly Row[] = [
   { status: PermissionDenied, httpStatus: 403, code: "PERMISSION_DENIED" },
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
   { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
-  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'brokers from 0.11 on want a JWT as "token"', options: ["token"] },
+  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
   { status: Internal, text: undecodable, code: "PROTOCOL" },
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
 
-  // TopicLookup's NOT_FOUND is an answer, not a failure: cluster/lookup.ts.
+  // NOT_FOUND from TopicLookup is a result, not a failure: see cluster/lookup.ts.
 
   // CreateProducer.
   { calls: create, status: Unavailable, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { calls: create, status: NotFound, text: /find the topic/i, code: "TOPIC_NOT_FOUND" },
-  // It was made for another broker, or unloaded between two steps of this one; or the brokers elect a leader, and nothing can be written to the metadata.
+  // The topic was assigned to another broker or unloaded mid-call, or a leader election is blocking metadata writes.
   { calls: create, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: create, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic that begins so counts as one" },
+  { calls: create, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict" },
   { calls: create, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT" },
-  // Two clients created it at once, and the other one was faster.
+  // Two clients created the topic concurrently, and the other one won.
   { calls: create, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
   { calls: create, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
   { calls: create, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
-  // Subjects are asked for before; one that is there takes a moment to get about in a cluster.
+  // The subject was already resolved, but takes a moment to propagate through a cluster.
   { calls: create, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
-  // RESOURCE_EXHAUSTED, or PERMISSION_DENIED where it is noticed late.
+  // RESOURCE_EXHAUSTED, or PERMISSION_DENIED if the broker detects it late.
   { calls: create, text: /producer limit/i, code: "PRODUCER_LIMIT" },
   { calls: create, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
   { calls: create, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
 
   // SendMessage. All but three of its failures are PERMISSION_DENIED "Unable to publish the message: …".
   { calls: send, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
-  // INVALID_ARGUMENT, or PERMISSION_DENIED by a second check.
+  // INVALID_ARGUMENT, or PERMISSION_DENIED from a second check.
   { calls: send, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
   { calls: send, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
-  // The number gets about in a cluster after the subject.
+  // The schema ID propagates through a cluster later than the subject.
   { calls: send, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "again" },
   { calls: send, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
   { calls: send, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "again" },
@@ -144,10 +143,10 @@ const rows: readonly Row[] = [
   { calls: send, status: NotFound, code: "UNAVAILABLE", action: "ask" },
 ];
 
-// biome-ignore format: a table, with a row a line
+// biome-ignore format: one rule per line
 const remainder: readonly Row[] = [
-  // What is left of the codes, in gRPC's own sense of them.
-  { status: Unimplemented, code: "UNSUPPORTED", hint: "the broker does not have the call" },
+  // The remaining status codes, with their standard gRPC meaning.
+  { status: Unimplemented, code: "UNSUPPORTED", hint: "the broker does not support this call" },
   { status: Unavailable, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
   { status: Canceled, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
   { status: Aborted, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },
@@ -158,19 +157,19 @@ const remainder: readonly Row[] = [
   { kind: "status", code: "PROTOCOL" },
 ];
 
-/** A failure, understood. */
+/** A classified failure. */
 export interface Verdict {
   error: DanubeError;
   action: Action;
 }
 
 /**
- * Looks `reason` up in the table. What is no {@link CallFailure} is final and passed on as it is. `topic` is what the
- * call was about: a topic, or a schema's subject.
+ * Classifies `reason` using the table. Anything other than a {@link CallFailure} or a retryable `DanubeError` is final.
+ * `topic` is the topic or schema subject that the call refers to.
  */
 export type Judge<C extends string> = (call: C, reason: unknown, topic: string) => Verdict;
 
-/** A judge of other calls, too, by their rows. `first`: rows that go before those of any call. */
+/** A classifier with additional rules for other calls. The rules in `first` take priority over all others. */
 export function judgeWith<C extends string = never>(
   others: readonly Row<C>[],
   ...first: Row<C>[]
@@ -181,7 +180,7 @@ export function judgeWith<C extends string = never>(
 function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
-      // Already understood: that of a token function that failed may pass.
+      // Already classified. The error of a failed token function is retryable.
       return { error: reason, action: reason.retryable ? "again" : "fail" };
     }
     if (!(reason instanceof CallFailure)) {
@@ -219,12 +218,12 @@ function fits<C extends string>(row: Row<C>, call: C, failure: CallFailure, word
   );
 }
 
-/** A topic may be called anything, also "exclusive", and a subject "schema": names are no part of the broker's words. */
+/** Removes the name before matching: a topic may be called "exclusive", or a subject "schema". */
 function withoutName(message: string, name: string): string {
   if (name.startsWith("/")) {
     return message.replaceAll(name, "…");
   }
-  // Subjects may be as short as a letter: only what stands where brokers put them, in quotes or at the end.
+  // A subject may be a single letter, so only remove it where brokers put it: in quotes or at the end.
   const plain = name === "" ? message : message.replaceAll(`'${name}'`, "'…'");
   return plain.endsWith(`: ${name}`) ? `${plain.slice(0, -name.length)}…` : plain;
 }

@@ -4,7 +4,7 @@ import * as Code from "../wire/code.ts";
 
 const trailer = "error-message-bin";
 
-/** What the kinds are to later brokers, where the status alone says something else. */
+/** The status codes that later brokers use for these error types. */
 const codes: Readonly<Record<number, number>> = {
   [ErrorType.INVALID_TOPIC_NAME]: Code.InvalidArgument,
   [ErrorType.TOPIC_NOT_FOUND]: Code.NotFound,
@@ -12,8 +12,8 @@ const codes: Readonly<Record<number, number>> = {
 };
 
 /**
- * A failure as brokers from 0.7.2 on would put it. Until 0.7.1 its kind is in a trailer, and a topic that is not there is
- * INVALID_ARGUMENT.
+ * Converts a failure to the form used by 0.7.2 or later. In 0.7.1 and earlier, the error type is in a trailer, and a
+ * missing topic is INVALID_ARGUMENT.
  */
 export function withPlainStatus(failure: CallFailure): CallFailure {
   const value = failure.metadata?.get(trailer);
@@ -25,14 +25,14 @@ export function withPlainStatus(failure: CallFailure): CallFailure {
   return new CallFailure("status", failure.message || told?.errorMessage || "", { status, cause: failure });
 }
 
-/** A transport need not pass metadata on. */
+/** A transport may drop the metadata. */
 function withoutTrailer({ status, message }: CallFailure): number | undefined {
   return status === Code.InvalidArgument && /unable to find the (requested )?topic/i.test(message)
     ? Code.NotFound
     : undefined;
 }
 
-/** What is no such message says nothing. */
+/** `undefined` if the trailer is malformed. */
 function decoded(value: string): ErrorMessage | undefined {
   try {
     const bytes = Uint8Array.from(atob(value), (char) => char.charCodeAt(0));

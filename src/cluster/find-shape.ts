@@ -3,7 +3,7 @@ import { judge } from "./error-table.ts";
 import { recover } from "./recovery.ts";
 import type { TopicShape } from "./topic-shape.ts";
 
-/** How a topic exists, waiting for brokers that are away. Rejects with `DanubeError`. */
+/** Looks up a topic's partition layout, retrying while brokers are unavailable. Rejects with `DanubeError`. */
 export function findShape(
   { shape, backoff, events }: Cluster,
   topic: string,

@@ -23,7 +23,7 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
   brokers: BrokerClient;
   events: EventLog;
   attemptTimeoutMs: number;
-  /** Default: one of its own. */
+  /** Default: a new resolver. */
   addressing?: AddressResolver | undefined;
 }
 
@@ -37,7 +37,7 @@ export function createLookup(options: LookupOptions): Lookup {
     try {
       const found = await brokers.unary(asked, topicLookup, { topic }, call);
       const type = found.responseType === LookupType.Connect ? "connect" : "redirect";
-      // On Connect, which broker it is that answered is told only behind a proxy.
+      // On Connect, the response only identifies the broker when it is behind a proxy.
       const target = shared(targetOf(found, type, asked));
       return { asked, type, target, brokerUrl: nameIn(found, asked.url) };
     } catch (reason) {
@@ -48,7 +48,7 @@ export function createLookup(options: LookupOptions): Lookup {
     }
   }
 
-  /** The names that begin with `prefix`: brokers list those for a name that does not exist, or has no end. */
+  /** Topic names that start with `prefix`. Brokers list them when queried for a missing or incomplete name. */
   async function namesFrom(asked: Target, prefix: string, signal: AbortSignal): Promise<string[] | undefined> {
     const call = { timeoutMs: attemptTimeoutMs, signal };
     return brokers.unary(asked, topicPartitions, { topic: prefix }, call).then(
@@ -62,7 +62,6 @@ export function createLookup(options: LookupOptions): Lookup {
   }
 
   return async (topic, signal) => {
-    // The first seed that answers.
     const answer = await seeds.ask((url) => ask(shared(directTarget(url)), topic, signal));
     if (answer.type !== "redirect") {
       return owner(topic, answer);

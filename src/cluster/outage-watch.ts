@@ -6,18 +6,18 @@ import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import type { Seeds } from "./seeds.ts";
 
-/** Tells people when no broker answers: what is tried waits for that to pass, and says nothing before its time is over. */
+/** Warns when no broker responds. Operations retry silently, and would report nothing until they time out. */
 export interface OutageWatch {
-  /** Something is tried for so many milliseconds, or, with 0, without an end. Gives a function to call once, when it is over. */
+  /** Registers an operation with its timeout (0: none). Call the returned function once, when the operation ends. */
   trying(timeoutMs: number): () => void;
-  /** A broker gives no sign of life while messages wait for it, which no call has failed by yet: the seeds are asked for one. */
+  /** Probes the seeds. Called when a broker is unresponsive while messages wait, but no call has failed yet. */
   doubt(): void;
 }
 
-/** A seed is silent that has not answered for so long. Failovers of a second are nothing to tell. */
+/** A seed counts as unresponsive after this long. Shorter failovers are not worth a warning. */
 const silentMs = 1_000;
 const lookMs = 250;
-/** As long as an attempt may take by default: then calls fail, and are tried again. */
+/** The default attempt timeout. After that, calls fail and are retried. */
 const doubtMs = 10_000;
 
 export function createOutageWatch(
@@ -41,11 +41,11 @@ export function createOutageWatch(
     const time = now();
     const isLate = (url: string) => time - (asked.get(url)?.since ?? time) >= silentMs;
     const isSilent = urls.some(isLate) && urls.every((url) => asked.get(url)?.failure || isLate(url));
-    // Twice: where this process was held up, timers run before what has come from brokers is read.
+    // Check twice: after this process was blocked, timers fire before pending responses are read.
     if (isSilent && wasSilent && !silence.told) {
       silence.told = true;
       const forMs = longestMs ? ` for up to ${longestMs / 1_000} s` : "";
-      events.warn("NO_BROKER_ANSWERS", `no broker answers: ${urls.map(whyNot).join("; ")}. Calls go on trying${forMs}`);
+      events.warn("NO_BROKER_ANSWERS", `no broker is responding: ${urls.map(whyNot).join("; ")}; retrying${forMs}`);
     }
     wasSilent = isSilent;
     watch();
@@ -53,7 +53,9 @@ export function createOutageWatch(
 
   function whyNot(url: string): string {
     const isCalled = brokers.status().some((one) => one.url === url && one.callsInFlight > 0);
-    return asked.get(url)?.failure ?? `${url} ${isCalled ? "says nothing" : "is not called yet: there is no token"}`;
+    return (
+      asked.get(url)?.failure ?? `${url} ${isCalled ? "has not responded" : "not contacted yet (waiting for a token)"}`
+    );
   }
 
   function trying(timeoutMs: number): () => void {
@@ -65,7 +67,7 @@ export function createOutageWatch(
       if (--running === 0) {
         stop();
         longestMs = 0;
-        // No call waits for an answer any more.
+        // No call is waiting for a response any more.
         asked.clear();
       }
     };

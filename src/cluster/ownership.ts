@@ -8,56 +8,56 @@ import type { Target } from "./connection-pool.ts";
 /** The broker that serves a topic. */
 export interface Owner {
   readonly topic: string;
-  /** Where its calls go. */
+  /** Where calls for the topic are sent. */
   readonly target: Target;
-  /** What it calls itself: goes into the id of every message. */
+  /** The broker's advertised name, which is part of every message ID. */
   readonly brokerUrl: string;
   /**
    * `false` while no broker is known to serve the topic: it does not exist, or has no owner at the moment. The
    * target is then a seed, which can create it.
    */
   readonly assigned: boolean;
-  /** The broker itself said that the topic is its own (Connect): no other name can be meant. */
+  /** The broker itself claimed the topic (Connect), so it cannot have been confused with a similar name. */
   readonly certain: boolean;
 }
 
-/** Asks the cluster which broker serves a topic. Rejects with `CallFailure`. */
+/** Looks up the broker that serves a topic. Rejects with `CallFailure`. */
 export type Lookup = (topic: string, signal: AbortSignal) => Promise<Owner>;
 
-/** What is known about which broker serves which topic. */
+/** The cache of topic owners. */
 export interface Ownership {
   /**
-   * The owner, from the cache or by a lookup; one lookup at a time per topic, however many ask.
+   * The owner, from the cache or a lookup. Concurrent callers share one lookup per topic.
    *
-   * The cache is trusted for a second: a broker that has lost the topic would take a new producer, and with it the topic,
-   * if it serves one whose name begins alike (see redirects.ts).
+   * The cache is only trusted for a second: a broker that has lost the topic would accept a new producer, and reclaim
+   * the topic, if it serves one with the same name prefix (see redirects.ts).
    */
   owner(topic: string, signal?: AbortSignal): Promise<Owner>;
-  /** `owner` is what was known elsewhere: no broker has said so of late, and it is not trusted for a second. */
+  /** Records an owner from an external source. No broker has confirmed it, so `owner()` still looks the topic up. */
   suppose(owner: Owner): void;
-  /** The broker of an unassigned topic took the topic: it is the owner. Gives the owner to go on with. */
+  /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
   confirm(owner: Owner): Owner;
-  /** `owner` turned out wrong. Does nothing when another one is known by now. */
+  /** Evicts a stale owner. Does nothing if it has already been replaced. */
   forget(owner: Owner, because: DanubeError): void;
-  /** Keeps what is known about a topic, until the function that it gives is called. */
+  /** Keeps a topic in the cache until the returned function is called. */
   need(topic: string): () => void;
   status(): Owner[];
 }
 
 const trustMs = 1_000;
 
-/** What is known about a topic. */
+/** The cache entry of a topic. */
 interface KnownOwner {
   owner: Owner | undefined;
   /** Milliseconds since 1970. */
   foundAt: number;
-  /** How often its owner was forgotten: an answer that was asked for before that is not kept. */
+  /** Number of evictions. The result of a lookup that started before an eviction is not cached. */
   forgotten: number;
-  /** How many producers and consumers need it. */
+  /** Number of producers and consumers that use the entry. */
   users: number;
 }
 
-/** When what is not known was found. */
+/** The `foundAt` of an entry without a confirmed owner. */
 const never = Number.NEGATIVE_INFINITY;
 
 export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweeper): Ownership {
@@ -75,7 +75,7 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
     const before = topics.get(topic)?.forgotten;
     const owner = await lookup(topic, abandoned);
     abandoned.throwIfAborted();
-    // Without an owner there is nothing to remember: the next call creates the topic, and asks again.
+    // An unassigned topic is not cached: the next call creates it and repeats the lookup.
     return owner.assigned && topics.get(topic)?.forgotten === before ? remember(owner) : owner;
   }
 
@@ -93,7 +93,7 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
     return owner;
   }
 
-  /** Forgets topics without a producer or consumer; what has just been found may be about to be. */
+  /** Evicts topics without a producer or consumer, except recently found ones, which may be about to get one. */
   function sweep(): boolean {
     let waiting = false;
     for (const [topic, { users, foundAt }] of topics) {

@@ -8,8 +8,8 @@ import { judge } from "./error-table.ts";
 import { patienceMs } from "./seeds.ts";
 
 /**
- * Resolves when one of `seeds` answers a HealthCheck; asks each once, in turn. Any broker answers for an id that it
- * does not know, and needs no permission for it but to be known itself. Ends with `closing`.
+ * Resolves when one of `seeds` responds to a HealthCheck, trying each once, in order. Any broker responds for an
+ * unknown ID, and requires authentication but no permission. `closing` aborts the check.
  */
 export async function firstAnswer(
   seeds: readonly string[],
@@ -18,8 +18,8 @@ export async function firstAnswer(
   closing: AbortSignal,
 ): Promise<void> {
   const request = { client: ClientType.Producer, id: 0n };
-  // The last one is asked when the others were waited for, and a token may be waited for before. A little more, so that each tells
-  // by itself that it is late.
+  // The last seed starts after the others' delays, and may first wait for a token. The margin lets each call report
+  // its own timeout.
   const limit = timeLimit(2 * timeoutMs + seeds.length * patienceMs, closing);
   const { signal } = limit;
   const check = (url: string) => brokers.unary(directTarget(url), healthCheck, request, { timeoutMs, signal });
@@ -29,13 +29,13 @@ export async function firstAnswer(
     const errors = (reason as AggregateError).errors.map(
       (failure) => judge("HealthCheck", failure, "the client").error,
     );
-    // One that would pass is the one to tell: it says that trying again is worth it.
+    // Prefer a transient error: it shows the caller that a retry is worthwhile.
     const telling = errors.find((error) => error.retryable) ?? (errors[0] as DanubeError);
     const code = telling.code === "TIMEOUT" || limit.isOver() ? "UNAVAILABLE" : telling.code;
-    const message = `no broker answers: ${errors.map((error) => error.message).join("; ")}`;
+    const message = `no broker is responding: ${errors.map((error) => error.message).join("; ")}`;
     throw new DanubeError(code, message, { cause: errors.length > 1 ? new AggregateError(errors, message) : telling });
   } finally {
-    // Those that were slower.
+    // Cancels the slower calls.
     limit.end();
   }
 }

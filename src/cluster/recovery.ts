@@ -6,29 +6,29 @@ import { now } from "../lib/time.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { Verdict } from "./error-table.ts";
 
-/** Failures in a row that "again" forgives. */
+/** Number of consecutive failures that "again" retries. */
 const maxAgain = 5;
-/** For how long "outlast" forgives failures in a row. */
+/** How long "outlast" retries consecutive failures. */
 const outlastMs = 10_000;
 
 export interface RecoveryOptions {
   backoff: Backoff;
-  /** Told of each failure that is not the end. */
+  /** Receives an event for each retry. */
   events: EventLog;
-  /** What the attempts are about: a topic, a partition, a schema's subject. */
+  /** The topic, partition or schema subject that the attempts refer to. */
   topic: string;
-  /** Ends the loop: the time is over, the caller went away, the producer was closed. */
+  /** Stops the loop on timeout, cancellation or close. */
   signal: AbortSignal;
-  /** What a failed attempt means: the error table, with "ask" already answered. */
+  /** Classifies a failed attempt using the error table, with "ask" already resolved. */
   judge(reason: unknown): Promise<Verdict> | Verdict;
-  /** Called for "locate": what was known about the way is wrong. */
+  /** Called for "locate", to discard the cached route. */
   forget?(error: DanubeError): void;
-  /** Called before each wait. */
+  /** Called before each backoff delay. */
   onRetry?: ((error: DanubeError) => void) | undefined;
 }
 
 /**
- * The recovery loop, the only one: makes `attempt` until it succeeds, its failure is final, or `signal` ends it.
+ * The client's retry loop: runs `attempt` until it succeeds, its failure is final, or `signal` aborts.
  * Rejects with the last failure, a {@link DanubeError}.
  */
 export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOptions): Promise<T> {
@@ -50,7 +50,7 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
       const isSpent = again > maxAgain || (outlastingSince !== undefined && now() - outlastingSince >= outlastMs);
       const final = action === "fail" || action === "ask" || isSpent;
       if (final || signal.aborted) {
-        // An attempt that was cut off by the signal says less than the one before it.
+        // The previous failure is more informative than an attempt that the signal interrupted.
         const cutOff = error.code === "CANCELED" || (signal.aborted && reason === signal.reason);
         throw last && cutOff ? last : error;
       }
@@ -69,7 +69,7 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
   }
 }
 
-/** A user's function that throws or answers rubbish must make neither an end nor a loop without waits. */
+/** A custom backoff that throws or returns an invalid value must neither stop the retries nor cause a busy loop. */
 function waitMs(backoff: Backoff, failures: number): number {
   try {
     const ms = syncResult(backoff(failures));

@@ -3,18 +3,18 @@ import { printable } from "../lib/safe-text.ts";
 import { CallFailure, reworded } from "../transport/call-failure.ts";
 import { findCause, isConnectError } from "../transport/error-causes.ts";
 
-/** `text` without the secrets that it may repeat. */
+/** Redacts secrets from `text`. */
 export type Hide = (text: string) => string;
 
 /**
- * A failure as it goes on to users, events and logs. Of an answer only its code and its words: its metadata, and Connect's errors, which
- * have it, may hold whatever a server or a proxy repeats of a request, the token with it.
+ * Makes a failure safe for users, events and logs. Only the status and message of a response are kept: its metadata,
+ * which Connect's errors also carry, may contain request headers echoed by a server or proxy, including the token.
  */
 export function redact(failure: CallFailure, hide: Hide): CallFailure {
   return redactIn([failure], failure, hide);
 }
 
-/** `outer`: the failures that it is the cause of. Chains may be circles, and messages anything: users' code makes errors too. */
+/** `outer` lists the failures that this one caused. User errors may have cyclic causes and non-string messages. */
 function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hide): CallFailure {
   const message = clean(withoutPayload(String(failure.message)), hide);
   const cause = redactCause(outer, failure.cause, hide);
@@ -23,7 +23,7 @@ function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hid
     : reworded(failure, message, cause);
 }
 
-/** The runtime's own error, or a user's; `undefined` where there is none that says no more than it may. */
+/** The underlying runtime or user error; `undefined` if there is none, or it is not safe to expose. */
 function redactCause(outer: readonly CallFailure[], cause: unknown, hide: Hide): unknown {
   const own = isConnectError(cause) ? findCause(cause, (one) => !isConnectError(one)) : cause;
   if (own instanceof CallFailure) {
@@ -38,7 +38,7 @@ function clean(text: string, hide: Hide): string {
   return printable(hide(text));
 }
 
-/** Errors of runtimes have lines of their own making. */
+/** Allows newlines, which runtime errors contain. */
 function isClean(text: unknown, hide: Hide): boolean {
   if (typeof text !== "string") {
     return false;
@@ -47,10 +47,10 @@ function isClean(text: unknown, hide: Hide): boolean {
   return clean(plain, hide) === plain;
 }
 
-/** Brokers that validate JSON quote the values that do not fit, up to the whole message. */
+/** Brokers that validate JSON quote the invalid values, which may be the whole payload. */
 function withoutPayload(words: string): string {
   return words.replace(
     /(JSON Schema validation failed): .*/is,
-    "$1 (where, is told by a producer with this JSON Schema before it sends)",
+    "$1 (configure the producer with this JSON Schema to get details before sending)",
   );
 }

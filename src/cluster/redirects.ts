@@ -8,55 +8,55 @@ import * as Code from "../wire/code.ts";
 import { isUnspecified } from "./broker-url.ts";
 import { directTarget, type Target, targetKey } from "./connection-pool.ts";
 
-// Brokers find a topic's owner by searching their assignments for its name, so `/default/orders` may be answered with the
-// broker of `/default/orders-eu`, and from 0.17 on with that of `/plant/default/orders`. That broker, when asked to create a producer, takes the topic for
-// its own, and from then on two brokers serve it, each with a part of its messages.
+// Brokers find a topic's owner by searching their assignments for its name. A lookup of `/default/orders` may therefore
+// return the owner of `/default/orders-eu` or, in 0.17 or later, of `/plant/default/orders`. When that broker is asked
+// to create a producer, it claims the topic. From then on, two brokers serve it, each with some of its messages.
 //
-// So a Redirect is not believed until the broker it names says Connect, which a broker does only for topics that it
-// has loaded. One that does not may just be about to load a new topic. Whether that is so, or the name was mistaken,
-// is told by the names that exist: without another that begins alike there is nothing to mistake; with one, the broker
-// that says Connect is waited for, at every broker known. When none does, the Redirect is taken after all; only a
-// client with a single seed, which may never have heard of the owner, refuses, and says what it lacks. Names that another
-// one ends with are not listed: all brokers that are known are asked once.
+// So a Redirect is not trusted until its target responds with Connect, which a broker only does for topics that it has
+// loaded. A broker that does not may be about to load a new topic. The list of existing names distinguishes that case
+// from a mismatch. If no other name has this prefix, no mismatch is possible. Otherwise, all known brokers are polled
+// for a Connect. If none sends one, the Redirect is accepted, except by a client with a single seed: it may not know
+// the real owner, so it fails and reports what is missing. Names that end with the topic's name cannot be listed, so
+// all known brokers are queried once.
 //
-// Behind a proxy it is the same: brokers are asked by their names there. A seed is then any broker, a different one each
-// time.
+// The same applies behind a proxy, where brokers are addressed by name. A seed is then an arbitrary broker that may
+// differ on each call.
 
-/** What one broker answered to a lookup. */
+/** One broker's response to a lookup. */
 export interface Answer {
   asked: Target;
   type: "connect" | "redirect" | "not-found";
-  /** The broker that has the topic, as it is reached; the one that was asked, where none has it. */
+  /** The broker that has the topic, or the queried broker if none has it. */
   target: Target;
-  /** The broker's own name for itself. */
+  /** The broker's advertised name. */
   brokerUrl: string;
 }
 
-/** One lookup of one topic, and whom it can ask. */
+/** The context of one topic lookup. */
 export interface Inquiry {
   readonly topic: string;
   readonly signal: AbortSignal;
   readonly seeds: readonly string[];
-  /** TopicLookup at one broker; of another topic where one is given. Rejects with {@link CallFailure}. */
+  /** Sends TopicLookup to one broker. `topic` overrides the topic. Rejects with {@link CallFailure}. */
   ask(target: Target, topic?: string): Promise<Answer>;
-  /** The names that begin with `prefix`, or `undefined` where the broker does not tell. */
+  /** The names that start with `prefix`, or `undefined` if the broker does not list them. */
   namesFrom(target: Target, prefix: string): Promise<string[] | undefined>;
-  /** The seeds, and every broker that brokers told of. */
+  /** The seeds, and every broker discovered through lookups. */
   brokers(): Target[];
   readonly warn: EventLog["warn"];
 }
 
 const maxRedirects = 4;
-/** How long a broker has to load a topic that its name may belong to. */
+/** How long to wait for a broker to load a topic whose name is ambiguous. */
 const settleMs = 3_000;
 const pollMs = 100;
-/** How long brokers are waited for that may not even be there. */
+/** How long to wait for brokers that may be down. */
 const patienceMs = 1_000;
-/** How many topics of a namespace are looked up, every so many rounds, to find brokers that no lookup has named. */
+/** To discover more brokers, up to `maxProbes` topics of the namespace are looked up every `findEvery` rounds. */
 const maxProbes = 64;
 const findEvery = 8;
 
-/** Follows a Redirect to the answer that can be believed. */
+/** Follows a Redirect to a response that can be trusted. */
 export async function follow(inquiry: Inquiry, first: Answer): Promise<Answer> {
   let redirect = first;
   const seen = new Set([targetKey(first.target)]);
@@ -77,7 +77,7 @@ export async function follow(inquiry: Inquiry, first: Answer): Promise<Answer> {
   return leaveCircle(inquiry, redirect);
 }
 
-/** Brokers each mistake the name for another one's: the owner is none of them, or there is none. */
+/** Handles a redirect cycle: each broker mismatches the name, so the owner is elsewhere or does not exist. */
 async function leaveCircle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   const names = await namesLike(inquiry, redirect.asked);
   if (names && !names.includes(inquiry.topic)) {
@@ -87,23 +87,23 @@ async function leaveCircle(inquiry: Inquiry, redirect: Answer): Promise<Answer> 
   if (owner) {
     return owner;
   }
-  // For the next time: it may be a broker that we have not heard of.
+  // Prepare the retry: the owner may be a broker that is still unknown.
   await findBrokers(inquiry, redirect.asked, names ?? []);
-  const message = `the brokers redirect each other in a circle (last to ${nameOf(redirect.target)})`;
+  const message = `redirect loop between brokers (last redirect to ${nameOf(redirect.target)})`;
   throw new CallFailure("status", message, { status: Code.Unavailable });
 }
 
-/** It does not exist: only a longer name led there. */
+/** The topic does not exist: the Redirect matched a longer name. */
 function notThere(redirect: Answer): Answer {
   return { ...redirect, type: "not-found", target: redirect.asked };
 }
 
-/** How people know it. */
+/** The broker's name in error messages. */
 function nameOf({ url, behindProxy }: Target): string {
   return behindProxy ?? url;
 }
 
-/** The broker named cannot be reached. It may be dead, or the wrong one, or its address means nothing here. */
+/** Handles an unreachable redirect target. It may be down, the wrong broker, or not routable from here. */
 async function elsewhere(inquiry: Inquiry, redirect: Answer, reason: unknown): Promise<Answer> {
   const { asked, target } = redirect;
   const proxied = target.behindProxy !== undefined;
@@ -113,15 +113,15 @@ async function elsewhere(inquiry: Inquiry, redirect: Answer, reason: unknown): P
   const except = proxied ? [target] : [target, asked];
   const other =
     (await anyConnect(inquiry, inquiry.seeds.map(directTarget), except)) ??
-    // There may be a thousand others, and they are asked only where the name may be another one's.
+    // There may be a thousand other brokers, so query them only if the name is ambiguous.
     ((await mayBeMistaken(inquiry, asked)) ? await anyConnect(inquiry, inquiry.brokers(), except) : undefined);
   if (other) {
     return other;
   }
-  const remedy = `if that means nothing here, rewrite it with "mapBrokerUrl", or use the brokers' proxy mode`;
+  const remedy = `if this address is not routable from here, rewrite it with "mapBrokerUrl" or use the brokers' proxy mode`;
   const message = proxied
-    ? `the broker ${nameOf(target)} cannot be reached through ${target.url}: ${reason.message}`
-    : `the broker at ${target.url} (as ${asked.url} advertises it) cannot be reached: ${reason.message}; ${remedy}`;
+    ? `cannot reach broker ${nameOf(target)} through ${target.url}: ${reason.message}`
+    : `cannot reach broker ${target.url} (advertised by ${asked.url}): ${reason.message}; ${remedy}`;
   const details = { ...detailsOf(reason), options: ["mapBrokerUrl"] };
   if (reason.kind === "unreachable" && !proxied && (isUnspecified(target.url) || isUnknownHost(reason))) {
     inquiry.warn("BROKER_ADDRESS", message, details);
@@ -129,7 +129,7 @@ async function elsewhere(inquiry: Inquiry, redirect: Answer, reason: unknown): P
   throw withDetails(reworded(reason, message, reason), details);
 }
 
-/** A proxy that cannot reach a broker answers in its place. */
+/** A proxy that cannot reach a broker responds with UNAVAILABLE. */
 function isUnreachable({ kind, status }: CallFailure, proxied: boolean): boolean {
   return kind === "status" ? proxied && status === Code.Unavailable : kind !== "aborted";
 }
@@ -138,7 +138,7 @@ function isUnknownHost(failure: CallFailure): boolean {
   return /ENOTFOUND|EAI_AGAIN|not known|getaddrinfo/i.test(failure.message);
 }
 
-/** Whether brokers could mean another topic, as far as they tell. */
+/** Whether brokers may have matched another topic's name. `true` if they do not list names. */
 async function mayBeMistaken(inquiry: Inquiry, asked: Target): Promise<boolean> {
   const names = await namesLike(inquiry, asked);
   return !names || names.some((name) => isNamesake(name, inquiry.topic));
@@ -148,7 +148,7 @@ function isNamesake(name: string, topic: string): boolean {
   return name !== topic && name.startsWith(topic);
 }
 
-/** The broker named does not have the topic loaded: because it is new, or because the name was mistaken. */
+/** Handles a redirect target that has not loaded the topic, because it is new or the name was mismatched. */
 async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   const { topic, signal, seeds } = inquiry;
   const names = await namesLike(inquiry, redirect.asked);
@@ -157,7 +157,7 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   }
   const namesake = names?.find((name) => isNamesake(name, topic));
   if (names && !namesake) {
-    // None that is listed.
+    // The match may still be a name that ends with this one, which brokers do not list.
     return (await anyConnect(inquiry, inquiry.brokers(), [redirect.asked, redirect.target])) ?? redirect;
   }
   const until = now() + settleMs;
@@ -175,8 +175,8 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
     throw new CallFailure("aborted", "aborted");
   }
   if (namesake && seeds.length === 1 && redirect.target.behindProxy === undefined) {
-    // The real owner may be a broker that we have not heard of. To go on would split the topic.
-    const message = `brokers name ${redirect.target.url} for ${topic}, which it does not serve: they may mean ${printable(namesake, 200)}. Give all brokers in "brokers"`;
+    // The real owner may be an unknown broker. Continuing would split the topic.
+    const message = `ambiguous owner of ${topic}: the lookup returned ${redirect.target.url}, which does not serve it and may own ${printable(namesake, 200)} instead; list all brokers in "brokers"`;
     const details = { options: ["brokers"] };
     inquiry.warn("AMBIGUOUS_OWNER", message, details);
     throw withDetails(new CallFailure("status", message, { status: Code.Unavailable }), details);
@@ -184,19 +184,19 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   return redirect;
 }
 
-/** The topics whose names begin as this one does, or `undefined` where the broker does not tell. */
+/** The topics that share a prefix with this one, or `undefined` if the broker does not list them. */
 async function namesLike(
   inquiry: Inquiry,
   asked: Target,
   prefix: string = inquiry.topic.slice(0, -1),
 ): Promise<string[] | undefined> {
-  // A name that exists is answered with itself alone; one without its last letter with all that begin so, unless a
-  // topic is called just that. `/namespace/parts/` is no name.
+  // A query for an existing name returns only that name. Dropping the last character returns all names with that
+  // prefix, unless the prefix is itself a topic. `/namespace/parts/` is not a valid name.
   const names = /.\/.+\/$/.test(prefix) ? [prefix] : await inquiry.namesFrom(asked, prefix);
   return names?.[0] === prefix ? namesLike(inquiry, asked, prefix.slice(0, -1)) : names;
 }
 
-/** Any of `brokers` but `except` that has the topic loaded. One that hangs is not waited for long. */
+/** Finds one of `brokers`, other than `except`, that has loaded the topic. Waits at most `patienceMs`. */
 async function anyConnect(
   inquiry: Inquiry,
   brokers: readonly Target[],
@@ -205,12 +205,12 @@ async function anyConnect(
   const excluded = new Set(except.map(targetKey));
   const others = brokers.filter((target) => !excluded.has(targetKey(target)));
   const ended = new AbortController();
-  // The calls to them end with the inquiry by themselves.
+  // Calls that are still in flight end with the inquiry's signal.
   const patience = sleep(patienceMs, ended.signal).then(() => undefined);
   const connects = others.map(async (target) => {
     const answer = await inquiry.ask(target);
     if (answer.type !== "connect") {
-      // Seen by no caller.
+      // Only signals Promise.any; no caller sees it.
       throw new Error();
     }
     return answer;
@@ -218,7 +218,7 @@ async function anyConnect(
   try {
     return await Promise.race([Promise.any(connects), patience]);
   } catch {
-    // Each has answered, and none serves it.
+    // No broker claimed the topic.
     return undefined;
   } finally {
     ended.abort();
@@ -226,15 +226,15 @@ async function anyConnect(
 }
 
 /**
- * Learns the addresses of brokers from where they say that other topics are: those that the name was perhaps mistaken
- * for, and others by chance, different ones each time.
+ * Discovers broker addresses by looking up other topics: those with a similar name, and a random sample that differs
+ * each time.
  */
 async function findBrokers({ topic, ask, namesFrom }: Inquiry, asked: Target, alike: readonly string[]): Promise<void> {
   const beginning = (letters: number) => namesFrom(asked, topic.slice(0, topic.indexOf("/", 1) + letters));
-  // All of the namespace; brokers from 0.17 on want a letter more.
+  // Lists the whole namespace. Danube 0.17 or later requires one more character.
   const all = (await beginning(1)) ?? (await beginning(2)) ?? [];
   const chosen = new Set(alike.slice(0, maxProbes / 2));
-  // Among many topics of one broker alone, none may tell of another: one look does not always do.
+  // If most topics are on one broker, a sample may miss the others, so callers repeat this.
   for (let tries = 0; tries < 2 * maxProbes && chosen.size < maxProbes && all.length > 0; tries++) {
     chosen.add(all[Math.floor(Math.random() * all.length)] as string);
   }

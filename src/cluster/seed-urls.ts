@@ -2,7 +2,7 @@ import { checkNonEmptyString, checkString } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { normaliseUrl, typedUrl } from "./broker-url.ts";
 
-/** The addresses in a list as environment variables have it: with commas or new lines between them, and perhaps at its end. */
+/** Splits an address list, as in an environment variable, at commas and newlines. Ignores empty entries. */
 export function listedIn(text: string): string[] {
   return text
     .split(/[,\n]/)
@@ -10,10 +10,10 @@ export function listedIn(text: string): string[] {
     .filter(Boolean);
 }
 
-/** The URLs of `brokers`, as they are dialled, each once. Throws `TypeError` for what is none. */
+/** The normalized, deduplicated URLs of `brokers`. Throws `TypeError` for an invalid one. */
 export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
   if ([brokers].flat().map(String).includes("undefined")) {
-    throw optionError("brokers", "must be a URL, not undefined; is an environment variable not set?");
+    throw optionError("brokers", "must be a URL, not undefined; check for an unset environment variable");
   }
   const list = typeof brokers === "string" ? [brokers] : brokers;
   if (!Array.isArray(list) || list.length === 0) {
@@ -33,19 +33,19 @@ export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
     } catch (error) {
       throw optionError(
         "brokers",
-        `has ${JSON.stringify(withoutSecrets(address))}, which is no broker URL: ${(error as Error).message}${likely(address, secure)}`,
+        `contains an invalid URL ${JSON.stringify(withoutSecrets(address))}: ${(error as Error).message}${likely(address, secure)}`,
       );
     }
   });
   return [...new Set(seeds)];
 }
 
-/** Passwords stand before the host, and tokens behind a question mark. */
+/** Removes the user info and the query, which may contain a password or a token. */
 function withoutSecrets(address: string): string {
   return address.replace(/^.*@/s, "…@").replace(/[?#].*$/s, "?…");
 }
 
-/** A question for the end of a sentence, if there is one: whether the host and the port in `address` were meant. A number alone is a port. */
+/** A "did you mean" suffix built from the host and port in `address`, or `""`. A bare number counts as a port. */
 function likely(address: unknown, secure: boolean): string {
   const text = String(address ?? "")
     .replace(/^.*@/s, "")
@@ -56,7 +56,7 @@ function likely(address: unknown, secure: boolean): string {
   const isPort = Number(port) > 0 && Number(port) < 65_536;
   try {
     const url = `${scheme}${host || "localhost"}${isPort ? `:${port}` : ""}`;
-    return host === undefined ? "" : `; is ${normaliseUrl(url, secure || /^\w*s:?[/\\]/.test(text))} meant?`;
+    return host === undefined ? "" : `; did you mean ${normaliseUrl(url, secure || /^\w*s:?[/\\]/.test(text))}?`;
   } catch {
     return "";
   }

@@ -4,31 +4,31 @@ import { CallFailure, type FailureKind, reworded } from "../transport/call-failu
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 
-/** The brokers that are asked what any broker knows. */
+/** The configured brokers, which receive the queries that any broker can handle. */
 export interface Seeds {
   readonly urls: readonly string[];
   /**
-   * What the first seed answers that does, in turn, beginning with the one that answered last. Rejects with one
-   * `CallFailure` for all of them; with that of the first for which `isFinal` says that the others would repeat it.
+   * Tries the seeds in order, starting with the last one that responded, and returns the first response. Rejects with
+   * one combined `CallFailure`, or with the first failure that `isFinal` says the other seeds would repeat.
    */
   ask<T>(ask: (url: string) => Promise<T>, isFinal?: (reason: unknown) => boolean): Promise<T>;
   readonly silence: Silence;
 }
 
-/** What came of the questions since a seed has answered last. Plain, for the requests of a Worker to share. */
+/** The queries since a seed last responded. Plain data, so that the requests of a Worker can share it. */
 interface Silence {
-  /** The seeds that were asked: since when, by the clock of lib/time, and with what they failed last. */
+  /** For each queried seed, when the first query started (by the clock of lib/time), and its last failure. */
   readonly asked: Map<string, { since: number; failure?: string | undefined }>;
-  /** Whether people were told. */
+  /** Whether the warning has been emitted. */
   told: boolean;
 }
 
 export function createSeeds(urls: readonly string[]): Seeds {
   let first = 0;
-  // When each answered last. One that answers others is busy, and would not be less so if a second one were asked as much.
+  // When each seed last responded. One that still responds to other calls is only busy, and hedging would not help.
   const answeredAt = new Map<string, number>();
   const isBusy = (url: string) => now() - (answeredAt.get(url) ?? Number.NEGATIVE_INFINITY) < patienceMs;
-  /** The caller has gone, and had no answer: it may have less time than a seed is waited for, and would never come to the second one. */
+  /** Rotates the seeds after a cancelled query. A caller with a short timeout would otherwise never reach the next. */
   const leaveAside = (url: string, askedAt: number) => {
     if (urls[first] === url && (answeredAt.get(url) ?? 0) < askedAt) {
       first = (first + 1) % urls.length;
@@ -55,8 +55,8 @@ export function createSeeds(urls: readonly string[]): Seeds {
           } else if (kind === "status" && status !== Code.Unavailable && !isHttpAnswer(reason)) {
             heard();
           } else if (kind) {
-            // Proxies answer so, too, when there is no broker behind them. Without a kind it is a user's function that failed, whose words are not
-            // for people to see.
+            // Proxies also respond like this when no broker is behind them. A failure without a kind comes from a
+            // user callback, whose message must not be exposed.
             doubt.failure = message;
           }
           throw reason;
@@ -75,7 +75,7 @@ export function createSeeds(urls: readonly string[]): Seeds {
   };
 }
 
-/** A seed that has not answered for so long is not waited for alone. */
+/** If a seed has not responded after this long, the next one is queried in parallel. */
 export const patienceMs = 1_000;
 
 const saidByAny: readonly (number | undefined)[] = [
@@ -85,7 +85,7 @@ const saidByAny: readonly (number | undefined)[] = [
   Code.FailedPrecondition,
 ];
 
-/** What a broker says about a topic, or about the client's rights, another one would say too. But a server that answers without gRPC may be no broker. */
+/** All brokers would repeat an error about a topic or permissions. A non-gRPC response may not be from a broker. */
 function anyWouldSay(reason: unknown): boolean {
   return (
     !(reason instanceof CallFailure) || reason.kind === "aborted" || (isSaidByAny(reason) && !isHttpAnswer(reason))
@@ -96,10 +96,10 @@ function isSaidByAny({ status }: CallFailure): boolean {
   return saidByAny.includes(status);
 }
 
-/** What does not change by itself. */
+/** Failures that a retry does not fix. */
 const hopeless: readonly FailureKind[] = ["garbled", "untrusted", "forbidden"];
 
-/** One failure for all seeds, with the words of each: what one said about the client's rights, else of the kind that gives most hope. */
+/** Combines the messages of all seeds. The kind is that of a cluster-wide error, or else of a transient failure. */
 function summary(failures: CallFailure[]): CallFailure {
   const [only] = failures;
   if (failures.length === 1 && only) {

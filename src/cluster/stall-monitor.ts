@@ -2,7 +2,7 @@ import type { EventLog, Stall } from "../events.ts";
 import { clearInterval, now, setInterval } from "../lib/time.ts";
 import { unrefTimer } from "../lib/unref-timer.ts";
 
-/** A stall, and what it means for `health()`. `"degraded"` only adds a reason: a restart or less traffic would not help. */
+/** A stall and its effect on `health()`. `"degraded"` only adds a reason: a restart or less traffic would not help. */
 export interface StallReport extends Stall {
   readonly level: "dead" | "unready" | "degraded";
 }
@@ -26,7 +26,7 @@ export interface StallMonitor {
 }
 
 export const sampleMs = 1_000;
-/** How long there may be no progress before that is reported. Longer than a slow call, or the move of a topic. */
+/** Time without progress before a stall is reported. Longer than a slow call or a topic move. */
 export const stalledAfterMs = 20_000;
 /** One outage can stall thousands of topics at once. `status()` has them all. */
 const maxWarningsPerSample = 10;

@@ -1,15 +1,15 @@
 import type { LongStream } from "./connection.ts";
 import type { ConnectionPool, PooledConnection, Target } from "./connection-pool.ts";
 
-// A stream takes one of its connection's for as long as it is read, and proxies allow a hundred or so. When streams have them all, calls wait for
-// ever. So one is left for calls, and streams that find no room have further connections opened.
+// Each open stream occupies one of its connection's concurrent streams, and proxies allow about a hundred. If streams
+// occupy them all, unary calls wait forever. So one is reserved for calls, and further streams get more connections.
 
-/** Browsers open so many connections to a host, and without TLS each takes one call. */
+/** Browsers open this many connections per host, and without TLS each carries one call at a time. */
 const browserConnections = 6;
-/** What the strictest of the usual proxies allow. */
+/** The stream limit of the strictest common proxies. */
 const usualStreams = 100;
 
-/** Finds a connection to the target that has room for a stream, and opens one if there is none. */
+/** Finds or opens a connection to the target with capacity for a stream. */
 export function enterRoom(pool: ConnectionPool, target: Target, stream: LongStream): PooledConnection {
   const connection = findRoom(pool, target);
   connection.streams.add(stream);
@@ -20,7 +20,7 @@ export function enterRoom(pool: ConnectionPool, target: Target, stream: LongStre
   return connection;
 }
 
-/** Calls go over this connection from now on, if it has more room than the one that they go over. Gives the one that they do. */
+/** Routes unary calls over this connection if it has more capacity than their current one. Returns the one they use. */
 export function offerRoom(pool: ConnectionPool, connection: PooledConnection): PooledConnection {
   const { nth, ...target } = connection.target;
   const first = pool.connection(target);
@@ -32,7 +32,7 @@ export function offerRoom(pool: ConnectionPool, connection: PooledConnection): P
   return connection;
 }
 
-/** How many more calls and streams the broker takes, calls under way aside. */
+/** Remaining capacity for calls and streams, ignoring in-flight unary calls. */
 export function freeOn({ maxStreams = Number.POSITIVE_INFINITY, streams }: PooledConnection): number {
   return maxStreams - streams.size;
 }
@@ -41,7 +41,7 @@ function findRoom(pool: ConnectionPool, target: Target): PooledConnection {
   const { maxStreams } = pool.connection(target);
   for (let nth = 0; ; nth++) {
     const connection = pool.connection(nth === 0 ? target : { ...target, nth });
-    // What the broker allows on one it will on the next.
+    // Assume that the broker has the same limit on every connection.
     connection.maxStreams ??= maxStreams;
     if (connection.streams.size < roomOn(connection)) {
       return connection;
@@ -49,13 +49,13 @@ function findRoom(pool: ConnectionPool, target: Target): PooledConnection {
   }
 }
 
-/** How many streams may stay open on it. Where the broker allows one, calls have a connection of their own, the first. */
+/** The number of streams that may stay open. If the broker allows only one, the first connection is kept for calls. */
 function roomOn({ maxStreams, target }: PooledConnection): number {
-  // RFC 9113 §6.5.2: 0 is for a short while, in which streams may as well wait here.
+  // RFC 9113 §6.5.2: a limit of 0 is temporary, so streams can wait here.
   return maxStreams ? Math.max(maxStreams - 1, target.nth ? 1 : 0) : Number.POSITIVE_INFINITY;
 }
 
-/** The broker has said how many it allows, which may be less than there are. */
+/** Rebalances after the broker announces its limit, which may be below the current number of streams. */
 function makeRoom(pool: ConnectionPool, connection: PooledConnection): void {
   const { streams } = connection;
   for (const stream of [...streams].reverse()) {
@@ -64,22 +64,24 @@ function makeRoom(pool: ConnectionPool, connection: PooledConnection): void {
     }
   }
   if (connection.maxStreams && freeOn(connection) <= 0 && !connection.target.nth) {
-    // Those that are open stay, and calls go elsewhere.
+    // Open streams stay, and unary calls move to another connection.
     offerRoom(pool, findRoom(pool, connection.target));
   }
 }
 
-/** Transports over `fetch`, and those of users, do not tell what the server allows, and a further one may go over the same connection. */
+/** `fetch` and custom transports do not expose the server's limit, and a second one may share the same connection. */
 function warnWhereUnseen({ connections, events }: ConnectionPool, { url }: Target): void {
   const isPage = (globalThis as { location?: unknown }).location !== undefined;
   const [most, remedy] =
-    isPage && url.startsWith("http:") ? [browserConnections, "use https"] : [usualStreams, "have the proxy allow more"];
+    isPage && url.startsWith("http:")
+      ? [browserConnections, "use https"]
+      : [usualStreams, "raise the proxy's stream limit"];
   let open = 0;
   for (const { target, streams } of connections.values()) {
     open += target.url === url ? streams.size : 0;
   }
   if (open >= most) {
-    const message = `${most} streams are open to ${url}, and calls may have to wait: ${remedy}, or read less at a time`;
+    const message = `${most} streams are open to ${url}, so other calls may block; ${remedy}, or open fewer subscriptions at a time`;
     events.warn("TOO_MANY_STREAMS", message);
   }
 }

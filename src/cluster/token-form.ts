@@ -1,10 +1,10 @@
 /**
- * How a token stands in the `authorization` header: behind `Bearer`, as brokers from 0.11 on want it, or alone. Those until
- * 0.10 take the whole header for the token. Which is right is not asked: the other one is tried when one is refused.
+ * The format of the `authorization` header. Danube 0.11 or later requires the `Bearer` prefix, while 0.10 and earlier
+ * treat the whole header as the token. There is no negotiation: when one format is rejected, the other is tried.
  */
 export interface TokenForm {
   header(token: string): string;
-  /** Goes over to the other form. */
+  /** Switches to the other format. */
   change(): void;
 }
 

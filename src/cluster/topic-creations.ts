@@ -3,32 +3,32 @@ import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 
-/** Of a topic that is in the brokers' records, and is to be looked up to be found. */
+/** Matches the error for a topic whose metadata now exists, but which needs another lookup. */
 const isRecorded: RegExp = /metadata was created/i;
 
 /**
- * Lets one of a client's producers at a time create a topic. Brokers up to 0.15.1 that are asked twice before they have
- * seen their own record of it give the topic to two brokers, and each then serves it.
+ * Lets only one of a client's producers at a time create a topic. Brokers 0.15.1 and earlier assign the topic to two
+ * brokers if a second request arrives before they have seen their own record of it, and both then serve it.
  */
 export interface TopicCreations {
   /**
-   * Does `work`, unless a creation of the topic is under way, or was a moment ago: then waits a little and rejects with a `CallFailure`
-   * that says that nothing was done; a lookup will know more by then.
+   * Runs `work`, unless a creation of the topic is in flight or has just finished. In that case, waits briefly and
+   * rejects with a `CallFailure` of kind `"refused"`, so that the caller repeats its lookup.
    */
   attempt<T>(topic: string, work: () => Promise<T>, signal: AbortSignal): Promise<T>;
-  /** A broker serves it: what is to be found of it is found. */
+  /** Ends the reservation, because a broker now serves the topic. */
   served(topic: string): void;
   /** Runs `work`, which receives a growing set of the topics and partitions that this client creates meanwhile. */
   track<T>(work: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
 }
 
-/** Until when no other call creates a topic, in milliseconds since 1970: plain, for the requests of a Worker to share. */
+/** When each topic's reservation ends, in epoch milliseconds. Plain data, so that a Worker's requests can share it. */
 export type CreationState = Map<string, number>;
 
-/** A request of a Worker's may end in the middle of a creation, and never tell. */
+/** A Worker request may end in the middle of a creation without releasing its reservation. */
 const longestMs = 10_000;
 const pollMs = 50;
-/** A broker has written down that there is the topic: so long may another one not have heard of it. */
+/** How long a new topic's metadata may take to reach the other brokers. */
 const settleMs = 1_000;
 const sweepFrom = 16;
 
@@ -36,7 +36,7 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
   const underWay = new Map<string, Promise<unknown>>();
   const trackers = new Set<Set<string>>();
 
-  // With so many, those whose time is over are looked for: not each time, for many topics may be created at once.
+  // The size at which expired entries are removed. Not on every call, since many topics may be created concurrently.
   let sweepAt = sweepFrom;
 
   function reserve(topic: string, ms: number): void {
@@ -67,7 +67,7 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
           signal,
         );
       } else if (now() < (creationState.get(topic) ?? 0)) {
-        // Perhaps by another request: its promise would never come to an end here, if that request does first.
+        // Poll, because the promise of another Worker request never settles if that request ends first.
         await sleep(pollMs, signal);
       } else {
         const creation = work();

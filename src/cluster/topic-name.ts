@@ -1,19 +1,19 @@
 import { checkString } from "../lib/check.ts";
 import { withDetails } from "../lib/error-details.ts";
 
-/** What helps where a broker refuses a name that {@link checkTopic} lets through. */
-export const nameHint = 'dots and a third "/" need Danube 0.17';
+/** The hint for a name that passes {@link checkTopic} but that a broker rejects. */
+export const nameHint = 'topic names with dots or a third "/" require Danube 0.17 or later';
 
 /**
- * Brokers accept more than this (letters of every script) and trip over some of it later, and they take every name with
- * `-part-` in it for a partition. Those before 0.17 refuse dots and more than two parts with the first call, of whatever kind.
+ * Brokers accept more than this (letters of any script) but fail on some of it later, and treat every name that
+ * contains `-part-` as a partition. In 0.16 and earlier, every call rejects dots and more than two segments.
  */
 export function checkTopic(topic: unknown): asserts topic is string {
   checkString("topic", topic);
-  // From 0.17 on, brokers write the dead letters of a partition to a topic called `-part-0-dlq`.
+  // Danube 0.17 or later writes the dead letters of a partition to a topic that ends in `-part-0-dlq`.
   if (!/^(?!.*-part-(?!\d+-dlq$))(\/(?!\.\.?(\/|$))[\w.-]+){2,}$/.test(topic)) {
     const invalidTopic = topic.slice(0, 200);
-    const form = '/namespace/topic, of letters, digits, "_", "-" and ".", without "-part-"';
+    const form = '/namespace/topic (letters, digits, "_", "-" and "." only, without "-part-")';
     const error = new TypeError(`"topic" must be ${form}, not ${JSON.stringify(invalidTopic)}`);
     throw withDetails(error, { options: ["topic"], invalidTopic });
   }

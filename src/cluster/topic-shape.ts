@@ -4,7 +4,7 @@ import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import type { Seeds } from "./seeds.ts";
 
-/** How a topic exists: not at all, plain, or in so many partitions. */
+/** A topic's partition layout: missing, non-partitioned or partitioned. */
 export type TopicShape = { kind: "none" } | { kind: "plain" } | { kind: "partitioned"; partitions: number };
 
 /** 0 for a topic that is plain or missing. */
@@ -12,7 +12,7 @@ export function partitionCount(shape: TopicShape): number {
   return shape.kind === "partitioned" ? shape.partitions : 0;
 }
 
-/** More than any cluster serves; beyond it a number is a mistake. */
+/** More than any cluster serves, so a larger count is a mistake. */
 export const maxPartitions = 10_000;
 
 /** The name of partition `index` of a topic, as brokers know it. */
@@ -25,7 +25,7 @@ export function nameAtBroker(topic: string, partition: number | undefined): stri
   return partition === undefined ? topic : partitionName(topic, partition);
 }
 
-/** The same of all its partitions, in order. */
+/** The names of all partitions in order, or of the topic itself if it has none. */
 export function namesAtBrokers(topic: string, partitions: number = 0): string[] {
   return partitions > 0 ? Array.from({ length: partitions }, (_, i) => partitionName(topic, i)) : [topic];
 }
@@ -36,7 +36,7 @@ export interface ShapeOptions {
   attemptTimeoutMs: number;
 }
 
-/** Asks the seeds, in turn, how a topic exists (TopicPartitions). Rejects with `CallFailure`. */
+/** Queries the seeds for a topic's partition layout (TopicPartitions). Rejects with `CallFailure`. */
 export function createShapeLookup({ seeds, brokers, attemptTimeoutMs }: ShapeOptions) {
   return async (topic: string, signal: AbortSignal): Promise<TopicShape> => {
     const limits = { timeoutMs: attemptTimeoutMs, signal };
@@ -47,8 +47,8 @@ export function createShapeLookup({ seeds, brokers, attemptTimeoutMs }: ShapeOpt
 }
 
 /**
- * Brokers list every name that begins with the topic's: only its own partitions count. Throws `CallFailure` where they are more than
- * there can be: a program that may create topics could have created `-part-4000000000`.
+ * Brokers list every name that starts with the topic's, but only its own partitions count. Throws `CallFailure` above
+ * {@link maxPartitions}: any client that may create topics could have created `-part-4000000000`.
  */
 export function shapeOf(topic: string, names: readonly string[]): TopicShape {
   const prefix = `${topic}-part-`;
@@ -56,12 +56,12 @@ export function shapeOf(topic: string, names: readonly string[]): TopicShape {
     .filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)))
     .map((name) => Number(name.slice(prefix.length)));
   if (indexes.length > 0) {
-    // Counted by the highest: of a creation that was cut off some may be missing, and are created when they are used.
+    // Use the highest index: an interrupted creation may leave gaps, which are created on first use.
     const partitions = indexes.reduce((highest, index) => Math.max(highest, index)) + 1;
     if (partitions > maxPartitions) {
       throw new CallFailure(
         "garbled",
-        `there is ${prefix}${partitions - 1}, and no topic has more than ${maxPartitions} partitions`,
+        `partition ${prefix}${partitions - 1} exceeds the limit of ${maxPartitions} partitions per topic`,
       );
     }
     return { kind: "partitioned", partitions };

@@ -3,22 +3,22 @@ import { type TopicOperation, withDetails } from "../lib/error-details.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 import type { Cluster } from "./cluster.ts";
 
-/** What ends a call of the user's that waits for brokers. */
+/** The timeout and abort signals of a public operation that waits for brokers. */
 export interface CallLimits {
-  /** The call, for messages. */
+  /** The operation's name in error messages. */
   name: string;
-  /** The same as data, for the calls that the CLI words differently. */
+  /** A structured form of `name`, for operations that the CLI words differently. */
   operation?: TopicOperation;
   timeoutMs: number;
   /** Aborted when the client is closed. */
   closing: AbortSignal;
-  /** The user's. */
+  /** The caller's signal. */
   signal?: AbortSignal | undefined;
 }
 
 /**
- * Does `work` within the time of a call and the life of the client. Rejects with `TIMEOUT`, `CLOSED` or `CANCELED` for what ended it, and
- * else with what `work` failed with. The signal that `work` gets is aborted when it is over, so that nothing goes on for it.
+ * Runs `work` until it completes, times out (`TIMEOUT`), the client closes (`CLOSED`) or the caller aborts
+ * (`CANCELED`). Other errors are rethrown. The signal passed to `work` always aborts at the end, to stop leftover work.
  */
 export async function withinTime<T>(
   { outages }: Cluster,
@@ -38,9 +38,9 @@ export async function withinTime<T>(
     }
     if (limit.isOver()) {
       const cause = isDanubeError(reason) ? reason : undefined;
-      const why = cause?.message ?? "nothing has answered yet";
+      const why = cause?.message ?? "no response received";
       throw withDetails(
-        new DanubeError("TIMEOUT", `${name}: not done within ${timeoutMs} ms: ${why}`, { cause }),
+        new DanubeError("TIMEOUT", `${name} timed out after ${timeoutMs} ms: ${why}`, { cause }),
         operation && { timeout: { operation, ms: timeoutMs } },
       );
     }
