@@ -4,8 +4,8 @@ import type { Target } from "../cluster/connection-pool.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 
-// A workaround for `redelivery-waits-for-publish` and `new-subscription-waits-for-publish`: a subscription of an idle topic may
-// execute no command until the next publish. ReportProgress, ExtendVisibility and CancelTaskTree then get no response.
+// A workaround for `redelivery-waits-for-publish` and `new-subscription-waits-for-publish`: a subscription of an idle
+// topic may execute no command until the next publish. ReportProgress, ExtendVisibility and CancelTaskTree then hang.
 
 const responseMs = 3_000;
 
@@ -15,7 +15,7 @@ export interface DispatcherCall {
   readonly signal: AbortSignal;
 }
 
-/** Makes such a call with a short time limit. Resolves with `"blocked"` if only that call goes unanswered, and not the broker. */
+/** Runs such a call with a short timeout. Resolves with `"blocked"` if it times out but the broker still responds. */
 export async function unlessBlocked<T>(
   { brokers, attemptTimeoutMs }: Cluster,
   { target, topic, signal }: DispatcherCall,

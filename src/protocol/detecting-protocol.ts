@@ -19,12 +19,12 @@ export interface DetectingProtocolOptions {
   attemptTimeoutMs: number;
 }
 
-/** Finds out which generation the brokers are of, and again when that changes. */
+/** Detects the brokers' protocol version, and detects it again when it changes. */
 export function createDetectingProtocol(options: DetectingProtocolOptions): Protocol {
   const { dialects, protocolState = { generation: newest }, brokers, events, attemptTimeoutMs } = options;
   const inquiries = singleFlight<string, boolean>();
 
-  /** What a broker can be. 0.4 and 0.5 are only told apart by trying. */
+  /** The versions that a broker may have. 0.4 and 0.5 can only be distinguished by trying both. */
   async function possible(target: Target, signal: AbortSignal): Promise<readonly Generation[]> {
     const current = await inquiries(
       targetKey(target),
@@ -41,7 +41,7 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
     }
   }
 
-  /** In the dialect believed, and then in what the broker may understand instead. */
+  /** Runs `work` with the assumed protocol version, then with the other candidates. */
   async function findOut<T>(
     target: Target,
     work: (dialect: Dialect) => Promise<T>,
@@ -62,7 +62,7 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
       } catch (reason) {
         if (!isForeign(reason)) {
           if (proves && isAnswer(reason) && isTelling(reason)) {
-            // Understood, though it could not be done.
+            // The request failed, but the broker understood it.
             believe(generation, target);
           }
           throw reason;
@@ -73,11 +73,11 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
         candidates ??= await possible(target, signal);
         generation = candidates.find((candidate) => !tried.includes(candidate));
       } else {
-        // Another one has found it out in the meantime.
+        // A concurrent call has detected another version in the meantime.
         generation = protocolState.generation;
       }
       if (generation === undefined) {
-        // What was believed is the likeliest.
+        // The failure of the assumed version is the most relevant.
         throw failures[0];
       }
     }

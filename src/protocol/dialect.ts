@@ -5,7 +5,7 @@ import type { Codec, SchemaMark } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import type { Generation } from "../wire/generation.ts";
 
-/** How long a reliable topic keeps its messages, for brokers that are told so with CreateProducer. */
+/** The retention of a reliable topic, for brokers that accept it in CreateProducer. */
 export interface Retention {
   readonly segmentSizeMb: number;
   readonly retention: "until-acknowledged" | "until-expired";
@@ -14,56 +14,56 @@ export interface Retention {
   readonly chosen: boolean;
 }
 
-/** A producer as it is asked for. */
+/** The requested settings of a producer. */
 export interface WantedProducer {
   /** The topic, or the partition. */
   readonly topic: string;
   readonly name: string;
   readonly access: "shared" | "exclusive";
   readonly dispatch: "reliable" | "non-reliable";
-  /** The topic is known to have this dispatch: it need not be found out. */
+  /** Whether the topic is known to have this dispatch, so that no detection is needed. */
   readonly dispatchIsKnown: boolean;
   /** `undefined`: the default. */
   readonly retention: Retention | undefined;
-  /** No broker knew the topic a moment ago: this may create it. */
+  /** Whether the last lookup did not find the topic, so that this call may create it. */
   readonly isNew: boolean;
 }
 
-/** What came of it. */
+/** The result of CreateProducer. */
 export interface CreatedProducer {
   readonly producerId: bigint;
-  /** The topic's, which need not be the one that was asked for. `undefined`: the broker does not tell. */
+  /** The topic's dispatch, which may differ from the requested one. `undefined` if the broker does not report it. */
   readonly dispatch: WantedProducer["dispatch"] | undefined;
   readonly codec: Codec;
-  /** `undefined`: messages say nothing of their schema. */
+  /** `undefined` if messages carry no schema ID. */
   readonly mark: SchemaMark | undefined;
 }
 
-/** There is always something that ends it. */
+/** Call options with a required signal. */
 export type Limits = CallOptions & { signal: AbortSignal };
 
 /** A producer with its schema. */
 interface ProducerRequest extends WantedProducer {
   readonly schema: Schema<never, unknown> & Codec;
-  /** What the registry knows the schema by. */
+  /** The schema's subject and version in the registry. */
   readonly schemaRef: SchemaReference | undefined;
 }
 
-/** The schema that a topic has. */
+/** The schema assigned to a topic. */
 export interface TopicSchema {
-  /** The subject; at brokers before 0.6, which have no registry, the schema's name. */
+  /** The registry subject. For Danube 0.5 and earlier, which have no registry, the name of the schema. */
   subject: string;
-  /** The kind of definition. */
+  /** The schema type, such as `"avro"` or `"json_schema"`. */
   type: SchemaType;
-  /** The text of the definition, or `""` for the types that have none. */
+  /** The schema definition, or `""` for types that have none. */
   definition: string;
 }
 
-/** What one generation of brokers is told in its own way. */
+/** The calls that differ between protocol versions. */
 export interface Dialect {
   readonly generation: Generation;
   /** Rejects with `CallFailure` or `DanubeError`. */
   createProducer(target: Target, request: ProducerRequest, limits: Limits): Promise<CreatedProducer>;
-  /** Of brokers without a registry: the schema of a topic (not of a partitioned one), by its owner. `undefined` where it has none. */
+  /** For brokers without a registry: the schema of a non-partitioned topic, from its owner. `undefined` if none. */
   topicSchema?(target: Target, topic: string, limits: Limits): Promise<TopicSchema | undefined>;
 }

@@ -8,17 +8,16 @@ import { plainDispatchDialect } from "./v0-5.ts";
 import { type RegistryDialectOptions, registryDialect } from "./v0-6.ts";
 
 interface ProtocolOptions extends RegistryDialectOptions {
-  /** Given by the user: nothing is found out then. */
+  /** The version set by the user, which disables detection. */
   told: Generation | undefined;
-  /** Where several clients share what is believed. */
+  /** Lets several clients share the detected version. */
   protocolState?: ProtocolState | undefined;
   attemptTimeoutMs: number;
 }
 
-/** Makes what brokers are spoken to with. Throws `TypeError` for a generation that is not spoken. */
+/** Creates the protocol layer. Throws `TypeError` for an unsupported protocol version. */
 export type CreateProtocol = (options: ProtocolOptions) => Protocol;
 
-/** A dialect for each generation. */
 function createDialects(options: RegistryDialectOptions): Readonly<Record<Generation, Dialect>> {
   return {
     "0.4": reliableOptionsDialect(options),
@@ -27,7 +26,7 @@ function createDialects(options: RegistryDialectOptions): Readonly<Record<Genera
   };
 }
 
-/** Brokers of every generation. */
+/** Supports all protocol versions. */
 export const everyGeneration: CreateProtocol = (options) => {
   const { told } = options;
   const dialects = createDialects(options);

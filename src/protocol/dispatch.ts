@@ -1,23 +1,23 @@
 import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
 import { defaultRetention } from "./retention.ts";
 
-/** What happens to messages at the broker; see `ProducerOptions.dispatch`. */
+/** Whether the broker stores messages until they are acknowledged; see `ProducerOptions.dispatch`. */
 export type Dispatch = "reliable" | "non-reliable";
 
-/** Options of {@link reliable}: how brokers up to 0.4 keep the messages of a reliable topic. */
+/** Options for {@link reliable}: the retention of a reliable topic on Danube 0.4 and earlier. */
 export interface ReliableOptions {
-  /** The size of a segment of the topic's log, in MiB. Whole segments are deleted. Default 20. */
+  /** Size of a log segment, in MiB. Retention deletes whole segments. Default 20. */
   segmentSizeMb?: number | undefined;
   /**
-   * When a segment may be deleted: when every subscription has acknowledged it, or when it is `retentionSeconds` old.
-   * Default `"until-acknowledged"`, so that unread messages do not expire.
+   * Whether a segment can be deleted once every subscription has acknowledged it, or once it is `retentionSeconds`
+   * old. Default `"until-acknowledged"`, so that unread messages do not expire.
    */
   retention?: "until-acknowledged" | "until-expired" | undefined;
-  /** How old a segment gets, in seconds. Default 86,400. */
+  /** Retention period of a segment, in seconds. Default 86,400. */
   retentionSeconds?: number | undefined;
 }
 
-/** Reliable dispatch with the options of older brokers; made by {@link reliable}. */
+/** Reliable dispatch with retention settings for Danube 0.4 and earlier. Returned by {@link reliable}. */
 export interface ReliableDispatch {
   /** Always `"reliable"`. */
   readonly type: "reliable";
@@ -27,18 +27,18 @@ export interface ReliableDispatch {
   readonly retention: "until-acknowledged" | "until-expired";
   /** See {@link ReliableOptions.retentionSeconds}. */
   readonly retentionSeconds: number;
-  /** Whether any option was given. */
+  /** Whether any option was set explicitly. */
   readonly chosen: boolean;
 }
 
 const optionNames = ["segmentSizeMb", "retention", "retentionSeconds"] as const satisfies (keyof ReliableOptions)[];
 
 /**
- * Reliable dispatch, with the retention settings of brokers up to 0.4. Later brokers have retention in their own
- * configuration (`storage.local_retention`). They ignore these options, with the warning `RETENTION_IGNORED`, and the
- * topic is reliable all the same.
+ * Configures reliable dispatch with retention settings for Danube 0.4 and earlier. Later versions set retention in the
+ * broker configuration (`storage.local_retention`). They ignore these options, and the client emits the warning
+ * `RETENTION_IGNORED`; the topic is still reliable.
  *
- * Throws `TypeError` for wrong options.
+ * @throws `TypeError` if an option is invalid.
  *
  * @example
  * ```ts
@@ -59,23 +59,29 @@ export function reliable(options: ReliableOptions = {}): ReliableDispatch {
   return { type: "reliable", segmentSizeMb, retention, retentionSeconds, chosen };
 }
 
-/** Checks the `dispatch` option of `createProducer` where it is a word. Throws `TypeError`. */
+/** Validates the string form of the `dispatch` option of `createProducer`. Throws `TypeError`. */
 export function checkDispatch(dispatch: unknown): asserts dispatch is Dispatch {
   checkOneOf("dispatch", dispatch, ["reliable", "non-reliable"]);
 }
 
 /**
- * What a new topic is for, by which Danube 0.17 and later choose its settings. `"realtime"` is non-reliable. `"event_stream"` and `"task_queue"` move
- * messages that keep failing to `{topic}-dlq`; `"audit_log"` stops at them. The last two acknowledge a message when it is on disk.
+ * The purpose of a new topic, which Danube 0.17 or later uses to choose its settings:
+ *
+ * - `"realtime"`: non-reliable.
+ * - `"event_stream"`: reliable. Messages that keep failing move to `{topic}-dlq`.
+ * - `"task_queue"`: like `"event_stream"`, but a publish is acknowledged only once the message is on disk.
+ * - `"audit_log"`: reliable, and acknowledged once on disk. A message that keeps failing blocks the subscription.
  */
 export type Intent = "realtime" | "event_stream" | "task_queue" | "audit_log";
 
-/** The dispatch of topics with this intent. Throws `TypeError` for an unknown intent, and for another dispatch beside it. */
+/** The dispatch that an intent implies. Throws `TypeError` for an unknown intent or a conflicting dispatch. */
 export function dispatchOfIntent(intent: Intent, given?: Dispatch): Dispatch {
   checkOneOf("intent", intent, ["realtime", "event_stream", "task_queue", "audit_log"]);
   const dispatch = intent === "realtime" ? "non-reliable" : "reliable";
   if (given !== undefined && given !== dispatch) {
-    throw new TypeError(`the intent "${intent}" makes a ${dispatch} topic: leave "dispatch" out`);
+    throw new TypeError(
+      `"dispatch" conflicts with intent "${intent}", which creates a ${dispatch} topic; omit "dispatch"`,
+    );
   }
   return dispatch;
 }

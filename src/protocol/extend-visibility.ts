@@ -5,13 +5,13 @@ import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
-/** What a broker says to an extension: it waits longer; it does not wait for this message any more; or it extends the time of none. */
+/** The result of an extension: granted, the message is no longer pending, or the broker extends no leases at all. */
 export type LeaseAnswer = "extended" | "gone" | "unsupported";
 
-/** What may pass. INTERNAL is also said by a broker that is about to lose the topic. */
+/** Transient statuses. A broker that is about to lose the topic also returns INTERNAL. */
 const passing: readonly (number | undefined)[] = [Code.Unavailable, Code.DeadlineExceeded, Code.Internal];
 
-/** Has the broker wait longer for the acknowledgement of a message. Rejects where it may say something else the next time. */
+/** Extends the acknowledgement deadline of a message. Rejects on a transient failure. */
 export async function extendLease(
   brokers: BrokerClient,
   target: Target,

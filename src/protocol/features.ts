@@ -1,11 +1,11 @@
-// What brokers do in different ways, with the versions that do it: each has a range of its own, so that "generation" is
-// only a name for those that go together. The client asks for none of it by number: it notices what a broker does, or
-// sends what all of them take. The embedded broker plays a version by this table, and the tests choose by it what they ask.
+// Broker behaviours that differ between versions, each with its own range. A "generation" is only a name for ranges
+// that coincide. The client never checks a version number: it detects behaviour, or sends what all versions accept. The
+// embedded broker emulates a version from this table, and tests use it to select their cases.
 
-/** A broker's version, as far as it matters: `"0.4"`, `"0.7.1"`. */
+/** A broker version, with only as many parts as needed: `"0.4"`, `"0.7.1"`. */
 export type Version = `0.${number}` | `0.${number}.${number}`;
 
-/** From the first to the last version that does it, both included; without a bound: from the oldest, to the newest. */
+/** An inclusive range of versions. A missing bound is open. */
 export interface Range {
   readonly from?: Version;
   readonly to?: Version;
@@ -49,74 +49,77 @@ export type Feature =
   | "cursorTimer";
 
 export const features: Readonly<Record<Feature, Range>> = {
-  /** CreateProducer has a message for the dispatch, with how long a reliable topic keeps its messages. */
+  /** The dispatch field of CreateProducer is a message that includes the retention of a reliable topic. */
   reliableOptions: { to: "0.4" },
-  /** CreateProducer has the schema itself, which the topic keeps; GetSchema tells it. */
+  /** CreateProducer carries the schema itself. The topic stores it, and GetSchema returns it. */
   inlineSchema: { to: "0.5" },
-  /** Several GetSchema at once do no harm; in earlier ones a few stop the broker for good. */
+  /** Concurrent GetSchema calls are safe. In earlier versions, a few of them deadlock the broker. */
   safeGetSchema: { from: "0.5" },
-  /** CreateProducer names a subject of the schema registry. */
+  /** CreateProducer refers to a subject of the schema registry. */
   registry: { from: "0.6" },
-  /** GetSchema of the registry finds a version by its subject's number. */
+  /** The registry's GetSchema finds a version by schema ID. */
   schemaByNumber: { from: "0.6.1" },
-  /** Subjects that are registered at the same time get numbers of their own. */
+  /** Subjects that are registered concurrently get distinct schema IDs. */
   schemaNumbersApart: { from: "0.8" },
-  /** A producer that asks for another dispatch than the topic's is refused. */
+  /** A producer whose dispatch differs from the topic's is rejected. */
   dispatchCompared: { from: "0.5" },
-  /** CreateProducer has a mere number for the dispatch, and how long a reliable topic keeps its messages is the brokers' own. */
+  /** The dispatch field of CreateProducer is an enum, and retention is part of the broker configuration. */
   ownRetention: { from: "0.5" },
-  /** A plain topic beside partitions of its name is refused, and the other way round. */
+  /** A non-partitioned and a partitioned topic cannot share a name. */
   shapeCompared: { from: "0.6.2" },
-  /** Failures have their kind in the trailer `error-message-bin`; one that is not found is INVALID_ARGUMENT. */
+  /** The error type is in the trailer `error-message-bin`, and a missing topic is INVALID_ARGUMENT. */
   errorTrailer: { to: "0.7.1" },
-  /** Lookups give one address; that of the broker itself is `host:port` without a scheme. */
+  /** Lookups return a single address. The broker's own is `host:port`, without a scheme. */
   bareAddress: { to: "0.7.2" },
-  /** Authenticate gives a JWT for an API key. */
+  /** Authenticate exchanges an API key for a JWT. */
   apiKeys: { to: "0.10" },
-  /** A token is the whole of the authorization header, without `Bearer`. */
+  /** The authorization header is the bare token, without `Bearer`. */
   tokenAlone: { to: "0.10" },
-  /** A broker can be alone (`--mode standalone`): new topics are served at once. */
+  /** A broker can run with `--mode standalone`, and then serves new topics immediately. */
   standalone: { from: "0.14" },
-  /** Consumers can refuse a message. */
+  /** Consumers can nack a message. */
   nack: { from: "0.10" },
-  /** What a consumer has left unacknowledged comes again when it is back, or goes to the next one of its name. */
+  /** Unacknowledged messages are redelivered when the consumer, or another one with its name, reconnects. */
   redelivery: { from: "0.5" },
-  /** A shared subscription keeps what is published while none of its consumers is there. */
+  /** A shared subscription retains messages that are published while it has no connected consumer. */
   sharedBacklog: { from: "0.10" },
-  /** Topics are kept by workers, as errors of SendMessage say. */
+  /** Topics are managed by workers, which SendMessage errors mention. */
   topicWorkers: { to: "0.7" },
   /** Messages carry their key to consumers. */
   routingKey: { from: "0.12" },
-  /** Consumers can share a subscription by keys. */
+  /** Key-shared subscriptions are supported. */
   keyShared: { from: "0.12" },
-  /** Topics are tied to a subject, and can be asked and told what their messages are checked for. */
+  /** Topics are bound to a subject, and their validation settings can be read and changed. */
   topicSchemaConfig: { from: "0.6.1" },
   /** The registry lists its subjects. */
   listSubjects: { from: "0.14.1" },
-  /** A consumer can ask for more time for a message: ExtendVisibility. */
+  /** A consumer can extend the acknowledgement deadline of a message (ExtendVisibility). */
   leases: { from: "0.17" },
-  /** Reliable topics skip messages whose deadline is over, or whose task was cancelled (CancelTaskTree), and keep checkpoints (ReportProgress). */
+  /** Reliable topics skip expired and cancelled messages (CancelTaskTree), and store checkpoints (ReportProgress). */
   tasks: { from: "0.17" },
-  /** An administrator can say what a new topic is for, and the broker chooses its settings. */
+  /** An administrator can specify the intent of a new topic, from which the broker chooses its settings. */
   intents: { from: "0.17" },
-  /** A producer that asks for non-reliable is accepted on a reliable topic, too. */
+  /** A non-reliable producer is accepted on a reliable topic. */
   softDispatch: { from: "0.17" },
-  /** The calls for administration are answered where clients connect; before, at a port of their own. */
+  /** The admin API is served on the client port. Earlier versions use a separate port. */
   adminWithClients: { from: "0.17" },
-  /** Ack and Nack without a message's id are refused; earlier ones crash their handler. */
+  /** Ack and Nack without a message ID are rejected. In earlier versions, the handler crashes. */
   missingIdRefused: { from: "0.17" },
   /**
-   * A consumer is there while its stream is open, and each new stream brings what is open; before, it is there from Subscribe on, and only the first
-   * stream after a Subscribe brings that.
+   * A consumer is connected while its stream is open, and each new stream redelivers unacknowledged messages. In
+   * earlier versions, it is connected from Subscribe onwards, and only the first stream after Subscribe redelivers.
    */
   presentByStream: { from: "0.17" },
-  /** HealthCheck says OK of every consumer that the broker knows; before, only while its client is there. */
+  /** HealthCheck returns OK for every known consumer. In earlier versions, only while it is connected. */
   healthOfKnown: { from: "0.17" },
-  /** Topic names have dots, and more than two parts; those of one part are in the namespace `default`. */
+  /** Topic names may have dots and more than two segments. A single segment is in the namespace `default`. */
   topicPaths: { from: "0.17" },
-  /** SendMessage looks first whether the producer is one of the topic. */
+  /** SendMessage first checks that the producer belongs to the topic. */
   producerOfTopic: { from: "0.16" },
-  /** Consumers need a right on the topic only, and ReceiveMessages asks for it where it knows the consumer; before, for one on the cluster. */
+  /**
+   * Consumers only need a permission on the topic, which ReceiveMessages checks if it knows the consumer. Earlier
+   * versions require a cluster-wide permission.
+   */
   rightsOfKnown: { from: "0.17" },
   /** A standalone broker serves its topics after a restart. */
   restartsServe: { from: "0.18" },
@@ -124,7 +127,7 @@ export const features: Readonly<Record<Feature, Range>> = {
   cursorTimer: { from: "0.18" },
 };
 
-/** Whether brokers of `version` do it. */
+/** Whether brokers of `version` have the feature. */
 export function has(version: Version, feature: Feature): boolean {
   return isWithin(version, features[feature]);
 }

@@ -8,7 +8,7 @@ import * as Code from "../wire/code.ts";
 import type { Limits } from "./dialect.ts";
 import { isUnknownCall } from "./other-generation.ts";
 
-/** Also what proxies and gRPC itself say. */
+/** Statuses that proxies and gRPC itself also produce. */
 const inconclusive: readonly (number | undefined)[] = [
   Code.Unavailable,
   Code.DeadlineExceeded,
@@ -19,17 +19,17 @@ const inconclusive: readonly (number | undefined)[] = [
   Code.Unauthenticated,
 ];
 
-/** Whether a broker said so, and not something between it and us: that does not speak of topics, or not by gRPC. */
+/** Whether a failure comes from a broker. An intermediary does not mention topics, or does not respond with gRPC. */
 export function isTelling(failure: CallFailure): boolean {
   return !isHttpAnswer(failure) && (!inconclusive.includes(failure.status) || /topic/i.test(failure.message));
 }
 
-/** Brokers from 0.6 on have a schema registry, whatever it says. */
+/** Detects the schema registry of 0.6 or later. Any broker response other than UNIMPLEMENTED proves that it exists. */
 export async function hasRegistry(brokers: BrokerClient, target: Target, limits: Limits): Promise<boolean> {
   try {
     await brokers.unary(target, listVersions, { subject: "any" }, limits);
   } catch (reason) {
-    // A broker that cannot be reached, or refuses the client, has not told.
+    // Inconclusive if the broker is unreachable or rejects the client.
     if (!isAnswer(reason) || !isTelling(reason)) {
       throw reason;
     }

@@ -19,26 +19,26 @@ import type { Generation } from "../wire/generation.ts";
 import type { Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";
 import { onlyLater } from "./other-generation.ts";
 
-// Brokers until 0.5 have no registry: a topic has the schema (a name, a type, and for JSON a definition) that it was
-// created with, and tells it to consumers. They compare nothing with it, so that is done here, where they can be asked.
+// Brokers 0.5 and earlier have no registry. A topic keeps the schema that it was created with (a name, a type and, for
+// JSON, a definition) and reports it to consumers. Brokers never compare schemas, so the client does where it can.
 
 export interface InlineDialectOptions {
   brokers: BrokerClient;
   events: EventLog;
 }
 
-/** What brokers of one generation do in their own way. */
+/** The differences between the protocol versions with inline schemas. */
 export interface InlineGeneration {
   readonly generation: Generation;
-  /** Whether several may ask for schemas at once. Else they are asked for when the user does, and one at a time. */
+  /** Whether concurrent GetSchema calls are safe. If not, they are serialized and only sent at the user's request. */
   readonly getSchemaIsSafe: boolean;
-  /** Whether a producer that asks for another dispatch than the topic's is refused. */
+  /** Whether a producer whose dispatch differs from the topic's is rejected. */
   readonly comparesDispatch: boolean;
-  /** CreateProducer. Gives the producer's id. */
+  /** Sends CreateProducer, and returns the producer ID. */
   create(target: Target, wanted: WantedProducer, schema: InlineSchema, limits: Limits): Promise<bigint>;
 }
 
-/** What a topic gets of a producer without a schema. */
+/** The schema name of a topic created by a producer without a schema. */
 const unnamed = "bytes_schema";
 
 export function inlineDialect(
@@ -60,26 +60,26 @@ export function inlineDialect(
     }
   }
 
-  /** What a newer broker would say to a producer with a schema other than the topic's. */
+  /** Emulates how newer brokers treat a producer whose schema differs from the topic's. */
   function compare(topic: string, wanted: Schema<never, unknown>, is: TopicSchema): void {
     const { subject = unnamed, definition, exact = false } = wanted;
     const type = typeNames[wireType(wanted)];
     if (is.subject === subject && is.type === type) {
       const differs = definition !== undefined && !sameDefinition(definition, is.definition);
       if (differs && exact) {
-        throw new DanubeError("SCHEMA_MISMATCH", `${topic} has another definition of ${subject}`);
+        throw new DanubeError("SCHEMA_MISMATCH", `${topic} has a different definition of schema ${subject}`);
       }
       if (differs) {
-        warn(`${topic} has another definition of ${subject} than the one given here, and keeps it`);
+        warn(`${topic} has a different definition of schema ${subject}; the topic's definition is kept`);
       }
       return;
     }
     if (is.subject === unnamed && is.type === "bytes") {
-      // Brokers from 0.6 on tie such a topic to the first schema that comes.
-      warn(`${topic} was created without a schema, and its consumers are told of bytes instead of ${subject}`);
+      // Danube 0.6 or later binds such a topic to the first schema that a producer uses.
+      warn(`${topic} was created without a schema, so its consumers see the type bytes instead of schema ${subject}`);
       return;
     }
-    const message = `${topic} has the schema ${is.subject} (${is.type}), and ${subject} (${type}) was given`;
+    const message = `schema mismatch for ${topic}: requested ${subject} (${type}), found ${is.subject} (${is.type})`;
     throw new DanubeError("SCHEMA_MISMATCH", message);
   }
 
@@ -114,7 +114,9 @@ export function inlineDialect(
       }
       const producerId = await create(target, wanted, { name: subject, typeSchema, schemaData }, limits);
       if (unknown) {
-        warn(`brokers before 0.6 have no word for what ${subject} is (${schema.type}): to their consumers it is bytes`);
+        warn(
+          `Danube 0.5 and earlier do not support the type ${schema.type} of schema ${subject}; consumers see the type bytes`,
+        );
       }
       return {
         producerId,
@@ -129,7 +131,7 @@ export function inlineDialect(
 function refuseVersions({ subject, version }: Schema<never, unknown>): void {
   const first = typeof version === "object" ? version.min : version;
   if (typeof first === "number" && first > 1) {
-    const message = `version ${first} of ${subject}: brokers before 0.6 have one schema for each topic, without versions`;
+    const message = `cannot use version ${first} of ${subject}: schema versions require Danube 0.6 or later`;
     throw new DanubeError("UNSUPPORTED", message, { cause: onlyLater });
   }
 }
@@ -152,16 +154,16 @@ function fromWire(subject: string, type: number, data: Uint8Array): TopicSchema 
   return { subject, type: typeNames[type as InlineType] ?? "bytes", definition: new TextDecoder().decode(data) };
 }
 
-/** What the broker may still be busy with, when it has not answered in its time. */
+/** How long the broker may still be busy with a call that got no response. */
 const afterSilenceMs = 5_000;
 
-/** Each begins when the one before it has ended. */
+/** Runs calls one at a time. */
 function createLine() {
   let last: Promise<unknown> = Promise.resolve();
   let busyUntil = 0;
 
   async function begin<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    // Waited for by the next one to come, so that nothing is when there is none.
+    // The next call does the waiting, so that no timer runs while the queue is empty.
     const busyMs = busyUntil - now();
     if (busyMs > 0) {
       await sleep(busyMs, signal);

@@ -7,9 +7,9 @@ import { isAnswer } from "../transport/call-failure.ts";
 const subject = "danube-js: no schema";
 
 /**
- * Whether the owner of a topic says that it is non-reliable. There is no call for that which consumers may make: a producer is asked for that can't be had.
- * Brokers refuse it for the dispatch first, and then for its schema, which does not exist, so that nothing is left of it. Where the broker does not tell, as
- * without the right to produce and before 0.6, this is `false`.
+ * Whether the owner reports the topic as non-reliable. Consumers have no call for that, so this requests a producer
+ * that cannot be created. Brokers check the dispatch first and then the nonexistent schema, so there is no side effect.
+ * Returns `false` if inconclusive, as without the permission to produce, or on 0.5 and earlier.
  */
 export async function isNonReliable(
   brokers: BrokerClient,
@@ -22,7 +22,7 @@ export async function isNonReliable(
     topicName,
     producerAccessMode: ProducerAccessMode.Shared,
     dispatchStrategy: DispatchStrategy.Reliable,
-    // The version is for 0.5, which reads the schema's definition in its place, and would take any subject for a schema.
+    // 0.5 would accept any subject as a schema. It reads the version's field as the definition, and so fails.
     schemaRef: { subject, pinnedVersion: 1 },
   };
   try {

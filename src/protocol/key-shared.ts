@@ -7,9 +7,10 @@ import * as Code from "../wire/code.ts";
 import { subscribeWithNumber } from "../wire/probes.ts";
 
 /**
- * Whether the broker has key-shared subscriptions, which came with 0.12. No call came with them, only a field of Subscribe, the patterns of keys. So it
- * is asked with a number in their place, and for no topic: a broker that has the field cannot read the request, and an older one passes over it and
- * finds that the topic has no name. Neither does anything. Rejects with `CallFailure` where no broker has told.
+ * Whether the broker supports key-shared subscriptions (0.12 or later). They added no call, only the key filters field
+ * of Subscribe. The probe puts a number in that field and omits the topic: a broker that knows the field cannot decode
+ * the request, while an older one skips it and rejects the empty topic name. Neither has a side effect. Rejects with
+ * `CallFailure` if inconclusive.
  */
 export async function knowsKeyShared(brokers: BrokerClient, target: Target, options: CallOptions): Promise<boolean> {
   try {
@@ -20,7 +21,7 @@ export async function knowsKeyShared(brokers: BrokerClient, target: Target, opti
       if (reason.status === Code.Internal && undecodable.test(reason.message)) {
         return true;
       }
-      // It may also ask for rights on the topic first.
+      // The broker may check permissions on the topic first.
       if (reason.status === Code.InvalidArgument || reason.status === Code.PermissionDenied) {
         return false;
       }

@@ -5,13 +5,13 @@ import { isAnswer } from "../transport/call-failure.ts";
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 
-/** No message has it. */
+/** An offset that no message has. */
 const noOffset = 2n ** 64n - 1n;
 
 /**
- * Whether the broker has the subscription of a topic that it serves, which it has from the first consumer on for as long as it serves the topic. There is no
- * call for that: it is told that a message that does not exist was refused (Nack), which changes nothing, and answers with an error where there is no such
- * subscription. `undefined`: it does not have the call, as brokers before 0.10. Rejects with `CallFailure` for everything else.
+ * Whether the owner has loaded the subscription, which it keeps from the first consumer until it unloads the topic.
+ * There is no call for that, so this nacks a nonexistent message, which has no effect but fails if the subscription is
+ * missing. `undefined` if the broker has no Nack (0.9 and earlier). Rejects with `CallFailure` for other errors.
  */
 export async function hasSubscription(
   brokers: BrokerClient,

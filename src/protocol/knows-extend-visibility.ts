@@ -6,9 +6,9 @@ import * as Code from "../wire/code.ts";
 import { extendNothing } from "../wire/probes.ts";
 
 /**
- * Whether the broker has ExtendVisibility, which came with 0.17 together with much else that clients can't see. It is asked to extend no message, which
- * it refuses, and an older one does not have the call. Rejects with `CallFailure` where no broker has told. Ask again on a new connection: brokers are
- * upgraded, and a proxy may lead to another one.
+ * Whether the broker has ExtendVisibility, which identifies 0.17 or later and its otherwise undetectable changes. The
+ * probe has no message ID: a new broker rejects it as invalid, an old one as unimplemented. Rejects with `CallFailure`
+ * if inconclusive. Probe again on a new connection: brokers get upgraded, and a proxy may route to another one.
  */
 export async function knowsExtendVisibility(
   brokers: BrokerClient,

@@ -6,14 +6,14 @@ import type { Dialect } from "./dialect.ts";
 import { isForeign, isUnknownCall, onlyLater } from "./other-generation.ts";
 import type { Protocol } from "./protocol.ts";
 
-/** One dialect, and nothing is found out. `why`: what is said of a broker that does not understand it. */
+/** A fixed protocol version, without detection. `why` completes the message "the broker does not understand". */
 export function createOneGeneration(dialect: Dialect, why: string): Protocol {
   return {
     async speak(_, work) {
       try {
         return await work(dialect);
       } catch (reason) {
-        // A call that is missing may also be one that came later in the same generation.
+        // An unimplemented call may have been added later within the same protocol version.
         const missing = isAnswer(reason) && isUnknownCall(reason) && dialect.generation === newest;
         if (!isForeign(reason) || missing || (reason as Error).cause === onlyLater) {
           throw reason;

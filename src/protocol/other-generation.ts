@@ -3,13 +3,13 @@ import { isDanubeError } from "../errors.ts";
 import { CallFailure, isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 
-/** Brokers until 0.5, of a request of later ones that they can read, but for what is not in it. */
+/** Matches the errors of 0.5 and earlier for a newer request that they can decode, but that lacks a required field. */
 const incomplete = /without specifying the schema|dispatch strategy is missing/i;
 
-/** The cause of what a generation cannot do: another one may, so that it is worth finding out which the broker is of. */
-export const onlyLater = "only brokers of a later generation can";
+/** The `cause` of an error that a later protocol version would avoid. It triggers version detection. */
+export const onlyLater = "requires a later protocol version";
 
-/** Whether a call failed because the broker is, or would have to be, of another generation than it was spoken to. */
+/** Whether a call failed because the broker uses, or the call requires, a different protocol version. */
 export function isForeign(reason: unknown): boolean {
   const failure = isDanubeError(reason) ? reason.cause : reason;
   return failure === onlyLater || isUnread(reason) || (failure instanceof CallFailure && isUnknownCall(failure));
@@ -24,7 +24,7 @@ function isUnread(reason: unknown): boolean {
   );
 }
 
-/** Whether the broker does not have the call at all. HTTP's 404, which is the same to gRPC, is no broker's word. */
+/** Whether the broker does not implement the call. HTTP 404 maps to the same status, but is not from a broker. */
 export function isUnknownCall(failure: CallFailure): boolean {
   return isAnswer(failure) && failure.status === Code.Unimplemented;
 }

@@ -2,12 +2,12 @@ import type { Target } from "../cluster/connection-pool.ts";
 import type { Generation } from "../wire/generation.ts";
 import type { Dialect } from "./dialect.ts";
 
-/** The language between a client and its brokers, which is that of one generation or another. */
+/** Selects the protocol version for calls to brokers. */
 export interface Protocol {
   /**
-   * Does `work` with the broker at `target` in the dialect that the cluster is believed to speak. Where the broker turns
-   * out not to understand it, finds out which it does, and does `work` in that one: `work` may be done several times, of which at
-   * most the last came through. Where it is no CreateProducer, its success proves nothing for others.
+   * Runs `work` against `target` with the assumed protocol version. If the broker does not understand it, detects the
+   * right version and retries, so `work` may run several times, though only the last run can take effect. Set `proves`
+   * to `false` for calls other than CreateProducer: their success does not identify the version.
    */
   speak<T>(
     target: Target,
@@ -15,6 +15,6 @@ export interface Protocol {
     signal: AbortSignal,
     options?: { proves?: boolean },
   ): Promise<T>;
-  /** The generation that the cluster is believed to be of. */
+  /** The currently assumed protocol version. */
   generation(): Generation;
 }

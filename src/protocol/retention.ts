@@ -1,7 +1,7 @@
 import type { EventLog } from "../events.ts";
 import type { Retention } from "./dialect.ts";
 
-/** What brokers of 0.4 are told where nothing was chosen. */
+/** The retention that is sent to 0.4 brokers by default. */
 export const defaultRetention: Retention = {
   segmentSizeMb: 20,
   // So that unread messages do not expire.
@@ -10,11 +10,11 @@ export const defaultRetention: Retention = {
   chosen: false,
 };
 
-/** Once: to brokers from 0.5 on the options of `reliable()` cannot be told. */
+/** Warns that Danube 0.5 or later ignores the options of `reliable()`. */
 export function warnOfRetention(retention: Retention | undefined, events: EventLog): void {
   if (retention?.chosen) {
     const message =
-      "brokers from 0.5 on ignore the options of reliable(): see storage.local_retention, before 0.9 wal_cloud.wal.retention";
+      "Danube 0.5 or later ignores the options of reliable(); configure storage.local_retention on the broker (wal_cloud.wal.retention in 0.8 and earlier)";
     events.warn("RETENTION_IGNORED", message);
   }
 }

@@ -1,5 +1,5 @@
-// Reads of a topic's log through the admin API. Brokers abandon a read that takes more than 150 ms, as one from object
-// storage may, and respond as if there were no message. Every read here is therefore checked, and repeated.
+// Reads a topic's log through the admin API. Brokers abandon a read that takes more than 150 ms, as one from object
+// storage may, and respond as if there were no message. Every read here is therefore checked and retried.
 
 import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";

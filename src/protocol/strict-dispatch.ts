@@ -5,15 +5,15 @@ import type { Limits } from "./dialect.ts";
 import { knowsExtendVisibility } from "./knows-extend-visibility.ts";
 
 /**
- * Whether the broker refuses a producer that asks for non-reliable on a reliable topic, as all before 0.17 do. Then one that it takes says what the
- * topic is, and nothing more has to be asked.
+ * Whether the broker rejects a non-reliable producer on a reliable topic, as 0.16 and earlier do. If so, an accepted
+ * producer reveals the topic's dispatch without another call.
  */
 export type IsStrict = (target: Target, limits: Limits) => Promise<boolean>;
 
-/** Brokers are upgraded, and a proxy may lead to another one. */
+/** Brokers get upgraded, and a proxy may route to another one. */
 const trustMs = 60_000;
 
-/** Asks each broker once a minute. */
+/** Probes each broker at most once a minute. */
 export function createStrictness(brokers: BrokerClient): IsStrict {
   const known = new WeakMap<Target, { readonly until: number; readonly answer: Promise<boolean> }>();
   return (target, limits) => {

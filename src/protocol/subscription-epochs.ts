@@ -1,5 +1,5 @@
-// The process remembers handled messages and checkpoints by topic and subscription name. A subscription that is deleted
-// or moved starts a new epoch, so that this state does not apply to its successor, and ages out.
+// The process remembers handled messages and checkpoints by topic and subscription name. Deleting or moving a
+// subscription starts a new epoch, so that this state does not apply to its successor, and ages out.
 
 import { setNewest } from "../lib/bounded-map.ts";
 

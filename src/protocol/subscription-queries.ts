@@ -7,12 +7,13 @@ import type { Ask } from "../wire/rpc.ts";
 import { storedRangeOf } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 
-/** What a broker answers that has no such question, or not for this client: it wants the right ManageTopic. */
+/** The statuses of a broker that does not have the query, or denies it: it requires the permission ManageTopic. */
 const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
 
 /**
- * Whether a consumer of the subscription has its stream open, from 0.17 on, where HealthCheck says OK of each that the broker knows. To be asked of the
- * topic's owner. `undefined` where the broker does not tell. Rejects with `CallFailure` where no broker has answered.
+ * Whether a consumer of the subscription has an open stream. For 0.17 or later, where HealthCheck returns OK for every
+ * known consumer. `target` must be the topic's owner. `undefined` if the broker does not report it. Rejects with
+ * `CallFailure` if no broker responds.
  */
 export async function hasConnectedConsumer(
   brokers: BrokerClient,
@@ -26,8 +27,8 @@ export async function hasConnectedConsumer(
 }
 
 /**
- * The offset that the topic's next message gets, and the subscription's backlog, from the owner. `undefined` where the
- * broker does not tell. Rejects with `CallFailure` where no broker has answered.
+ * The offset of the topic's next message, and the subscription's backlog, from the owner. `undefined` if the broker
+ * does not report them. Rejects with `CallFailure` if no broker responds.
  */
 export async function positionOf(
   brokers: BrokerClient,
@@ -49,8 +50,8 @@ export async function positionOf(
 }
 
 /**
- * The subscriptions of a topic or partition, from any broker of 0.17 or later. `undefined` where the broker does not tell.
- * Rejects with `CallFailure` where no broker has answered.
+ * The subscriptions of a topic or partition, from any broker of 0.17 or later. `undefined` if the broker does not
+ * report them. Rejects with `CallFailure` if no broker responds.
  */
 export async function subscriptionsOf(
   brokers: BrokerClient,

@@ -1,20 +1,21 @@
 import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/danube_api_wire.ts";
 
 /**
- * How the consumers of one subscription share its messages:
+ * How messages are distributed among the consumers of a subscription:
  *
- * - `"shared"`: each message goes to one of them.
- * - `"exclusive"`: one of them gets all. The last to subscribe takes over, and the others stand by.
+ * - `"shared"`: each message goes to one consumer.
+ * - `"exclusive"`: one consumer receives all messages. The last to subscribe takes over, and the others stand by.
  * - `"failover"`: the same as `"exclusive"`.
- * - `"key-shared"`: messages of one key go to the same one, one after the other. Needs brokers from Danube 0.12 on, which up to 0.18 can lose messages
- *   of reliable topics with it: there, `"exclusive"` with `partitions: { share, of }` does the same.
+ * - `"key-shared"`: messages with the same key go to the same consumer, in order. Requires Danube 0.12 or later. In
+ *   0.18 and earlier, it can lose messages of reliable topics; use `"exclusive"` with `partitions: { share, of }`
+ *   there instead.
  */
 export type SubscriptionType = "shared" | "exclusive" | "failover" | "key-shared";
 
 /**
- * The type that brokers are told. Failover is told as exclusive: in both one consumer gets everything, and another one of the same name takes over. With
- * failover, brokers up to 0.18 (`standby-never-takes-over`) also let a consumer of another name in, and never give it a message, even after the first one has gone; with
- * exclusive they refuse it, and the program hears of it.
+ * The type sent to brokers. Failover is sent as exclusive: in both, one consumer receives everything and another with
+ * the same name takes over. With failover, 0.18 and earlier (`standby-never-takes-over`) also accept a consumer with a
+ * different name but never deliver to it, even after the first has left. With exclusive, they reject it visibly.
  */
 export const wireTypes: Readonly<Record<SubscriptionType, WireType>> = {
   shared: WireType.Shared,

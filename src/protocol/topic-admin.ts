@@ -10,7 +10,7 @@ import { storedRangeOf } from "./stored-log.ts";
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
 
 /**
- * Whether ListSubscriptions has the name; `undefined` if the list cannot tell, because brokers cut names off at a slash.
+ * Whether ListSubscriptions has the name; `undefined` if inconclusive, because brokers truncate names at a slash.
  * A listed subscription may have a cursor, or only a failure policy.
  */
 export function isListed(listed: readonly string[], subscription: string): boolean | undefined {
@@ -18,7 +18,7 @@ export function isListed(listed: readonly string[], subscription: string): boole
   return listed.includes(prefix) && (prefix === subscription || undefined);
 }
 
-/** What brokers have stored of a subscription. */
+/** The metadata that brokers have stored for a subscription. */
 export interface SubscriptionRecord {
   /** Every subscription that has had a consumer has a failure policy, but an administrator may set one before that. */
   readonly hasPolicy: boolean;
@@ -35,8 +35,8 @@ export async function recordOf(ask: Ask, topic: string, subscription: string): P
 }
 
 /**
- * Whether the owner has stored a cursor for a listed subscription: without one, it counts the whole log as backlog. Always
- * `false` for an empty log.
+ * Whether the owner has stored a cursor for a listed subscription: without one, it counts the whole log as backlog.
+ * Always `false` for an empty log.
  */
 export async function hasStoredCursor(ask: Ask, topic: string, subscription: string): Promise<boolean> {
   // In this order, so that a message that is published meanwhile does not look acknowledged.
@@ -45,19 +45,26 @@ export async function hasStoredCursor(ask: Ask, topic: string, subscription: str
   return backlog < end;
 }
 
-/** What a broker says of a subscription in one partition. */
+/** The broker's diagnosis of a subscription in one partition. */
 export interface BrokerDiagnosis {
-  /** `"caught_up"`, `"no_active_consumers"`, `"backlogged_or_stalled"` or `"subscription_not_found"`. `"unknown"`: the broker cannot look up a name with a slash, and the numbers mean nothing. */
+  /**
+   * One of `"caught_up"`, `"no_active_consumers"`, `"backlogged_or_stalled"`, `"subscription_not_found"` or
+   * `"unknown"`. `"unknown"` means that the broker cannot look up a subscription name containing a slash; the counts
+   * are then meaningless.
+   */
   status: string;
-  /** The consumers whose streams are open. */
+  /** Number of consumers with an open stream. */
   consumers: number;
-  /** Messages behind the position that the broker has stored, which it does every 10 s. 0.17 counts all before the first time, and stays behind while the topic is idle. */
+  /**
+   * Number of messages after the stored cursor, which the broker saves every 10 s. Danube 0.17 counts all messages
+   * until the first save, and its count stays stale while the topic is idle.
+   */
   backlog: number;
-  /** Of these, the broker's estimate of those that consumers have. */
+  /** The broker's estimate of how many backlog messages are delivered but unacknowledged. */
   open: number;
-  /** In the broker's words. */
+  /** Human-readable diagnosis from the broker. */
   diagnosis: string;
-  /** The broker's advice. */
+  /** Fixes suggested by the broker. */
   suggestions: string[];
 }
 
@@ -83,7 +90,7 @@ const statusesWithCounts: readonly string[] = [
   "subscription_not_found",
 ];
 
-/** Whether a consumer has its stream open; `undefined` if the status does not tell. */
+/** Whether a consumer has an open stream; `undefined` if the status is inconclusive. */
 export function hasConsumers({ status, consumers }: BrokerDiagnosis): boolean | undefined {
   return consumers > 0 || (statusesWithCounts.includes(status) ? false : undefined);
 }

@@ -4,12 +4,12 @@ import type { Dialect, Retention } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
 import { defaultRetention } from "./retention.ts";
 
-/** Brokers of 0.4: the topic has its schema and, if reliable, its retention. */
+/** Protocol 0.4: CreateProducer carries the schema and, for a reliable topic, the retention. */
 export function reliableOptionsDialect(options: InlineDialectOptions): Dialect {
   const { brokers } = options;
   return inlineDialect(options, {
     generation: "0.4",
-    // Their GetSchema blocks a thread until it gets a lock; a few at once stop the broker for good.
+    // GetSchema blocks a thread while it waits for a lock, so a few concurrent calls deadlock the broker.
     getSchemaIsSafe: false,
     comparesDispatch: false,
     async create(target, { name, topic, access, dispatch, retention }, schema, limits) {
@@ -20,7 +20,7 @@ export function reliableOptionsDialect(options: InlineDialectOptions): Dialect {
         producerAccessMode: access === "exclusive" ? ProducerAccessMode.Exclusive : ProducerAccessMode.Shared,
         dispatchStrategy:
           dispatch === "reliable"
-            ? // Always with its options: a reliable topic without them silently becomes a non-reliable one.
+            ? // Always send the options: without them, the topic silently becomes non-reliable.
               { strategy: DispatchStrategy.Reliable, reliableOptions: reliableOptions(retention) }
             : { strategy: DispatchStrategy.NonReliable, reliableOptions: undefined },
       };

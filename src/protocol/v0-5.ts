@@ -4,7 +4,7 @@ import type { Dialect } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
 import { warnOfRetention } from "./retention.ts";
 
-/** Brokers of 0.5: the topic has its schema, and retention is the brokers' own. */
+/** Protocol 0.5: CreateProducer carries the schema, and retention is part of the broker configuration. */
 export function plainDispatchDialect(options: InlineDialectOptions): Dialect {
   const { brokers, events } = options;
   return inlineDialect(options, {

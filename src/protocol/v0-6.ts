@@ -12,7 +12,7 @@ export interface RegistryDialectOptions {
   events: EventLog;
 }
 
-/** Brokers from 0.6 on: schemas are subjects of the registry, and retention is the brokers' own. */
+/** Protocol 0.6 or later: schemas are registry subjects, and retention is part of the broker configuration. */
 export function registryDialect({ brokers, events }: RegistryDialectOptions): Dialect {
   const isStrict = createStrictness(brokers);
   return {
@@ -30,18 +30,18 @@ export function registryDialect({ brokers, events }: RegistryDialectOptions): Di
         return brokers.unary(target, createProducer, request, limits);
       };
       const wantsReliable = dispatch === "reliable";
-      // Found out while the producer is created, so that no send waits for it.
+      // Probe concurrently with CreateProducer, so that no send waits for it.
       const isTold = wantsReliable || dispatchIsKnown || isStrict(target, limits);
       const { producerId } = await ask(wantsReliable);
       warnOfRetention(retention, events);
-      // The topic is there by now, so that this creates none.
+      // The topic exists by now, so this call cannot create it.
       const other = (await isTold) ? undefined : await ask(true).catch(unlessRefused);
       return { producerId, dispatch: other ? "reliable" : dispatch, codec: schema, mark: schema.mark };
     },
   };
 }
 
-/** A producer that asks for the other dispatch is refused. */
+/** Ignores the error for a dispatch mismatch. */
 function unlessRefused(reason: unknown): undefined {
   if (!isAnswer(reason) || reason.status !== Code.FailedPrecondition) {
     throw reason;
