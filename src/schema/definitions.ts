@@ -1,11 +1,11 @@
-// Brokers up to 0.15.1 answer with their own record of a definition instead of what was registered: `"String"`, or
+// Brokers 0.15.1 and earlier return their internal record of a definition instead of the registered text: `"String"` or
 // `{"JsonSchema":{"raw_schema":"…","fingerprint":"…"}}`.
 
 const decoder = /* @__PURE__ */ new TextDecoder();
 
 /**
- * What was registered, from what a broker answers; `""` for the types that have no definition. An answer of another
- * form is taken for the definition itself, which is what brokers that mend this will give.
+ * Extracts the registered definition from a broker's response; `""` for types that have none. A response of any other
+ * form is treated as the definition itself, as a broker without this bug would return it.
  */
 export function unwrapDefinition(answer: Uint8Array): string {
   const text = decoder.decode(answer);
@@ -30,7 +30,7 @@ function recordIn(parsed: unknown): string | undefined {
   return typeof raw === "string" ? raw : undefined;
 }
 
-/** Whether two definitions say the same: white space and the order of members do not count where they are JSON. */
+/** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */
 export function sameDefinition(a: string, b: string): boolean {
   return a === b || canonical(a) === canonical(b);
 }
@@ -40,7 +40,7 @@ function canonical(definition: string): string {
   try {
     return parsed === undefined ? definition : JSON.stringify(sorted(parsed));
   } catch {
-    // Nested deeper than the stack.
+    // The nesting overflowed the stack.
     return definition;
   }
 }

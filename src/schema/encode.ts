@@ -4,25 +4,28 @@ import { errorMessage, errorText, syncResult } from "../lib/user-callbacks.ts";
 import { isStackOverflow, stackLimit } from "./limits.ts";
 import type { Schema } from "./schema.ts";
 
-/** What makes bytes of the values that `send` is given. */
+/** Encodes the values passed to `send`. */
 export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "decode"> & {
-  /** What messages are marked with that another program has encoded, where their topic need not have the subject. */
+  /** The schema ID and version for messages encoded elsewhere, whose topic need not have the subject. */
   readonly mark?: SchemaMark | undefined;
 };
 
-/** What messages are marked with. */
+/** The schema ID and version that messages carry. */
 export interface SchemaMark {
   readonly schemaId: bigint;
   readonly version: number;
 }
 
-/** The value does not fit the schema: said here, so nothing was sent. */
+/** The error for a value that fails client-side validation, and so was not sent. */
 export function rejected(subject: string | undefined, why: string, cause?: unknown): DanubeError {
   const what = subject === undefined ? "the schema" : `schema ${subject}`;
-  return new DanubeError("SCHEMA_REJECTED", `the message does not fit ${what}: ${why}`, { cause, outcome: "not-sent" });
+  return new DanubeError("SCHEMA_REJECTED", `the message does not match ${what}: ${why}`, {
+    cause,
+    outcome: "not-sent",
+  });
 }
 
-/** Loads what a schema needs. */
+/** Loads a schema's dependencies. */
 export async function prepare(schema: Pick<Schema<never, unknown>, "prepare">): Promise<void> {
   try {
     await schema.prepare?.();
@@ -33,7 +36,7 @@ export async function prepare(schema: Pick<Schema<never, unknown>, "prepare">): 
   }
 }
 
-/** The payload's bytes, which may still be the caller's own. */
+/** Encodes a payload. The result may share memory with the caller's data. */
 export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {
   let bytes: Uint8Array | undefined;
   try {
@@ -49,12 +52,12 @@ export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {
     throw isTold(cause) ? cause : rejected(schema.subject, errorMessage(cause), cause);
   }
   if (!bytes) {
-    throw new TypeError(`"schema.encode" must give a Uint8Array`);
+    throw new TypeError(`"schema.encode" must return a Uint8Array`);
   }
   return bytes;
 }
 
-/** Users are told of these as they are. */
+/** Whether an error is passed to the user unwrapped. */
 function isTold(error: unknown): boolean {
   return isDanubeError(error) || isTypeError(error);
 }

@@ -1,9 +1,9 @@
-// JSON whose numbers stay as they are written, 1.0 and 9007199254740993 for two, and that is written as brokers write it.
+// Parses JSON while preserving the text of numbers, such as 1.0 and 9007199254740993, and serializes it as brokers do.
 
-/** What numbers begin with, which are strings here: no character. */
+/** Numbers are held as strings with this prefix, a Unicode noncharacter. */
 const mark = "\uffff";
 
-/** The value of a text, its numbers by {@link numeral}. Throws where it is no JSON. */
+/** Parses JSON, representing numbers with {@link numeral}. Throws for invalid JSON. */
 export function readExact(text: string): unknown {
   JSON.parse(text);
   const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
@@ -12,18 +12,18 @@ export function readExact(text: string): unknown {
   return JSON.parse(marked);
 }
 
-/** A number, by its text. */
+/** Represents a number by its source text. */
 export function numeral(text: string): string {
   return mark + text;
 }
 
-/** The whole number that a value is; NaN for another one, and what is none. */
+/** The value of a numeral that is a non-negative integer; NaN for anything else. */
 export function integerOf(value: unknown): number {
   const text = String(value);
   return text.startsWith(mark) && /^.\d+$/.test(text) ? Number(text.slice(1)) : Number.NaN;
 }
 
-/** The text of a value: members in the order of the bytes of their names, no blanks, and numbers as Rust's serde_json has them. */
+/** Serializes like Rust's serde_json: members in byte order of their names, no whitespace, and its number format. */
 export function writeExact(value: unknown): string {
   if (Array.isArray(value)) {
     return `[${value.map(writeExact).join(",")}]`;
@@ -36,12 +36,12 @@ export function writeExact(value: unknown): string {
   return typeof value === "string" && value.startsWith(mark) ? writeNumber(value.slice(1)) : JSON.stringify(value);
 }
 
-/** Sorts as the UTF-8 of a name does: surrogates after all other characters. */
+/** A sort key that follows UTF-8 order: surrogates come after all other characters. */
 function placeOf(name: string): string {
   return name.replace(/[\ud800-\udfff]/g, "\uffff$&");
 }
 
-/** Whole numbers of 64 bits as they are, and all others as doubles. */
+/** Writes 64-bit integers unchanged, and all other numbers as doubles. */
 function writeNumber(text: string): string {
   if (/^-?\d+$/.test(text) && text !== "-0") {
     const integer = BigInt(text);

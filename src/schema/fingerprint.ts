@@ -2,12 +2,12 @@ import { avroForm } from "./avro/form.ts";
 import { readExact, writeExact } from "./exact-json.ts";
 import type { SchemaType } from "./schema.ts";
 
-// Brokers list the versions of a subject with the fingerprints of their definitions, and not the definitions. Those are told to
-// clients that may see the schemas of the whole cluster; so a version is found by the fingerprint that brokers make of a definition.
+// Brokers list the versions of a subject with fingerprints instead of definitions, and reading a definition requires a
+// cluster-wide schema permission. So a version is found by computing the same fingerprint as the broker.
 
-/** The fingerprint that brokers give to a definition; `undefined` where it cannot be known here. */
+/** The brokers' fingerprint of a definition; `undefined` if it cannot be computed here. */
 export async function fingerprintOf(type: SchemaType, definition: string): Promise<string | undefined> {
-  // Pages that came without TLS have no digests.
+  // Browsers have no `crypto.subtle` on pages served without TLS.
   const { subtle } = crypto as { subtle?: SubtleCrypto };
   try {
     const text = new TextEncoder().encode(fingerprinted(type, definition));
@@ -18,7 +18,7 @@ export async function fingerprintOf(type: SchemaType, definition: string): Promi
   }
 }
 
-/** The text that brokers make the fingerprint of. Throws for a definition that is none. */
+/** The canonical text that brokers hash. Throws for an invalid definition. */
 export function fingerprinted(type: SchemaType, definition: string): string {
   if (type === "protobuf") {
     return definition;

@@ -12,7 +12,7 @@ export function tooDeep(): LimitError {
   return new LimitError(`nesting exceeds the limit of ${maxDepth} levels`);
 }
 
-/** Libraries recurse with frames of their own size, so their stack may end before {@link maxDepth}. */
+/** Libraries use stack frames of different sizes, so the stack may overflow before {@link maxDepth}. */
 export const stackLimit: string = `nesting exceeds the limit of ${maxDepth} levels, or about 100 with a recursive JSON Schema`;
 
 export function isStackOverflow(error: unknown): boolean {

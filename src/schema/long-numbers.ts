@@ -5,7 +5,7 @@ import { endOfString, parseJson } from "../lib/json.ts";
 /** A number with a fraction or an exponent that a double may not hold exactly. */
 export class LongNumber {
   readonly text: string;
-  /** Keeps it from being taken for a record or a map. */
+  /** Keeps it from being mistaken for a record or a map. */
   readonly [Symbol.toStringTag] = "LongNumber";
 
   constructor(text: string) {

@@ -4,19 +4,25 @@ import { whatToAwait } from "../lib/json.ts";
 import { utf8 } from "../lib/utf8.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
 
-// The schemas that need no definition: the broker knows them by their type alone.
+// Schemas without a definition, which the broker identifies by their type alone.
 
 /** An `ArrayBuffer`, or any view of one, such as a `Uint8Array` or a `DataView`. */
 export type BinaryData = ArrayBufferLike | ArrayBufferView;
 
-// Bytes that are no UTF-8 are a message of another schema, not a text with holes.
+// Invalid UTF-8 indicates a message of another schema, so it must fail rather than yield replacement characters.
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Sends bytes unchanged. With a subject, the schema is registered as `bytes`, and messages carry its id. Without one,
- * the registry is not used.
+ * Creates a schema that sends bytes unchanged. With a subject, it is registered with the type `bytes`, and messages
+ * carry its schema ID. Without a subject, the registry is not used.
  *
- * Throws `TypeError` for a wrong subject or wrong options, as the other schemas do.
+ * @throws `TypeError` if the subject or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * const producer = await danube.createProducer({ topic: "/default/images", schema: bytes("images-value") });
+ * await producer.send(new Uint8Array([1, 2, 3]));
+ * ```
  */
 export function bytes(subject?: string, options: SchemaOptions = {}): Schema<BinaryData, Uint8Array> {
   checkSchemaArguments(subject ?? "bytes", options);
@@ -29,7 +35,17 @@ export function bytes(subject?: string, options: SchemaOptions = {}): Schema<Bin
   };
 }
 
-/** Text, as UTF-8. In the registry the type is `string`. */
+/**
+ * Creates a schema for UTF-8 strings, registered with the type `string`.
+ *
+ * @throws `TypeError` if the subject or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * const producer = await danube.createProducer({ topic: "/default/logs", schema: text("logs-value") });
+ * await producer.send("started");
+ * ```
+ */
 export function text(subject: string, options: SchemaOptions = {}): Schema<string> {
   checkSchemaArguments(subject, options);
   return {
@@ -45,11 +61,19 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
 }
 
 /**
- * Signed 64-bit integers, as 8 bytes, big-endian. In the registry the type is `number`: brokers from 0.6 on want 4 or 8
- * bytes and define no byte order. Brokers before 0.6 have the type Int64. They get decimal digits as text, because that
- * is what its consumers read.
+ * Creates a schema for signed 64-bit integers, registered with the type `number`. `send` accepts a bigint or a safe
+ * integer, and consumers receive a bigint.
  *
- * A `number` must be a safe integer.
+ * Values are encoded as 8 bytes, big-endian; Danube 0.6 or later requires 4 or 8 bytes and defines no byte order. For
+ * Danube 0.5 and earlier, the type is Int64 and values are sent as decimal text, which their consumers expect.
+ *
+ * @throws `TypeError` if the subject or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * const producer = await danube.createProducer({ topic: "/default/counts", schema: int64("counts-value") });
+ * await producer.send(42n);
+ * ```
  */
 export function int64(subject: string, options: SchemaOptions = {}): Schema<bigint | number, bigint> {
   checkSchemaArguments(subject, options);
@@ -67,7 +91,18 @@ export function int64(subject: string, options: SchemaOptions = {}): Schema<bigi
   };
 }
 
-/** 64-bit floating-point numbers (IEEE 754), as 8 bytes, big-endian. In the registry the type is `number`. */
+/**
+ * Creates a schema for 64-bit floating-point numbers (IEEE 754), registered with the type `number`. Values are encoded
+ * as 8 bytes, big-endian.
+ *
+ * @throws `TypeError` if the subject or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * const producer = await danube.createProducer({ topic: "/default/readings", schema: double("readings-value") });
+ * await producer.send(21.5);
+ * ```
+ */
 export function double(subject: string, options: SchemaOptions = {}): Schema<number> {
   checkSchemaArguments(subject, options);
   return {
@@ -84,7 +119,7 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
   };
 }
 
-/** What a producer without a schema takes: bytes, or a string as UTF-8. */
+/** The default for a producer without a schema: accepts bytes, or a string that it encodes as UTF-8. */
 export const anything: Schema<BinaryData | string, Uint8Array> = {
   subject: undefined,
   encode: (payload) => {
@@ -97,19 +132,19 @@ export const anything: Schema<BinaryData | string, Uint8Array> = {
   decode: copyOf,
 };
 
-/** The bytes themselves: the producer makes a copy. */
+/** Returns the bytes without copying them; the producer makes its own copy. */
 function checked(data: BinaryData): Uint8Array {
   const found = bytesIn(data);
   if (!found) {
-    const fix = whatToAwait(data) ?? "use JSON.stringify, or schema: json(subject)";
+    const fix = whatToAwait(data) ?? "use JSON.stringify() or set schema: json(subject)";
     throw new TypeError(
-      `"payload" must be a Uint8Array, an ArrayBuffer or, without a schema, a string; not ${kindOf(data)}: ${fix}`,
+      `"payload" must be a Uint8Array, an ArrayBuffer or (without a schema) a string, not ${kindOf(data)}; ${fix}`,
     );
   }
   return found;
 }
 
-/** A copy, which a Buffer's own slice is not. */
+/** Copies the bytes. `Buffer.prototype.slice` would return a view. */
 function copyOf(data: Uint8Array): Uint8Array {
   return new Uint8Array(checked(data));
 }
@@ -123,14 +158,14 @@ function toInt64(value: bigint | number): bigint {
   }
   const whole = BigInt(value);
   if (whole < smallest || whole > largest) {
-    throw new TypeError(`"payload" must be of 64 bits, with its sign`);
+    throw new TypeError(`"payload" must be within the range of a signed 64-bit integer`);
   }
   return whole;
 }
 
 function fromDigits(text: string): bigint {
   if (!/^[+-]?\d+$/.test(text)) {
-    throw new TypeError("a number is written in decimal digits, and this is not");
+    throw new TypeError("expected an integer in decimal digits");
   }
   return BigInt(text);
 }
@@ -143,7 +178,7 @@ function eightBytes(write: (view: DataView) => void): Uint8Array {
 
 function viewOfEight(data: Uint8Array): DataView {
   if (data.length !== 8) {
-    throw new TypeError(`a number has 8 bytes, and this has ${data.length}`);
+    throw new TypeError(`expected 8 bytes for a number, received ${data.length}`);
   }
   return new DataView(data.buffer, data.byteOffset, 8);
 }

@@ -11,40 +11,41 @@ import {
 } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 
-/** The type of a subject's definition, as the broker calls it. */
+/** The type of a schema definition in the registry. */
 export type SchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
 
-/** The types, for checks. */
 export const schemaTypes: readonly SchemaType[] = ["bytes", "string", "number", "avro", "json_schema", "protobuf"];
 
 /**
- * The version of the subject that messages carry. `"latest"`: the newest when the producer is created. A number: that
- * version. `{ min }`: the newest, which must be at least `min`.
+ * The schema version that messages carry: `"latest"` for the newest version when the producer is created, a number for
+ * a specific version, or `{ min }` for the newest version, which must be at least `min`.
  */
 export type SchemaVersion = "latest" | number | { readonly min: number };
 
 /**
- * What a producer may change in the registry. `"if-missing"`: it registers version 1 of a subject that does not exist,
- * but no new version of one that does. `"evolve"`: it registers the definition as a new version if the subject does not
- * have it. `false`: nothing.
+ * Controls which schemas a producer may register:
+ *
+ * - `"if-missing"`: registers version 1 if the subject does not exist, but never adds a version to an existing one.
+ * - `"evolve"`: registers the definition as a new version if the subject does not have it.
+ * - `false`: never registers a schema.
  */
 export type Register = false | "if-missing" | "evolve";
 
-/** Options of all the library's schemas. */
+/** Options shared by all built-in schemas. */
 export interface SchemaOptions {
   /**
-   * The version that messages carry. Default: the newest version with this definition if the schema has one, and
-   * otherwise the latest.
+   * The schema version that messages carry. Default: the newest version that matches the schema's definition, or the
+   * latest version if the schema has no definition.
    */
   version?: SchemaVersion | undefined;
-  /** What the producer may change in the registry. Default `"if-missing"`. */
+  /** Whether the producer may register the schema or a new version of it. Default `"if-missing"`. */
   register?: Register | undefined;
 }
 
 /**
- * Encodes what `send` takes, and describes it to the registry. The library has `bytes`, `text`, `int64`, `double` and
- * `json`, and `avro` and `protobuf` in separate entry points. An object with a `subject` and an `encode` is a schema,
- * too.
+ * Encodes and decodes payloads, and describes them to the schema registry. The built-in schemas are `bytes`, `text`,
+ * `int64`, `double` and `json`, plus `avro` and `protobuf` in separate entry points. Any object with a `subject` and an
+ * `encode` function can serve as a custom schema.
  *
  * @example
  * ```ts
@@ -53,52 +54,56 @@ export interface SchemaOptions {
  */
 export interface Schema<T, Decoded = T> {
   /**
-   * The name in the registry. Without it, the registry is not used, and messages carry no schema. Only `bytes()` can do
-   * without.
+   * The subject in the schema registry. If `undefined`, the registry is not used and messages carry no schema ID. Among
+   * the built-in schemas, only `bytes()` allows that.
    */
   readonly subject: string | undefined;
   /**
-   * Encodes a value, during `send`. If it throws a `TypeError`, `send` rejects with that. Anything else becomes the
-   * `cause` of a `SCHEMA_REJECTED`.
+   * Encodes a value during `send`. If it throws a `TypeError` or a `DanubeError`, `send` rejects with that error. Any
+   * other error becomes the `cause` of a `SCHEMA_REJECTED` error.
    */
   readonly encode: (value: T) => Uint8Array;
-  /** Decodes the bytes of a message. */
+  /** Decodes a message payload. */
   readonly decode?: ((bytes: Uint8Array) => Decoded) | undefined;
   /**
-   * Makes what decodes bytes that were written with another definition of the same subject. Only for schemas whose bytes cannot be read without
-   * it, as Avro's: consumers then ask the registry for the definition of each version that they meet.
+   * Creates a decoder for payloads written with another definition of the same subject. Only needed for formats that
+   * require the writer's schema, such as Avro. Consumers then fetch the definition of each version that they encounter.
    */
   readonly decodeWith?: ((definition: string) => (bytes: Uint8Array) => unknown) | undefined;
-  /** The type in the registry. Default `"bytes"`. */
+  /** The schema type in the registry. Default `"bytes"`. */
   readonly type?: SchemaType | undefined;
-  /** The definition that is registered: the text of an Avro, JSON or Protobuf schema. The other types have none. */
+  /** The Avro, JSON Schema or Protobuf definition to register. The other schema types have no definition. */
   readonly definition?: string | undefined;
   /**
-   * Whether the bytes can only be read with the definition that wrote them, as in Avro. If the subject does not have
-   * this definition, `createProducer` then fails with `SCHEMA_MISMATCH`, instead of a warning. Default `false`.
+   * Whether payloads can only be decoded with the writer's definition, as in Avro. If `true` and the subject does not
+   * have this definition, `createProducer` rejects with `SCHEMA_MISMATCH` instead of warning. Default `false`.
    */
   readonly exact?: boolean | undefined;
-  /** What consumers with one definition cannot read of messages with another, for warnings. `undefined` where it cannot tell. */
+  /**
+   * Lists the incompatibilities between a reader's and a writer's definition, for use in warnings. Returns `undefined`
+   * if the definitions cannot be compared.
+   */
   readonly compare?: ((reader: string, writer: string) => string[] | undefined) | undefined;
-  /** Whether a registered definition means the same as this one. Default: it is the same text, or the same JSON. */
+  /** Returns whether a registered definition is equivalent to this schema's. Default: compares as text or as JSON. */
   readonly isSame?: ((definition: string) => boolean) | undefined;
   /** See {@link SchemaOptions.version}. */
   readonly version?: SchemaVersion | undefined;
   /** See {@link SchemaOptions.register}. */
   readonly register?: Register | undefined;
   /**
-   * Loads what `encode` needs. `createProducer` awaits it before anything else. If it fails with a `DanubeError` or a
-   * `TypeError`, `createProducer` rejects with that, and otherwise with `UNSUPPORTED`.
+   * Loads any dependencies of `encode`. `createProducer` awaits it first. If it throws a `DanubeError` or a
+   * `TypeError`, `createProducer` rejects with that error; any other error becomes `UNSUPPORTED`.
    */
   readonly prepare?: (() => Promise<void>) | undefined;
   /**
-   * The type and encoding for brokers before 0.6, which know only Bytes, String, JSON and Int64. Default: String and
-   * JSON for those types, and otherwise Bytes, with the bytes of `encode`. Only `int64()` needs something else.
+   * The type and encoding for Danube 0.5 and earlier, which only support Bytes, String, JSON and Int64. By default,
+   * string and JSON schemas keep their type, all others are sent as Bytes, and `encode` is used. Among the built-in
+   * schemas, only `int64()` overrides this.
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
   /** @deprecated Ignored. */
   readonly registry?: unknown;
-  /** Internal: returns the schema with a listener for the warnings of `encode` and `decode`. */
+  /** For internal use. Returns a copy of the schema that reports the warnings of `encode` and `decode`. */
   readonly warning?:
     | ((
         schema: Schema<never, unknown>,
@@ -107,22 +112,22 @@ export interface Schema<T, Decoded = T> {
     | undefined;
 }
 
-/** Hears a warning: its code, and its text. */
+/** Receives the code and message of a warning. */
 export type Warn = Parameters<NonNullable<Schema<never, unknown>["warning"]>>[1];
 
-/** The type and encoding of a schema for brokers before 0.6, which have no registry. */
+/** The type and encoding of a schema for Danube 0.5 and earlier, which have no schema registry. */
 export interface SchemaBeforeRegistry<T, Decoded = T> {
-  /** Their type for integers, which are decimal digits as text. */
+  /** The broker's integer type, whose values are encoded as decimal text. */
   readonly type: "Int64";
-  /** Encodes a value as their consumers read it. */
+  /** Encodes a value in the format that consumers of these brokers expect. */
   readonly encode: (value: T) => Uint8Array;
-  /** Decodes those bytes. */
+  /** Decodes a payload produced by `encode`. */
   readonly decode?: ((bytes: Uint8Array) => Decoded) | undefined;
 }
 
 const optionNames = ["version", "register"] as const satisfies (keyof SchemaOptions)[];
 
-/** Checks what all the library's schemas are made with. Throws `TypeError`. */
+/** Validates the arguments common to all built-in schemas. Throws `TypeError`. */
 export function checkSchemaArguments(subject: unknown, options: SchemaOptions): void {
   checkSubject(subject);
   checkOptions("the options of the schema", options, optionNames);
@@ -130,11 +135,11 @@ export function checkSchemaArguments(subject: unknown, options: SchemaOptions): 
   checkRegister(options.register);
 }
 
-/** Brokers keep subjects as parts of a path: at its ends a slash of their own is lost, and topics do not find them. */
+/** Brokers store subjects in a path, which drops a leading or trailing slash, so topics would not find the subject. */
 export function checkSubject(subject: unknown): asserts subject is string {
   checkNonEmptyString("subject", subject);
   if (/^\/|\/$/.test(subject)) {
-    throw optionError("subject", `must neither begin nor end with a slash, not ${describe(subject)}`);
+    throw optionError("subject", `must not start or end with a slash, received ${describe(subject)}`);
   }
 }
 
@@ -153,7 +158,7 @@ function checkVersion(version: unknown): asserts version is SchemaVersion | unde
   checkInteger("version", version, 1, maxVersion);
 }
 
-/** Versions are unsigned, of 32 bits. */
+/** Versions are unsigned 32-bit integers. */
 export const maxVersion = 0xffff_ffff;
 
 function checkRegister(register: unknown): void {
@@ -162,16 +167,16 @@ function checkRegister(register: unknown): void {
   }
 }
 
-/** Checks the `schema` option of `createProducer`: the library's own, or the user's. Throws `TypeError`. */
+/** Validates the `schema` option of `createProducer`, built-in or custom. Throws `TypeError`. */
 export function checkSchema(schema: unknown): asserts schema is Schema<unknown, unknown> {
   const { encode, decode, prepare } = Object(schema) as Partial<Schema<unknown, unknown>>;
   if (typeof encode !== "function" || !("subject" in (schema as object))) {
-    throw optionError("schema", `must be one of the library's, or an object with a "subject" and a function "encode"`);
+    throw optionError("schema", `must be a built-in schema or an object with a "subject" and an "encode" function`);
   }
   checkGiven(checkFunction, { "schema.decode": decode, "schema.prepare": prepare });
 }
 
-/** Checks the rest of it: what it is in the registry, and to brokers without one. Throws `TypeError`. */
+/** Validates the members that describe a schema to the registry, or to brokers without one. Throws `TypeError`. */
 export function checkRegistered(schema: Schema<never, unknown>): void {
   const { subject, type, definition, version, register, exact, beforeRegistry } = schema;
   if (subject !== undefined) {
@@ -199,7 +204,7 @@ export function checkRegistered(schema: Schema<never, unknown>): void {
   }
 }
 
-/** What a subscription needs of a schema. Any object with `decode` will do. */
+/** The part of a schema that a subscription uses. Any object with a `decode` function is accepted. */
 export type PayloadDecoder<T> = Partial<
   Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "prepare" | "beforeRegistry" | "warning">
 >;

@@ -1,4 +1,4 @@
-/** A fault, with its place in a value. `""` is the value itself. */
+/** Prefixes a problem with its path. The root value has the path `""`. */
 export function at(path: string, fault: string): string {
   return path === "" ? fault : `${path}: ${fault}`;
 }

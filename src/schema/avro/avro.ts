@@ -15,50 +15,64 @@ import { type AvroType, readerOf, type Writer, writerOf } from "./types.ts";
 import { JsonValue, type UnknownField, writable } from "./values.ts";
 
 /**
- * How a value becomes bytes:
+ * The wire format of Avro messages:
  *
- * - `"datum"`: Avro's binary encoding alone. The smallest, and only readable with the schema that wrote it. The
- *   broker's payload validation refuses it.
- * - `"container"`: an object container file with one record and its schema inside: what the broker's payload validation
- *   accepts, a few hundred bytes larger.
- * - `"json"`: Avro's JSON encoding, as text. The broker's payload validation refuses it.
- * - `"plain-json"`: JSON without union wrappers, as the examples of Danube's Rust and Python clients send it. Decimals
- *   are strings of digits. The broker's payload validation refuses it.
+ * - `"datum"`: Avro's binary encoding without a header. The smallest format, but only readable with the writer's
+ *   schema. The broker's payload validation rejects it.
+ * - `"container"`: an object container file with one record and the embedded schema. A few hundred bytes larger. The
+ *   broker's payload validation accepts it.
+ * - `"json"`: Avro's JSON encoding. The broker's payload validation rejects it.
+ * - `"plain-json"`: JSON without union wrappers, as sent by the examples of Danube's Rust and Python clients. Decimals
+ *   are strings of digits. The broker's payload validation rejects it.
  */
 export type AvroEncoding = "datum" | "container" | "json" | "plain-json";
 
-/** Options of {@link avro}. */
+/** Options for {@link avro}. */
 export interface AvroOptions extends SchemaOptions {
-  /** The Avro schema, as an object or as text. It is registered as the definition, and values must fit it. */
+  /** The Avro schema, as an object or a JSON string. It is registered as the definition, and values must match it. */
   schema: object | string;
-  /** Schemas whose types `schema` names, in any order. They are registered with it, as one. */
+  /** Schemas that define the named types used by `schema`, in any order. They are inlined into its definition. */
   references?: readonly object[] | undefined;
-  /** How values are encoded. There is no default, because consumers must expect the same. */
+  /** The wire format. Required, because producers and consumers must agree on it. */
   encoding: AvroEncoding;
   /**
-   * Whether a value with a field that its record does not have is refused. Default `false`: the field is left out, with
+   * Whether to reject values with fields that are not in the schema. Default `false`: such fields are omitted, with
    * the warning `FIELD_LEFT_OUT`.
    */
   strict?: boolean | undefined;
 }
 
 /**
- * Avro. In the registry the type is `avro`. `T` is the type that `send` takes:
+ * Creates an Avro schema, registered with the type `avro`. `T` is the type that `send` accepts:
  *
- * - `long`: a `bigint`, or a safe integer. `bytes` and `fixed`: a `Uint8Array`, or other bytes. `map`: an object, or a
- *   `Map`.
- * - a union: a value, which goes to the first branch that fits exactly, or else to the first that fits; or the branch
- *   by its name, `{ long: 5 }`. A field that is left out is `null`, if the union has that.
- * - `date`, `timestamp-millis`, `-micros`, `-nanos`, and the local ones: a `Date`, ISO 8601, or the number that is sent.
- *   `decimal`: a number, a bigint or a string of digits, or the bytes. `uuid`: a string.
+ * - `long`: a `bigint` or a safe integer.
+ * - `bytes`, `fixed`: a `Uint8Array` or other binary data.
+ * - `map`: an object or a `Map`.
+ * - Unions: a plain value, which selects the first branch that matches exactly, or else the first that matches at all.
+ *   To select a branch by name, use `{ long: 5 }`. An omitted field becomes `null` if the union allows it.
+ * - `date`, `timestamp-millis`, `-micros`, `-nanos` and their local variants: a `Date`, an ISO 8601 string or the
+ *   underlying number.
+ * - `decimal`: a number, a bigint, a string of digits or the underlying bytes.
+ * - `uuid`: a string.
  *
- * `decode` gives numbers, bytes and strings as they were sent, and a `long` as a number where that is exact.
+ * `decode` returns the underlying numbers, bytes and strings of logical types. It returns a `long` as a number if that
+ * is a safe integer, and otherwise as a bigint.
  *
- * `send` rejects a value that the schema does not allow with `SCHEMA_REJECTED`. With `"datum"`, `createProducer` fails
+ * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema. With `"datum"`, `createProducer` rejects
  * with `SCHEMA_MISMATCH` if the subject does not have this definition, because consumers could not read the messages.
  * `avsc` generates code at run time, which Cloudflare Workers do not allow.
  *
- * Throws `TypeError` for an invalid schema.
+ * @throws `TypeError` if the subject, the schema or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * const schema = avro<{ id: string }>("payments-value", {
+ *   schema: { type: "record", name: "Payment", fields: [{ name: "id", type: "string" }] },
+ *   encoding: "datum",
+ * });
+ * const producer = await danube.createProducer({ topic: "/default/payments", schema });
+ * await producer.send({ id: "p-1" });
+ * ```
  */
 export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Schema<T> {
   const { schema: own, references, encoding, strict = false, ...options } = avroOptions ?? {};
@@ -102,18 +116,18 @@ export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Sc
   };
 }
 
-/** Hears what is left out of the value that is being encoded. */
+/** Receives the warnings for the value that is currently being encoded. */
 let warn: Warn | undefined;
 
 function leftOut(subject: string, { record, field }: UnknownField): void {
   const name = JSON.stringify(field.slice(0, 100));
   warn?.(
     "FIELD_LEFT_OUT",
-    `schema ${subject}: ${record} has no field ${name}, which is left out of what is sent; the strict option rejects it`,
+    `unknown field ${name} omitted from ${record} (schema ${subject}); set the strict option to reject unknown fields`,
   );
 }
 
-/** The same schema for one client, which hears its warnings. */
+/** Binds the schema to one client's warning listener. */
 function warning(schema: Schema<never, unknown>, hears: Warn): Schema<never, unknown> {
   return {
     ...schema,
@@ -164,7 +178,7 @@ function datumDecoder(reader: AvroType, definition: string): (data: Uint8Array) 
   };
 }
 
-/** Via the binary encoding, so that a value finds its branch as in `send`, and has the form of the other encodings. */
+/** Round-trips through the binary encoding, so that branches are selected as in `send` and results look the same. */
 function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown {
   const decodeDatum = datumDecoder(reader, definition);
   return (data) => {
@@ -173,10 +187,10 @@ function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer):
   };
 }
 
-/** The versions that one consumer can read in turns without compiling them again. */
+/** Number of compiled writer schemas that one consumer caches. */
 const maxWriterSchemas = 64;
 
-/** A container has the definition that it was written with, which need not be the reader's: subjects get new versions. */
+/** A container embeds the writer's definition, which may be another version than the reader's. */
 function containerDecoder(reader: AvroType): (data: Uint8Array) => unknown {
   // Not a Map: comparing a few long strings is faster than hashing one.
   const known: { definition: string; read: (data: Buffer) => unknown }[] = [];
@@ -197,7 +211,7 @@ function compileEmbedded(reader: AvroType, definition: string): (data: Buffer) =
     return decoderOfWritten(reader, definition);
   } catch (error) {
     // avsc's errors quote the schema, which is a part of the payload.
-    throw isStackOverflow(error) ? error : new TypeError("the container's header has no valid Avro schema");
+    throw isStackOverflow(error) ? error : new TypeError("invalid Avro schema in the container header");
   }
 }
 
@@ -211,7 +225,7 @@ function typesOf(schema: object | string): { writer: Writer; reader: AvroType } 
     const json: unknown = typeof schema === "string" ? parseExact(schema) : schema;
     return { writer: writerOf(json), reader: readerOf(json) };
   } catch (cause) {
-    throw withDetails(new TypeError(`"schema" is no Avro schema: ${(cause as Error).message}`, { cause }), {
+    throw withDetails(new TypeError(`"schema" is not a valid Avro schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],
     });
   }

@@ -3,20 +3,20 @@ import { LimitError } from "../limits.ts";
 import type { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 
-// Avro's object container file (specification 1.12, "Object Container Files") with one block of one record. avsc
-// writes it as a stream only, which gives its bytes after `send` has returned; the header's own Avro schema stands in
-// the specification.
+// Avro's object container file (specification 1.12, "Object Container Files") with one block of one record. avsc only
+// writes containers as a stream, which yields its bytes after `send` has returned. The Avro schema of the header is
+// defined in the specification.
 
-/** What the package `avsc` exports. It is given, since the embedded broker looks for it only when it is needed. */
+/** The exports of `avsc`. Passed in, because the embedded broker loads the package on demand. */
 export type AvroLibrary = typeof avsc;
 
 /** Reads and writes containers. */
 export interface AvroContainers {
-  /** A file with one record, already encoded. */
+  /** Builds a file from one encoded record. */
   containerOf(definition: string, datum: Uint8Array): Uint8Array;
-  /** A file's first block. Throws `TypeError` for what is no file, or not all of one. */
+  /** Reads a file's first block. Throws `TypeError` if the file is invalid or truncated. */
   blockOf(file: Uint8Array): ContainerBlock;
-  /** A file's one record, and the definition that it was written with. Throws `TypeError` for other numbers of records, and other codecs than null and deflate. */
+  /** Reads the record and its definition. Throws `TypeError` unless there is one record and the codec is supported. */
   recordOf(file: Uint8Array): { definition: string; data: Uint8Array };
 }
 
@@ -26,7 +26,7 @@ interface Header {
   sync: Buffer;
 }
 
-/** A file's first block: so many records, compressed by the codec. */
+/** A file's first block: `count` records, compressed with `codec`. */
 interface ContainerBlock {
   definition: string;
   codec: string;
@@ -35,7 +35,7 @@ interface ContainerBlock {
   isLast: boolean;
 }
 
-// No Buffer: a page may get that class after this module was loaded.
+// Not a Buffer: in a browser, that class may be polyfilled after this module loads.
 const magic = Uint8Array.of(0x4f, 0x62, 0x6a, 1);
 
 const syncBytes = 16;
@@ -54,24 +54,24 @@ export function isContainer(file: Uint8Array): boolean {
 type Zlib = { inflateRawSync(data: Uint8Array, options: object): Uint8Array };
 
 function inflate(codec: string, data: Uint8Array): Uint8Array {
-  // Not imported: bundlers for pages would want a polyfill.
+  // Not imported, because browser bundlers would require a polyfill.
   const zlib = (globalThis as { process?: { getBuiltinModule?(name: string): unknown } }).process?.getBuiltinModule?.(
     "node:zlib",
   ) as Zlib | undefined;
   if (codec !== "deflate" || !zlib) {
     const name = /^[\w-]{1,20}$/.test(codec) ? codec : "invalid";
-    throw new TypeError(`the container's codec is ${name}, and only null${zlib ? " or deflate" : ""} is read here`);
+    throw new TypeError(`unsupported container codec: expected null${zlib ? " or deflate" : ""}, received ${name}`);
   }
   try {
     return zlib.inflateRawSync(data, { maxOutputLength: maxInflatedBytes });
   } catch (error) {
     throw (error as { code?: string }).code === "ERR_BUFFER_TOO_LARGE"
-      ? new LimitError(`the container inflates beyond the limit of ${maxInflatedBytes / mebibyte} MiB`)
+      ? new LimitError(`the decompressed container exceeds the limit of ${maxInflatedBytes / mebibyte} MiB`)
       : error;
   }
 }
 
-/** Reads the map of a header. avsc would trust its counts. */
+/** Reads the header's metadata map. avsc would trust its counts. */
 function readMetadata(from: AvroCursor): { definition: string; codec: string } {
   const metadata = { definition: "", codec: "null" };
   for (let left = from.block(); left > 0; left = from.block()) {
@@ -91,7 +91,6 @@ function readMetadata(from: AvroCursor): { definition: string; codec: string } {
   return metadata;
 }
 
-/** By avsc. */
 export function avroContainers(avsc: AvroLibrary): AvroContainers {
   const header = avsc.Type.forSchema({
     type: "record",
@@ -127,7 +126,7 @@ export function avroContainers(avsc: AvroLibrary): AvroContainers {
     const count = from.int();
     const data = from.bytes(from.int());
     if (!from.bytes(syncBytes).equals(sync)) {
-      throw new TypeError("the container is cut off or damaged");
+      throw new TypeError("the container is truncated or corrupt");
     }
     return { definition, codec, count, data, isLast: from.at === file.length };
   }
@@ -135,10 +134,10 @@ export function avroContainers(avsc: AvroLibrary): AvroContainers {
   function recordOf(file: Uint8Array): { definition: string; data: Uint8Array } {
     const { definition, codec, count, data, isLast } = blockOf(file);
     if (count !== 1) {
-      throw new TypeError(`the container's first block has ${count} records, and one is read`);
+      throw new TypeError(`expected 1 record in the container's first block, received ${count}`);
     }
     if (!isLast) {
-      throw new TypeError("the container has more than one block, and only one record is read");
+      throw new TypeError("the container has more than one block; only single-record containers are supported");
     }
     return { definition, data: codec === "null" ? data : inflate(codec, data) };
   }

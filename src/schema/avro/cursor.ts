@@ -4,14 +4,14 @@ import type { Buffer } from "./buffer.ts";
 
 const maxVarintBytes = 10;
 
-/** Reads Avro's binary encoding. Its methods advance, and throw a `TypeError` where the bytes end. */
+/** Reads Avro's binary encoding. Its methods advance, and throw a `TypeError` at the end of the data. */
 export class AvroCursor {
   at = 0;
   /** Number of records that enclose the position. */
   depth = 0;
   readonly values: Budget;
   readonly #data: Buffer;
-  /** For floats, which it reads several times as fast. */
+  /** Reads floats several times faster than Buffer does. */
   #view: DataView | undefined;
 
   constructor(data: Buffer) {
@@ -36,18 +36,18 @@ export class AvroCursor {
   int32(): number {
     const value = this.int();
     if ((value | 0) !== value) {
-      throw new TypeError("an int has more than 32 bits");
+      throw new TypeError("int value exceeds 32 bits");
     }
     return value;
   }
 
-  /** A number where that is exact. */
+  /** Returns a number for a safe integer, and otherwise a bigint. */
   long(): number | bigint {
     const first = this.byte();
     return first < 0x80 ? (first >>> 1) ^ -(first & 1) : this.#longer(first);
   }
 
-  /** Seven bits a byte, the lowest first. The sign is the last of them. */
+  /** Reads a zigzag varint: seven bits per byte, least significant first, with the sign in the lowest bit. */
   #longer(first: number): number | bigint {
     const start = this.at - 1;
     let value = first & 0x7f;
@@ -59,7 +59,7 @@ export class AvroCursor {
       scale *= 0x80;
     } while (byte >= 0x80 && this.at - start < maxVarintBytes);
     if (byte > 1 && this.at - start === maxVarintBytes) {
-      throw new TypeError("a number has more than 64 bits");
+      throw new TypeError("varint exceeds 64 bits");
     }
     return value <= Number.MAX_SAFE_INTEGER ? (value % 2 === 0 ? value / 2 : -(value + 1) / 2) : this.#big(start);
   }
@@ -70,11 +70,11 @@ export class AvroCursor {
     return shortest(BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n)));
   }
 
-  /** How many items of an array or a map come next; 0 at its end. */
+  /** The number of items in the next block of an array or map; 0 at the end. */
   block(): number {
     const count = this.int();
     if (count < 0) {
-      // The size in bytes, for programs that pass over the block.
+      // The block's size in bytes, for readers that skip it.
       this.long();
     }
     this.values.spend(Math.abs(count));
@@ -112,7 +112,7 @@ export class AvroCursor {
     return short ?? this.#data.toString("utf8", start, this.at);
   }
 
-  /** Up to eight characters, for which `toString` takes twice as long. */
+  /** Fast path for up to eight ASCII characters, where `toString` takes twice as long. */
   #ascii(start: number, length: number): string | undefined {
     const data: ArrayLike<number | undefined> = this.#data;
     for (let i = start; i < start + length; i++) {
@@ -138,5 +138,5 @@ export class AvroCursor {
 }
 
 function cutOff(): TypeError {
-  return new TypeError("the message is cut off");
+  return new TypeError("the message is truncated");
 }

@@ -1,8 +1,8 @@
 import type avsc from "avsc";
 
-// Brokers take more schemas than avsc does: with types within types, with names in objects (`{ type: "Name" }`), and with defaults that
-// are of any branch of a union (as Avro 1.12 has it), not only of its first one. And they take a logical type that stands beside the type
-// of a field, instead of within it.
+// Brokers accept more schemas than avsc does: nested type objects, names in objects (`{ type: "Name" }`), union
+// defaults of any branch rather than only the first (Avro 1.12), and a logical type next to a field's type rather than
+// inside it.
 
 interface AvroDefinition {
   readonly type?: unknown;
@@ -17,11 +17,11 @@ interface AvroDefinition {
 
 interface ForAvsc {
   readonly plain: avsc.Schema;
-  /** By the definitions of their fields: the defaults that avsc does not take. */
+  /** The defaults that avsc rejects, by field definition. */
   readonly others: ReadonlyMap<unknown, unknown>;
 }
 
-/** The logical types that values are converted for, each with the types that it may be of. */
+/** The logical types whose values are converted, with their allowed underlying types. */
 // biome-ignore format: a table
 const logicalTypes: Readonly<Record<string, readonly string[]>> = {
   decimal: ["bytes", "fixed"], uuid: ["string", "fixed"], date: ["int"],
@@ -29,10 +29,9 @@ const logicalTypes: Readonly<Record<string, readonly string[]>> = {
   "local-timestamp-millis": ["long"], "local-timestamp-micros": ["long"], "local-timestamp-nanos": ["long"],
 };
 
-/** Their names. */
 export const logicalNames: readonly string[] = Object.keys(logicalTypes);
 
-/** A copy of the schema that avsc takes; `logical`: with the logical types that its types can have. */
+/** A copy of the schema that avsc accepts. With `logical`, valid logical types are kept. */
 export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
   const others = new Map<unknown, unknown>();
   const copy = (definition: unknown): unknown => {
@@ -48,14 +47,14 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
     }
     checkSymbols(definition as AvroDefinition);
     if (typeof type === "string" && !Object.hasOwn(kinds, type) && !complex.includes(type)) {
-      // A type that was defined before.
+      // A reference to a named type.
       return type;
     }
-    // Readers of Avro pass over the others.
+    // Avro readers ignore unknown and invalid logical types.
     const isKnown = logical && Object.hasOwn(logicalTypes, String(named));
     const logicalType = isKnown && logicalTypes[String(named)]?.includes(String(type)) ? named : undefined;
     if (type === "long" && logicalType === undefined) {
-      // By its name alone, avsc takes ours for it.
+      // avsc only uses the custom long type if it is referenced by its bare name.
       return type;
     }
     return {
@@ -69,7 +68,7 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
   };
   const copyField = (field: AvroDefinition & { default?: unknown }): unknown => {
     const { type, default: initial, ...rest } = Object(field) as typeof field;
-    // Of two kinds of whole numbers, avsc cannot choose.
+    // avsc cannot choose between two integer types.
     const isNumber = typeof initial === "number" || typeof initial === "bigint";
     const isOther = Array.isArray(type) && initial !== undefined && (isNumber || !mayBe(type[0], initial));
     const copied = {
@@ -85,7 +84,7 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
   return { plain: copy(schema) as avsc.Schema, others };
 }
 
-/** A type within a field, or within a type, with the logical type that stands outside. */
+/** Moves a logical type from the enclosing field or type into the nested type. */
 function withLogical(type: unknown, { logicalType, precision, scale }: AvroDefinition): unknown {
   if (logicalType === undefined || Array.isArray(type)) {
     return type;
@@ -93,11 +92,11 @@ function withLogical(type: unknown, { logicalType, precision, scale }: AvroDefin
   return { logicalType, precision, scale, ...(typeof type === "string" ? { type } : (type as object)) };
 }
 
-/** avsc takes names that all objects of JavaScript have for symbols that were there before. */
+/** avsc mistakes symbols that are named like members of `Object.prototype` for duplicates. */
 function checkSymbols({ type, symbols }: AvroDefinition): void {
   const name = type === "enum" && Array.isArray(symbols) && symbols.find((symbol) => symbol in Object.prototype);
   if (name) {
-    throw new Error(`the package avsc allows no symbol ${JSON.stringify(name)}`);
+    throw new Error(`avsc does not support the enum symbol ${JSON.stringify(name)}`);
   }
 }
 
@@ -114,7 +113,7 @@ const kinds: Record<string, string> = {
 
 const complex: readonly string[] = ["record", "error", "enum", "fixed", "array", "map"];
 
-/** Whether a default, in JSON, can be one of the type, as far as its name tells. */
+/** Whether a JSON default can belong to the type, judging by the type's name alone. */
 function mayBe(type: unknown, initial: unknown): boolean {
   const name = typeof type === "object" && type !== null ? (type as AvroDefinition).type : type;
   const kind = initial === null ? "null" : typeof initial;
@@ -123,10 +122,10 @@ function mayBe(type: unknown, initial: unknown): boolean {
     : !["null", "boolean", "number"].includes(kind);
 }
 
-/** Make the values of fields that are left out, where avsc does not know them. */
+/** Factories for the field defaults that avsc does not know. */
 export type Defaults = ReadonlyMap<avsc.types.Field, () => unknown>;
 
-/** Throws for a default that is of no branch. `type`: made of the copy. */
+/** Throws for a default that matches no branch. `type` must be built from the copy that {@link forAvsc} returns. */
 export function otherDefaults(type: avsc.Type, { plain, others }: ForAvsc): Defaults {
   const defaults = new Map<avsc.types.Field, () => unknown>();
   eachField(type, plain, (field, definition) => {
@@ -146,13 +145,13 @@ function branchValue(union: avsc.types.WrappedUnionType, initial: unknown): unkn
         typeof initial === "bigint" && branch.isValid(initial) ? initial : branch.fromString(JSON.stringify(initial));
       return union.typeName === "union:wrapped" ? branch.wrap(value) : value;
     } catch {
-      // It is another branch's.
+      // Try the next branch.
     }
   }
   throw new Error(`incompatible field default ${typeof initial === "bigint" ? initial : JSON.stringify(initial)}`);
 }
 
-/** Every field where it is defined, with its definition. */
+/** Visits every field once, with its definition. */
 function eachField(
   type: avsc.Type,
   schema: unknown,

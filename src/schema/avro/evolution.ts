@@ -3,9 +3,9 @@ import { parseExact } from "../long-numbers.ts";
 import { at, inside } from "../value-path.ts";
 import { NamedLogicalType, type Writer, writerOf } from "./types.ts";
 
-// What Avro's rules (schema resolution) refuse, where avsc would only tell the first of it, and not where it is.
+// Finds violations of Avro's schema resolution rules. avsc would only report the first one, without its path.
 
-/** What a reader with one definition cannot read of what was written with the other, by the text of both: a line for each place. */
+/** The incompatibilities between a reader's and a writer's definition, one line per path. */
 export function avroFaults(reader: string, writer: string): string[] {
   const [{ type: reading, defaults }, { type: written }] = [reader, writer].map((text) =>
     writerOf(parseExact(text)),
@@ -49,7 +49,7 @@ export function avroFaults(reader: string, writer: string): string[] {
     const { symbols = [] } = reads as Partial<avsc.types.EnumType>;
     const unknown = (writes as Partial<avsc.types.EnumType>).symbols?.filter((symbol) => !symbols.includes(symbol));
     return reads.typeName === "enum" && unknown && unknown.length > 0
-      ? [at(path, `may be ${unknown.join(" or ")}, which the reader does not know`)]
+      ? [at(path, `written with enum symbols unknown to the reader: ${unknown.join(", ")}`)]
       : [different(path, r, w)];
   }
 
@@ -66,7 +66,7 @@ export function avroFaults(reader: string, writer: string): string[] {
       }
       return field.defaultValue() !== undefined || defaults.has(field)
         ? []
-        : [at(inside(path, field.name), "not written, and without a default")];
+        : [at(inside(path, field.name), "missing from the writer schema and has no default")];
     });
   }
 
@@ -99,11 +99,11 @@ function lastPart(name: string | undefined): string {
   return name?.slice(name.lastIndexOf(".") + 1) ?? "";
 }
 
-/** As a definition has it. */
+/** The type's name in messages. */
 function named(type: avsc.Type): string {
   if (isLogical(type)) {
     const { logicalType, scale } = type.attributes;
-    return logicalType === "decimal" ? `decimal of scale ${scale ?? 0}` : logicalType;
+    return logicalType === "decimal" ? `decimal with scale ${scale ?? 0}` : logicalType;
   }
   return branchesOf(type).length > 1
     ? branchesOf(type).map(named).join(" or ")

@@ -4,17 +4,17 @@ type AvroJson = Readonly<Record<string, unknown>>;
 
 // biome-ignore format: a list of words
 const primitives: readonly unknown[] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
-/** Those that brokers know, by the type that they are of. */
+/** The logical types that brokers know, with their underlying types. */
 // biome-ignore format: a table
 const logicalTypes: Record<string, string> = {
   "big-decimal": "bytes", uuid: "string", date: "int", "time-millis": "int", "time-micros": "long",
   "timestamp-millis": "long", "timestamp-micros": "long", "timestamp-nanos": "long",
   "local-timestamp-millis": "long", "local-timestamp-micros": "long", "local-timestamp-nanos": "long",
 };
-/** What a type has for itself, also where it stands in a field. */
+/** The attribute that belongs to a type, even if the type is written inline in a field. */
 const ownMember: Record<string, string> = { array: "items", map: "values", enum: "symbols", fixed: "size" };
 
-/** An Avro schema, read by `readExact`, as the brokers' library (apache-avro) writes it after reading it. */
+/** Normalizes an Avro schema, parsed by `readExact`, as the brokers' library (apache-avro) serializes it. */
 export function avroForm(schema: unknown, namespace: string | undefined): unknown {
   if (typeof schema === "string") {
     return primitives.includes(schema) ? schema : qualified(schema, namespace);
@@ -31,7 +31,7 @@ export function avroForm(schema: unknown, namespace: string | undefined): unknow
   return logicalForm(isNamed ? namedForm(type, rest, namespace) : avroForm(type, namespace), rest);
 }
 
-/** The type with its logical one; as it is, where that is unknown, or of another type. */
+/** Applies a logical type, unless it is unknown or invalid for the underlying type. */
 function logicalForm(type: unknown, { logicalType, precision, scale = numeral("0") }: AvroJson): unknown {
   if (typeof logicalType !== "string") {
     return type;

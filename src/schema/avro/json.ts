@@ -6,7 +6,7 @@ import { Buffer } from "./buffer.ts";
 import { decimalText } from "./logical.ts";
 import { type AvroType, defaultOf, Misfit, NamedLogicalType, placed } from "./types.ts";
 
-// Avro's JSON encoding. avsc writes and reads it by JSON.stringify and JSON.parse, which know neither longs nor -0.
+// Avro's JSON encoding. avsc implements it with JSON.stringify and JSON.parse, which lose longs and -0.
 
 const { ArrayType, BytesType, DoubleType, FixedType, FloatType, MapType, RecordType } = avsc.types;
 const { UnwrappedUnionType, WrappedUnionType } = avsc.types;
@@ -14,7 +14,7 @@ const { UnwrappedUnionType, WrappedUnionType } = avsc.types;
 /** `"plain"` has no union wrappers, and decimals as digits. */
 type JsonStyle = "avro" | "plain";
 
-/** The text of a value, as `writable` gives it. Throws a `TypeError` for numbers that JSON does not have. */
+/** Serializes a value returned by `writable`. Throws a `TypeError` for NaN and infinities. */
 export function toText(type: avsc.Type, value: unknown, style: JsonStyle): string {
   if (type instanceof WrappedUnionType) {
     if (value === null) {
@@ -49,7 +49,7 @@ export function toText(type: avsc.Type, value: unknown, style: JsonStyle): strin
   }
   if (typeof value === "number") {
     if (!Number.isFinite(value)) {
-      throw new Misfit([], `is ${value}, which Avro's JSON encoding does not have`);
+      throw new Misfit([], `is ${value}, which Avro's JSON encoding cannot represent`);
     }
     return Object.is(value, -0) && isFloating(type) ? "-0" : String(value);
   }
@@ -70,7 +70,7 @@ function isFloating(type: avsc.Type): boolean {
   return type instanceof DoubleType || type instanceof FloatType;
 }
 
-/** The value of such a text, as `reader` gives values. Throws a `TypeError` that names the place where it does not fit. */
+/** Parses Avro's JSON encoding into a value of `reader`. Throws a `TypeError` with the path of a mismatch. */
 export function fromText(reader: AvroType, text: string): unknown {
   return read(reader.type, parseExact(text), { reader, depth: 0, values: valueBudget(text.length) });
 }
@@ -138,7 +138,7 @@ function isObject(json: unknown): json is Record<string, unknown> {
 }
 
 function misfit(type: avsc.Type, json: unknown, hint: string): Misfit {
-  return new Misfit([], `is ${kindOf(json)}, and the schema wants ${type.toString()}${hint}`);
+  return new Misfit([], `must be ${type.toString()}, received ${kindOf(json)}${hint}`);
 }
 
 function scalar(type: avsc.Type, json: unknown): unknown {

@@ -6,7 +6,7 @@ import type { NamedLogicalType } from "./types.ts";
 
 const { BytesType, FixedType } = avsc.types;
 
-/** What a program has for it, as the type underneath has it. Anything else, that type's own values among it, stays as it is. */
+/** Converts an application value to the underlying type. Returns anything else, such as a raw value, unchanged. */
 export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
   const { logicalType, scale = 0 } = type.attributes;
   if (logicalType === "decimal") {
@@ -31,7 +31,7 @@ export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
   return logicalType === "date" || logicalType.endsWith("millis") ? Number(value) : value;
 }
 
-/** Whether another branch of a union may have more of it: of a text that is read as a time, and of a Date that is more than its day. */
+/** Whether another union branch may suit the value better: a string parsed as a time, or a Date cut to its day. */
 export function isInexact({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
   if (typeof given === "string") {
     return logicalType !== "decimal" && logicalType !== "uuid";
@@ -39,24 +39,24 @@ export function isInexact({ attributes: { logicalType } }: NamedLogicalType, giv
   return logicalType === "date" && (nanosOfDate(given) ?? 0n) % (units["date"] as bigint) !== 0n;
 }
 
-/** What may be given for a logical type, for errors. */
+/** Describes the accepted values of a logical type, for error messages. */
 export function logicalHint({ attributes, underlyingType }: NamedLogicalType): string | undefined {
   const { logicalType, scale = 0, precision } = attributes;
   if (logicalType === "decimal") {
-    return `a number, with no more than ${scale} digits after the point${precision ? `, of ${precision} in all` : ""}`;
+    return `a number with at most ${scale} decimal places${precision ? ` and ${precision} digits in total` : ""}`;
   }
   if (logicalType === "uuid") {
     return underlyingType instanceof FixedType ? "a UUID" : undefined;
   }
   if (logicalType === "date") {
-    return `a Date, "2026-07-01", or the days since 1970`;
+    return `a Date, a string like "2026-07-01", or days since the Unix epoch`;
   }
   const [unit = ""] = /[^-]*$/.exec(logicalType) ?? [];
   const zone = logicalType.startsWith("local") ? "" : "Z";
-  return `a Date, "2026-07-01T10:00:00${zone}", or the ${unit.replace(/s$/, "")}seconds since 1970`;
+  return `a Date, a string like "2026-07-01T10:00:00${zone}", or ${unit.replace(/s$/, "")}seconds since the Unix epoch`;
 }
 
-/** In nanoseconds, by the end of the names of logical types. */
+/** Nanoseconds per unit, by the suffix of the logical type's name. */
 const units: Readonly<Record<string, bigint>> = {
   date: 86_400_000_000_000n,
   millis: 1_000_000n,
@@ -71,13 +71,13 @@ function nanosOfDate(given: unknown): bigint | undefined {
 
 const iso = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d(?::\d\d)?)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)?)?$/;
 
-/** A date or time of ISO 8601. With a time zone where the type has one, and without where it is local. */
+/** Parses an ISO 8601 date or time. Timestamps require a time zone, and local timestamps must not have one. */
 function nanosOfText(logicalType: string, given: string): bigint | undefined {
   const [, day = "", time, fraction = "", zone] = iso.exec(given) ?? [];
   const isFitting =
     logicalType === "date" ? time === undefined : time !== undefined && logicalType.startsWith("local") === !zone;
   const date = new Date(`${day}T00:00:00Z`);
-  // JavaScript takes the 31st of February for the 3rd of March.
+  // JavaScript rolls 31 February over to 3 March.
   if (!isFitting || Number.isNaN(date.getTime()) || !date.toISOString().startsWith(day)) {
     return undefined;
   }
@@ -85,10 +85,10 @@ function nanosOfText(logicalType: string, given: string): bigint | undefined {
   return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, "0"));
 }
 
-/** More than any decimal has; `"1e999999999"` is no reason to write so many zeros. */
+/** More than any decimal has. Keeps `"1e999999999"` from expanding into that many zeros. */
 const maxDigits = 1_000;
 
-/** The digits of a number as a whole one, in two's complement, the highest byte first. */
+/** Encodes the unscaled value as a big-endian two's complement integer. */
 function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown {
   const text =
     given instanceof LongNumber
@@ -98,7 +98,7 @@ function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown
         : "";
   const [, sign = "", whole = "", fraction = "", exponent = "0"] =
     /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
-  // The number is `digits`, with so many of them after the point.
+  // The number is `digits`, with `places` of them after the decimal point.
   const digits = `${whole}${fraction}`.replace(/(?<!0)0+$/, "");
   const places = fraction.length - (`${whole}${fraction}`.length - digits.length) - Number(exponent);
   if (whole === "" || text.length > maxDigits || (digits !== "" && (places > scale || scale - places > maxDigits))) {
@@ -124,7 +124,7 @@ function unscaledOf(bytes: Uint8Array): bigint {
   return BigInt.asIntN(bytes.length * 8, BigInt(`0x0${Buffer.from(bytes).toString("hex")}`));
 }
 
-/** A decimal in digits, such as `-12.30`. */
+/** Formats a decimal, such as `-12.30`. */
 export function decimalText(bytes: Uint8Array, scale: number = 0): string {
   const value = unscaledOf(bytes);
   const digits = String(value < 0n ? -value : value).padStart(scale + 1, "0");
@@ -132,13 +132,13 @@ export function decimalText(bytes: Uint8Array, scale: number = 0): string {
   return `${value < 0n ? "-" : ""}${whole}${scale > 0 ? `.${digits.slice(-scale)}` : ""}`;
 }
 
-/** Amounts and placeholders as people write them. */
+/** Matches human-written amounts and placeholders. */
 const writtenByPeople =
   /^(?:[-+(]?[$£¥]?[-+ ]?[\d.,' ]*\d(?:e[-+]?\d+)?[ ]?(?:[-%)$£¥]|[a-z]{3})?|#?n\/a|null|none|nan|)$/i;
 
 /**
- * Whether a JSON string can be taken for the bytes of a decimal, as in Avro's JSON encoding. Any short text is valid as
- * such bytes, so `"N/A"` and `"$5"` would become amounts.
+ * Whether a JSON string can be treated as the bytes of a decimal, as in Avro's JSON encoding. Any short string is valid
+ * as such bytes, so `"N/A"` and `"$5"` would become amounts.
  */
 export function mayBeDecimalBytes({ attributes }: NamedLogicalType, text: string): boolean {
   if (text.length > maxDigits || writtenByPeople.test(text)) {

@@ -5,17 +5,16 @@ import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 import { type AvroType, defaultOf, Misfit, placed, writtenType } from "./types.ts";
 
-// Reads Avro's binary encoding by the definition that wrote it, as values of another one (schema resolution, specification 1.12). avsc has
-// that, too, and decides for a whole schema whether it can be read: it refuses messages for other namespaces, for symbols and branches that
-// they do not have, and for defaults of other branches. And of a union it takes the first branch that can have the value, so that bytes become
-// a string.
+// Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements that, but decides
+// once per schema: it rejects messages because of different namespaces, symbols and branches that they do not use, and
+// defaults of other branches. It also picks the first union branch that can hold a value, so bytes become a string.
 
 const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType, WrappedUnionType } = avsc.types;
 
-/** Reads a value, and goes on behind it. */
+/** Reads a value and advances the cursor. */
 type Read = (from: AvroCursor) => unknown;
 
-/** Reads as `reader` what was written by another definition. */
+/** Creates a decoder from the writer's definition to `reader`. */
 export function decoderOf(reader: AvroType, written: string): (data: Buffer) => unknown {
   const read = createReadings(reader)(reader.type, writtenType(parseExact(written)));
   return (data) => {
@@ -28,7 +27,7 @@ export function decoderOf(reader: AvroType, written: string): (data: Buffer) => 
   };
 }
 
-/** Makes what reads values of one type that are written as another. */
+/** Compiles and caches a read function for each pair of reader and writer type. */
 function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) => Read {
   const known = new Map<avsc.Type, Map<avsc.Type, Read>>();
 
@@ -39,7 +38,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
     if (found) {
       return found;
     }
-    // Types may have themselves as parts.
+    // Types may be recursive.
     let read: Read | undefined;
     ofWriter.set(type, (from) => (read as Read)(from));
     read = made(type, writer);
@@ -58,10 +57,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
     }
     if (!isAlike(type, writer)) {
       return () => {
-        throw new Misfit(
-          [],
-          `was written as ${writer.name ?? writer.typeName}, and the schema wants ${type.toString()}`,
-        );
+        throw new Misfit([], `must be ${type.toString()}, but was written as ${writer.name ?? writer.typeName}`);
       };
     }
     if (type instanceof ArrayType && writer instanceof ArrayType) {
@@ -75,7 +71,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
       : scalarReading(type, writer);
   }
 
-  /** The branch that is the writer's type, or else the first that can have its values. */
+  /** Reads into the branch that equals the writer's type, or else the first that can hold the value. */
   function branchReading(union: Union, writer: avsc.Type): Read {
     const isSame = (branch: avsc.Type) => branch.typeName === writer.typeName && branch.name === writer.name;
     const branches = union.types.filter((branch) => isAlike(branch, writer));
@@ -87,10 +83,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
       });
     if (readings.length === 0) {
       return () => {
-        throw new Misfit(
-          [],
-          `was written as ${writer.name ?? writer.typeName}, and the schema wants ${union.toString()}`,
-        );
+        throw new Misfit([], `must be ${union.toString()}, but was written as ${writer.name ?? writer.typeName}`);
       };
     }
     const [only] = readings;
@@ -108,7 +101,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
         targetsBySource.set(source, [...(targetsBySource.get(source) ?? []), { field, i }]);
       }
     }
-    // In the order in which they were written. One may have several places; what has none goes behind the last.
+    // In the writer's order. A field may fill several reader fields. One that fills none goes to a spare last slot.
     const steps = writer.fields.flatMap((source) => {
       const places = targetsBySource.get(source) ?? [{ field: source, i: length }];
       return places.map(({ field, i }, n) => {
@@ -150,7 +143,7 @@ function isUnion(type: avsc.Type): type is Union {
   return type instanceof UnwrappedUnionType || type instanceof WrappedUnionType;
 }
 
-/** The field that was written for the reader's, by its name or an alias. */
+/** The writer's field that matches a reader's field, by name or alias. */
 function sourceOf(
   { name, aliases }: avsc.types.Field,
   written: ReadonlyMap<string, avsc.types.Field>,
@@ -159,7 +152,7 @@ function sourceOf(
   return found === undefined ? undefined : written.get(found);
 }
 
-/** Reads without going on. */
+/** Reads without advancing the cursor. */
 function ahead(read: Read): Read {
   return (from) => {
     const start = from.at;
@@ -172,7 +165,7 @@ function ahead(read: Read): Read {
 /** An error costs about as much as decoding this many values. */
 const retryCost = 100;
 
-/** The first that can read what lies there. */
+/** Returns the result of the first reading that matches the data. */
 function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
   const { at: start, depth } = from;
   let deepest: Misfit | undefined;
@@ -219,7 +212,7 @@ function mapReading(value: Read): Read {
         for (; left > 0; left--) {
           name = from.string();
           if (name === "__proto__") {
-            // Set by itself, it would be no member.
+            // A plain assignment would set the prototype.
             Object.defineProperty(map, name, { configurable: true, enumerable: true, writable: true });
           }
           map[name] = value(from);
@@ -232,7 +225,7 @@ function mapReading(value: Read): Read {
   };
 }
 
-/** What may be read as another type. */
+/** The allowed type promotions, by writer type. */
 const promotions: Readonly<Record<string, readonly string[]>> = {
   int: ["abstract:long", "float", "double"],
   "abstract:long": ["float", "double"],
@@ -241,7 +234,7 @@ const promotions: Readonly<Record<string, readonly string[]>> = {
   bytes: ["string"],
 };
 
-/** Whether values of the one type may be ones of the other. */
+/** Whether values of the writer's type can resolve to `type`. */
 function isAlike(type: avsc.Type, writer: avsc.Type): boolean {
   const reads = type.typeName;
   const writes = writer.typeName;
@@ -249,7 +242,7 @@ function isAlike(type: avsc.Type, writer: avsc.Type): boolean {
   return reads === writes ? isSized && isNamedAlike(type, writer) : promotions[writes]?.includes(reads) === true;
 }
 
-/** By their names, without the namespaces. */
+/** Compares names and aliases, ignoring namespaces. */
 function isNamedAlike(reader: avsc.Type, { name: written }: avsc.Type): boolean {
   const simple = (name: string | undefined) => name?.replace(/^.*\./, "");
   return (
@@ -298,7 +291,7 @@ function enumReading(type: avsc.types.EnumType, writer: avsc.types.EnumType): Re
     const symbol = symbols[i];
     if (symbol === undefined) {
       const written = JSON.stringify(indexed(writer.symbols, i, "symbol"));
-      throw new Misfit([], `was written as ${written}, and the schema wants ${type.toString()}`);
+      throw new Misfit([], `must be ${type.toString()}, but was written as ${written}`);
     }
     return symbol;
   };
@@ -307,7 +300,7 @@ function enumReading(type: avsc.types.EnumType, writer: avsc.types.EnumType): Re
 function indexed<T>(list: readonly T[], i: number, what: string): T {
   const found = list[i];
   if (found === undefined) {
-    throw new TypeError(`the message has no Avro of its schema: there is no ${what} ${i}`);
+    throw new TypeError(`invalid Avro data for this schema: ${what} index ${i} is out of range`);
   }
   return found;
 }

@@ -12,7 +12,7 @@ const fullName = (name: string, namespace: string) =>
   name.includes(".") || !namespace ? name : `${namespace}.${name}`;
 const namespaceOf = (name: string) => name.slice(0, Math.max(0, name.lastIndexOf(".")));
 
-/** A copy in which each named type is defined where it is first used. `defined` gets them; `find` gives those that the schema only names. */
+/** A copy that defines each named type at its first use. `defined` collects them; `find` resolves external names. */
 function define(
   schema: unknown,
   outer: string,
@@ -36,12 +36,12 @@ function define(
   if (defined.has(full)) {
     return full;
   }
-  // With its namespace, which it must not take from its new place.
+  // Pin the namespace, so that the type does not inherit another one where it is inlined.
   defined.set(full, { ...schema, namespace: namespaceOf(full) });
   return { ...schema, fields: fields?.map((field) => ({ ...field, type: inner(field.type, namespaceOf(full)) })) };
 }
 
-/** One schema with the types that it names, since the registry keeps one text. `undefined` where it needs none of `others`. */
+/** Inlines referenced types, since the registry stores one definition. `undefined` if none of `others` is needed. */
 export function bundleAvro(schema: unknown, others: () => readonly unknown[]): unknown {
   let known: Map<string, Definition>[] | undefined;
   let isNeeded = false;
@@ -53,7 +53,7 @@ export function bundleAvro(schema: unknown, others: () => readonly unknown[]): u
     });
     const found = known.flatMap((defined) => defined.get(name) ?? []);
     if (new Set(found.map((one) => JSON.stringify(one))).size > 1) {
-      throw new TypeError(`the type ${name} has ${found.length} definitions, which differ`);
+      throw new TypeError(`type ${name} has ${found.length} conflicting definitions`);
     }
     isNeeded ||= found.length > 0;
     return found[0];

@@ -2,11 +2,11 @@ import avsc from "avsc";
 import { Buffer } from "./buffer.ts";
 import { type Defaults, forAvsc, logicalNames, otherDefaults } from "./definition.ts";
 
-// avsc's types, with longs of all their 64 bits.
+// avsc's types, with full 64-bit longs.
 
-/** Numbers where those are exact, and bigints beyond. */
+/** Uses numbers for safe integers, and bigints beyond. */
 const long = avsc.types.LongType.__with({
-  // Without bigints where that is possible: they take most of the time.
+  // Avoids bigints where possible, because they dominate the run time.
   fromBuffer(bytes: Buffer) {
     const number = bytes.readInt32LE(4) * 2 ** 32 + bytes.readUInt32LE(0);
     return Number.isSafeInteger(number) ? number : bytes.readBigInt64LE();
@@ -33,10 +33,10 @@ const long = avsc.types.LongType.__with({
   compare: (a: number | bigint, b: number | bigint) => (a < b ? -1 : a > b ? 1 : 0),
 });
 
-/** From the value as a whole down to a part of it. */
+/** The path from the root value to a nested one. */
 type Path = readonly (string | number)[];
 
-/** What does not fit, and how far down. */
+/** A mismatch between a value and its schema. `what` continues a sentence whose subject is the path. */
 export class Misfit extends TypeError {
   readonly path: Path;
   readonly what: string;
@@ -48,12 +48,12 @@ export class Misfit extends TypeError {
   }
 }
 
-/** An error of a part, told by its place in the whole. */
+/** Prepends a step to the path of a mismatch. */
 export function placed(error: unknown, step: string | number): unknown {
   return error instanceof Misfit ? new Misfit([step, ...error.path], error.what) : error;
 }
 
-/** A type that is told apart by what its schema says beyond it; its values are those of the type underneath. */
+/** A logical type that only keeps its attributes. Its values are those of the underlying type. */
 export class NamedLogicalType extends avsc.types.LogicalType {
   readonly attributes: { readonly logicalType: string; readonly precision?: number; readonly scale?: number };
 
@@ -61,7 +61,7 @@ export class NamedLogicalType extends avsc.types.LogicalType {
     super(schema, options);
     this.attributes = schema as unknown as NamedLogicalType["attributes"];
     if (this.underlyingType.typeName === "long") {
-      // A definition that says more than the name gets avsc's own.
+      // A definition in object form gets avsc's own long type.
       Object.assign(this, { _underlyingType: long });
     }
   }
@@ -74,18 +74,18 @@ export class NamedLogicalType extends avsc.types.LogicalType {
   override _resolve(): undefined {}
 }
 
-/** Types by their names. avsc adds those of the schema, and one may be called as what all objects have. */
+/** Types by name. It has no prototype, because avsc adds the schema's types, and one may be called `constructor`. */
 const registry = () => Object.assign(Object.create(null), { long }) as { [name: string]: avsc.Type };
 
 const logicalTypes = Object.fromEntries(logicalNames.map((name) => [name, NamedLogicalType]));
 
-/** A schema's type, and the defaults of its fields that the type does not know. */
+/** A schema's type, and the field defaults that avsc does not know. */
 export interface AvroType {
   readonly type: avsc.Type;
   readonly defaults: Defaults;
 }
 
-/** A schema as values are written by it: values of unions are there by the names of their branches. */
+/** A schema compiled for writing: union values are wrapped with their branch name. */
 export interface Writer extends AvroType {}
 
 export function writerOf(schema: unknown): Writer {
@@ -94,14 +94,14 @@ export function writerOf(schema: unknown): Writer {
   return { type, defaults: otherDefaults(type, definition) };
 }
 
-/** A schema as values are read by it: those of a union are as they are, unless only the name tells the branch. */
+/** Compiles a schema for reading: union values are unwrapped, unless the branch would be ambiguous. */
 export function readerOf(schema: unknown): AvroType {
   const definition = forAvsc(schema, false);
   const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: "auto" });
   return { type, defaults: otherDefaults(type, definition) };
 }
 
-/** The type that a message was written with. Its defaults are never read, and avsc would expand nested ones without bound. */
+/** The writer's type of a message. Its defaults are never read, and avsc would expand nested ones without bound. */
 export function writtenType(schema: unknown): avsc.Type {
   const { plain } = forAvsc(withoutDefaults(schema), false);
   return avsc.Type.forSchema(plain, { registry: registry(), wrapUnions: true });
@@ -118,11 +118,11 @@ function withoutDefaults(schema: unknown): unknown {
   return Object.fromEntries(members.map(([name, inner]) => [name, withoutDefaults(inner)]));
 }
 
-/** What a field has that was not written. */
+/** The value of a field that is missing from the data. */
 export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unknown {
   const value = defaults.has(field) ? defaults.get(field)?.() : field.defaultValue();
   if (value === undefined) {
-    throw new Misfit([field.name], "is not there, and has no default");
+    throw new Misfit([field.name], "is missing and has no default");
   }
   return value;
 }

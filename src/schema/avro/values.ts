@@ -11,13 +11,13 @@ import { Misfit, type NamedLogicalType, placed, type Writer } from "./types.ts";
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
 const { RecordType, StringType, WrappedUnionType } = avsc.types;
 
-/** A field of a value that its record does not have. */
+/** A field of a value that is not in its record's schema. */
 export interface UnknownField {
   readonly record: string;
   readonly field: string;
 }
 
-/** How a value is taken: with what is left out of it, or not at all where something would be (`strict`). */
+/** The state of one conversion. Unknown fields are collected in `unknown`, or rejected if `strict` is set. */
 interface Taking {
   readonly defaults: Defaults;
   readonly strict: boolean;
@@ -28,7 +28,7 @@ interface Taking {
   /** The attempts so far, by object and branch. A recursive union would otherwise repeat them at every level. */
   attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
   readonly unknown: UnknownField[];
-  /** Whether something was taken for what it is not quite: a number was rounded, or a text read as a date. */
+  /** Whether a conversion was lossy or ambiguous, such as a rounded number or a string parsed as a date. */
   isInexact: boolean;
 }
 
@@ -53,8 +53,8 @@ export class JsonValue {
 }
 
 /**
- * A value of a program's as the writer takes it, and the fields that it would leave out. Throws a `TypeError` that names the place where
- * it does not fit the schema.
+ * Converts an application value to the form that the writer accepts, and lists the omitted fields. Throws a
+ * `TypeError` with the path of a mismatch.
  */
 export function writable(
   { type, defaults }: Writer,
@@ -87,15 +87,15 @@ function fitted(type: avsc.Type, given: unknown, taking: Taking): unknown {
     return fittedRecord(type, given, entries, taking);
   }
   const value = scalar(type, given, taking);
-  // avsc's own types cannot even look at a bigint.
+  // avsc's built-in types throw when they inspect a bigint.
   const isOther = type instanceof MapType || type instanceof RecordType || (typeof value === "bigint" && !isLong(type));
   if (isOther || !type.isValid(value) || isChanged(type, value, taking)) {
-    throw new Misfit([], `is ${kindBeside(given, type)}, and the schema wants ${type.toString()}`);
+    throw new Misfit([], `must be ${type.toString()}, received ${kindBeside(given, type)}`);
   }
   return value;
 }
 
-/** An item or a member, whose errors tell its place. */
+/** Converts an item or member, and adds `step` to the path of its errors. */
 function fittedPart(type: avsc.Type, given: unknown, step: string | number, taking: Taking): unknown {
   try {
     return fitted(type, given, taking);
@@ -117,7 +117,7 @@ function fittedLogical(type: NamedLogicalType, given: unknown, taking: Taking): 
   } catch (error) {
     const hint = logicalHint(type);
     throw error instanceof Misfit && hint !== undefined
-      ? new Misfit([], `is ${kindOf(given)}, and the schema wants ${type.underlyingType.toString()}: ${hint}`)
+      ? new Misfit([], `must be ${hint} (Avro type ${type.underlyingType.toString()}), received ${kindOf(given)}`)
       : error;
   }
 }
@@ -137,14 +137,14 @@ function scalar(type: avsc.Type, given: unknown, taking: Taking): unknown {
     : given;
 }
 
-/** Whether it would be another value once it is read, which avsc does not see. */
+/** Whether the value would not survive a round trip, which avsc does not check. */
 function isChanged(type: avsc.Type, value: unknown, taking: Taking): boolean {
   if (type instanceof FloatType) {
     const float = Math.fround(value as number);
     taking.isInexact ||= !Object.is(float, value);
     return Number.isFinite(value) && !Number.isFinite(float);
   }
-  // Only floats and doubles have it.
+  // Only floats and doubles have -0.
   taking.isInexact ||= Object.is(value, -0) && !(type instanceof DoubleType);
   return type instanceof StringType
     ? !(value as string).isWellFormed()
@@ -176,13 +176,13 @@ function fittedRecord(
   if (++taking.depth > maxDepth) {
     throw tooDeep();
   }
-  // Getters of a class are members too, which are not among the entries.
+  // Reading from the object itself includes class getters, which are not among the entries.
   const members = classOf(given) === "Map" ? Object.fromEntries(entries) : (given as Record<string, unknown>);
   for (const [field, value] of entries) {
-    // Of a name that all objects have, such as `constructor`, avsc gives what they have.
+    // For a name such as `constructor`, avsc returns the member of `Object.prototype`.
     if (value !== undefined && type.field(String(field))?.type === undefined) {
       if (strict) {
-        throw new Misfit([String(field)], `is no field of ${type.name ?? "the record"}`);
+        throw new Misfit([String(field)], `is not a field of ${type.name ?? "the record"}`);
       }
       unknown.push({ record: type.name ?? "the record", field: String(field) });
     }
@@ -190,7 +190,7 @@ function fittedRecord(
   const record: Record<string, unknown> = {};
   for (const field of type.fields) {
     const member = members[field.name];
-    // What every object has is no member, such as `constructor`.
+    // Ignore members inherited from `Object.prototype`, such as `constructor`.
     const value = member === Object.prototype[field.name as keyof object] ? undefined : member;
     if (value !== undefined || (field.defaultValue() === undefined && !defaults.has(field))) {
       record[field.name] = fittedPart(field.type, value, field.name, taking);
@@ -203,8 +203,9 @@ function fittedRecord(
 }
 
 /**
- * A value of a union: the first branch that has it without losing anything, or else the first one that has it. It may name its branch, as
- * in Avro's JSON encoding, `{ int: 5 }`: that comes before what loses something, and first of all where only names tell branches apart.
+ * Selects the first union branch that holds the value without loss, or else the first that holds it at all. A value may
+ * name its branch, as in Avro's JSON encoding: `{ int: 5 }`. That takes priority over a lossy match, and over any match
+ * if the branches are otherwise ambiguous.
  */
 function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking: Taking): unknown {
   const named = namedBranch(union, given);
@@ -217,25 +218,25 @@ function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking
   if (asNamed?.value !== undefined && named?.isFull && prefersNames()) {
     return take(asNamed, taking);
   }
-  // What is missing is null, where that is allowed.
+  // A missing value becomes null if the union allows it.
   const value = given === undefined && union.types.some(isNull) ? null : given;
-  // An attempt that fails takes longer than all else, and most unions are of null and one other type.
+  // Failed attempts are expensive, and most unions consist of null and one other type.
   const branches = union.types.filter((branch) => isNull(branch) === (value === null));
   const attempts = branches.map((branch) => attempt(branch, value, taking));
   const fits = attempts.filter((one) => one.value !== undefined);
   const exact = fits.find(({ unknown, isInexact }) => unknown.length === 0 && !isInexact);
-  // What only leaves out fields is not meant where a branch is named.
+  // If the value names a branch, a match that omits fields is not what was intended.
   const inexact = fits.find(({ unknown }) => unknown.length === 0) ?? (asNamed ? undefined : fits[0]);
   const best = exact ?? (asNamed?.value !== undefined ? asNamed : inexact);
   if (best) {
     return take(best, taking);
   }
-  // The branch that was meant is the one in which it went furthest.
+  // Report the branch that matched deepest, which is probably the intended one.
   const misfits = [asNamed, ...attempts].flatMap((one) => one?.misfit ?? []);
   const deepest = misfits.sort((a, b) => b.path.length - a.path.length)[0];
   throw (deepest && deepest.path.length > 0) || (deepest && asNamed?.misfit)
     ? deepest
-    : new Misfit([], `is ${kindOf(given)}, and the schema wants ${union.toString()}`);
+    : new Misfit([], `must be ${union.toString()}, received ${kindOf(given)}`);
 }
 
 function isNull({ typeName }: avsc.Type): boolean {
@@ -243,10 +244,10 @@ function isNull({ typeName }: avsc.Type): boolean {
 }
 
 interface ConversionAttempt {
-  /** As the writer takes it; `undefined` where it does not fit. */
+  /** The converted value; `undefined` on a mismatch. */
   readonly value: unknown;
   readonly misfit: Misfit | undefined;
-  /** The fields that it leaves out. */
+  /** The fields that the conversion omits. */
   readonly unknown: readonly UnknownField[];
   readonly isInexact: boolean;
 }
@@ -277,7 +278,7 @@ function convert(branch: avsc.Type, given: unknown, taking: Taking): ConversionA
   }
 }
 
-/** Returns the value of an attempt, and notes what it loses. */
+/** Returns the value of an attempt, and records its losses. */
 function take({ value, unknown, isInexact }: ConversionAttempt, taking: Taking): unknown {
   for (const field of unknown) {
     taking.unknown.push(field);
@@ -286,7 +287,7 @@ function take({ value, unknown, isInexact }: ConversionAttempt, taking: Taking):
   return value;
 }
 
-/** `isFull`: by its whole name, and not without the namespace. */
+/** The branch that a single-key object names. `isFull` is set if the name includes the namespace. */
 function namedBranch(
   union: avsc.types.WrappedUnionType,
   given: unknown,
@@ -306,7 +307,7 @@ const kinds: Record<string, string> = {
   string: "string", enum: "string", bytes: "bytes", fixed: "bytes", map: "object", record: "object", error: "object",
 };
 
-/** Whether values of two branches look alike: so avsc has it, which gives them back by the names of their branches. */
+/** Whether two branches have the same JavaScript type. avsc then returns values wrapped with the branch name. */
 function isAmbiguous({ types }: avsc.types.WrappedUnionType): boolean {
   const found = types.map((type) => {
     const { typeName } = type instanceof LogicalType ? type.underlyingType : type;
@@ -319,11 +320,11 @@ const numeric: readonly string[] = ["int", "abstract:long", "float", "double"];
 
 function kindBeside(found: unknown, { typeName }: avsc.Type): string {
   return (typeof found === "number" || found instanceof LongNumber) && numeric.includes(typeName)
-    ? "another kind of number"
+    ? "a number that this type cannot represent"
     : kindOf(found);
 }
 
-/** avsc takes Buffers only. */
+/** avsc only accepts Buffers. */
 function bufferOf(given: unknown): unknown {
   const bytes = bytesIn(given);
   return bytes ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : given;

@@ -2,13 +2,13 @@ import type { Schema as Definition, SchemaDraft } from "@cfworker/json-schema";
 import { readable } from "./patterns.ts";
 import { uniqueItemsRule } from "./unique-items.ts";
 
-// Brokers validate by Rust's jsonschema. What the validator here does in another way is put right in the schema that it gets, so that
-// it does not refuse what brokers take: it applies keywords to drafts that do not have them, takes every `format` for a rule, and does
-// not know `$dynamicRef`.
+// Brokers validate with Rust's jsonschema. The validator used here differs: it applies keywords to drafts that lack
+// them, asserts every `format`, and does not support `$dynamicRef`. The schema is rewritten to compensate, so that the
+// client does not reject what brokers accept.
 
 type JsonSchemaNode = Readonly<Record<string, unknown>>;
 
-/** A schema as the validator is to have it. */
+/** A schema rewritten for the validator. */
 export interface ValidatorInput {
   readonly schema: Definition | boolean;
   readonly draft: SchemaDraft;
@@ -16,7 +16,7 @@ export interface ValidatorInput {
   readonly withDuplicates: unknown[] | undefined;
 }
 
-/** The draft from which on there is a keyword. */
+/** The first draft that has each keyword. */
 // biome-ignore format: a table
 const since: Record<string, number> = {
   const: 6, contains: 6, propertyNames: 6, if: 7,
@@ -24,7 +24,7 @@ const since: Record<string, number> = {
   minContains: 2019, maxContains: 2019, $recursiveRef: 2019, prefixItems: 2020,
 };
 
-/** The formats that brokers look at, by the draft from which on they do. From 2019-09 on a format is a remark. */
+/** The formats that brokers check, with the first draft of each. In 2019-09 or later, `format` is an annotation. */
 // biome-ignore format: a table
 const formats: Record<string, number> = {
   date: 4, "date-time": 4, time: 4, email: 4, hostname: 4, ipv4: 4, ipv6: 4, regex: 4, uri: 4,
@@ -39,17 +39,17 @@ const maps: readonly string[] = [
   "dependentSchemas",
   "dependencies",
 ];
-/** What looks like a schema in them is none. */
+/** Keywords whose values are data, even if they look like schemas. */
 const data: readonly string[] = ["const", "enum", "default", "examples"];
 
-/** Throws a `TypeError` for what the validator cannot be made to follow. */
+/** Throws a `TypeError` for a schema that cannot be rewritten for the validator. */
 export function forValidator(schema: unknown): ValidatorInput {
   const named = isObject(schema) ? String(schema["$schema"]) : "";
   const [, old, later] = /draft-0?(4|6|7)|draft\/(2019|2020)-/.exec(named) ?? [];
   const year = Number(old ?? later ?? 2020);
   const withDuplicates = JSON.stringify(schema).includes('"uniqueItems":true') ? [] : undefined;
   const copied = bounded(copy(year === 2020 ? withoutDynamicReferences(schema) : schema, year), withDuplicates ?? []);
-  // Draft 6 is a part of draft 7.
+  // Draft 6 is a subset of draft 7.
   const draft = ({ 4: "4", 6: "7", 7: "7", 2019: "2019-09" } as const)[year] ?? "2020-12";
   return { schema: copied as Definition | boolean, draft, withDuplicates };
 }
@@ -70,7 +70,7 @@ function copy(schema: unknown, year: number): unknown {
   });
 }
 
-/** An equivalent schema on which the validator's time grows with the size of a value, as far as that is possible. */
+/** An equivalent schema whose validation time is linear in the size of the value, as far as possible. */
 function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
   const node = mapped(schema, (keyword, value) => {
     const changed = inside(keyword, value, (inner) => bounded(inner, withDuplicates));
@@ -83,13 +83,13 @@ function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
   return { ...rest, allOf: [...(Array.isArray(allOf) ? allOf : []), uniqueItemsRule(withDuplicates)] };
 }
 
-/** The validator leaves a branch of a union at its first mismatch, which should come before the recursive properties. */
+/** The validator leaves a union branch at its first mismatch, which should come before the recursive properties. */
 function discriminatorsFirst(properties: JsonSchemaNode): JsonSchemaNode {
   const rank = (schema: unknown) => (isObject(schema) && ("const" in schema || "enum" in schema) ? 0 : 1);
   return Object.fromEntries(Object.entries(properties).sort(([, a], [, b]) => rank(a) - rank(b)));
 }
 
-/** The members of a schema, each as `change` has it; `undefined` takes it out. */
+/** Maps the members of a schema. A member is removed if `change` returns `undefined`. */
 function mapped(schema: unknown, change: (keyword: string, value: unknown) => unknown): unknown {
   return isObject(schema)
     ? Object.fromEntries(
@@ -101,7 +101,7 @@ function mapped(schema: unknown, change: (keyword: string, value: unknown) => un
     : schema;
 }
 
-/** A keyword's value, with the schemas in it changed. */
+/** Applies `change` to the subschemas in a keyword's value. */
 export function inside(
   keyword: string,
   value: unknown,
@@ -122,7 +122,7 @@ export function isObject(value: unknown): value is JsonSchemaNode {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Where a `$dynamicAnchor` stands: under which name, and in which of the schemas that have an `$id`. */
+/** A `$dynamicAnchor`: its name, its enclosing schema resource (`$id`) and its location. */
 interface Anchor {
   readonly name: unknown;
   readonly resource: unknown;
@@ -130,8 +130,8 @@ interface Anchor {
 }
 
 /**
- * A `$dynamicRef` leads to the outermost schema with that anchor, of those that led there. Where the schema as a whole has it, that is
- * the one; and where only one has it, too. Otherwise it depends on the value, which the validator cannot follow.
+ * A `$dynamicRef` resolves to the outermost schema in the dynamic scope that has the anchor. That is static if the root
+ * resource has the anchor, or only one schema does. Otherwise it depends on the value, which the validator cannot do.
  */
 function withoutDynamicReferences(schema: unknown): unknown {
   const anchors: Anchor[] = [];
@@ -157,7 +157,7 @@ function withoutDynamicReferences(schema: unknown): unknown {
     return schema;
   }
 
-  // What a schema within it refers to is looked for from there: only a whole URL leads back.
+  // References in an embedded resource are relative to it, so only an absolute URL reaches the root.
   const root = new URL(String((schema as JsonSchemaNode)["$id"] ?? ""), "schema:/").href;
   const targetOf = (reference: string): string => {
     const name = reference.slice(reference.indexOf("#") + 1);
@@ -165,7 +165,7 @@ function withoutDynamicReferences(schema: unknown): unknown {
     const target = named.find(({ resource }) => resource === schema) ?? named[0];
     if (named.length > 1 && target?.resource !== schema) {
       throw new TypeError(
-        `"schema" has the "$dynamicRef" ${JSON.stringify(reference)}, which may lead to ${named.length} places: only one that is decided by the schema itself can be followed`,
+        `"schema" has an ambiguous "$dynamicRef" ${JSON.stringify(reference)} with ${named.length} possible targets; only statically resolvable references are supported`,
       );
     }
     return target ? `${root}#${target.pointer}` : reference;

@@ -3,7 +3,7 @@ import { JsonReferences } from "./references.ts";
 
 type Named<T = unknown> = Readonly<Record<string, T>>;
 
-/** The keywords of one schema without those that combine others, in the words of draft 2020-12. */
+/** The keywords of one schema, without combinators, normalized to draft 2020-12. */
 export interface Constraints {
   readonly type?: string | readonly string[];
   readonly enum?: readonly unknown[];
@@ -15,21 +15,21 @@ export interface Constraints {
   readonly [keyword: string]: unknown;
 }
 
-/** One way for a value to fit a schema: it meets all of these. */
+/** One alternative of a schema. A value matches it by meeting all of these constraints. */
 export type Form = readonly Constraints[];
 
-/** Each choice multiplies them. */
+/** Each `anyOf` or `oneOf` multiplies the number of forms. */
 const maxForms = 100;
-/** Where references lead. `isAlone`: up to draft 7, keywords beside one mean nothing. */
+/** The targets of references. `isAlone`: in draft 7 and earlier, keywords next to `$ref` are ignored. */
 const targets = new WeakMap<object, { schema: unknown; isAlone: boolean }>();
 
-/** Reads a definition, without the keywords that mean nothing in its draft. */
+/** Parses a definition, and drops the keywords that its draft does not have. */
 export function schemaIn(text: string): unknown {
   let root: unknown = JSON.parse(text);
   try {
     root = forValidator(root).schema;
   } catch {
-    // Brokers take patterns that JavaScript cannot read. These are compared as text.
+    // Brokers accept patterns that JavaScript cannot parse. These are compared as text.
   }
   const isAlone = isObject(root) && /draft-0?[467]/.test(String(root["$schema"]));
   const references = new JsonReferences().add(root, "schema:/");
@@ -41,13 +41,13 @@ export function schemaIn(text: string): unknown {
   return root;
 }
 
-/** The schema that a mere reference leads to; any other one itself. */
+/** Resolves a schema that is only a reference. Returns any other schema unchanged. */
 export function referred(schema: unknown): unknown {
   const isMere = isObject(schema) && Object.keys(schema).every((keyword) => keyword.startsWith("$"));
   return (isMere ? targets.get(schema)?.schema : undefined) ?? schema;
 }
 
-/** What a value may look like: one of these. */
+/** Expands a schema into its alternatives. */
 export function formsOf(schema: unknown, within: readonly unknown[] = []): Form[] {
   if (!isObject(schema) || within.includes(schema)) {
     return schema === false ? [] : [[]];
@@ -99,7 +99,7 @@ function modern({
   ];
 }
 
-/** The same as rules for additional properties and items, beside all that the form names. */
+/** Rewrites `unevaluatedProperties` and `unevaluatedItems` as rules for what the form does not list. */
 function unevaluated(owner: Constraints, certain: Form, inner: (schema: unknown) => Form[]): Form {
   const { unevaluatedProperties, unevaluatedItems } = owner;
   if (unevaluatedProperties === undefined && unevaluatedItems === undefined) {
@@ -145,7 +145,7 @@ export function matches(pattern: string, text: string): boolean {
 
 const choices = new WeakMap<object, { anyOf: unknown[] }[]>();
 
-/** The same object for the same branches, by which a comparison sees that it has been here before. */
+/** Returns the same object for the same branches, so that a comparison can detect cycles by identity. */
 export function anyOf(owner: object, branches: unknown[]): object {
   const known = choices.get(owner) ?? [];
   const same = known.find(

@@ -1,4 +1,4 @@
-// Types, lists of values and limits: the keywords that have no schemas in them.
+// Types, enums and limits: the keywords without subschemas.
 
 import { sameDefinition } from "../definitions.ts";
 import { type Constraints, type Form, matches, valuesOf } from "./evolution-schema.ts";
@@ -28,7 +28,7 @@ export function named(form: Form): string {
   return valuesOf(form, "type").length === 0 ? "anything" : typesOf(form).join(" or ");
 }
 
-/** All values of a form that lists them. */
+/** All values of a form that enumerates them. */
 export function listOf(form: Form): unknown[] | undefined {
   const [first, ...others] = valuesOf<unknown[]>(form, "enum");
   return first?.filter(
@@ -36,7 +36,7 @@ export function listOf(form: Form): unknown[] | undefined {
   );
 }
 
-/** One value, in all keywords that can say something of it. */
+/** Describes exactly one value, using every keyword that applies to it. */
 export function exactly(value: unknown): Constraints {
   const type = typeOf(value);
   const parts = Object.entries(typeof value === "object" ? (value ?? {}) : {});
@@ -71,7 +71,7 @@ function implied(form: Form): Form {
 }
 
 function limitFaults(reading: Constraints, writing: Form, type: string): string[] {
-  // Upper limits get the other sign, so that more is always stricter.
+  // Upper limits are negated, so that a larger value is always stricter.
   const boundsOf = (form: Form) =>
     (limitsOf[type] ?? []).flatMap((keyword) =>
       valuesOf(form, keyword)
@@ -100,13 +100,13 @@ function limitFaults(reading: Constraints, writing: Form, type: string): string[
 }
 
 export const unknownRule = (keyword: string): string =>
-  `read with a "${keyword}" that it may not have been written with`;
+  `the reader has a "${keyword}" constraint that the writer may not satisfy`;
 
-/** What `reading` refuses of the values of one type. */
+/** The ways in which `reading` rejects written values of one type. */
 export function valueFaults(reading: Constraints, writing: Form, type: string): string[] {
   const known = listOf(writing) ?? (type === "null" ? [null] : type === "boolean" ? [true, false] : undefined);
   const { enum: readable, pattern, multipleOf } = reading;
-  // 0.3 is a multiple of 0.1, which doubles do not quite say.
+  // Rounds, because 0.3 / 0.1 is not exactly an integer in floating point.
   const isMultiple = (step: number) => Number.isInteger(Number((step / Number(multipleOf)).toPrecision(15)));
   const holds = {
     pattern: type !== "string" || known?.every((text) => matches(String(pattern), String(text))),
@@ -120,7 +120,11 @@ export function valueFaults(reading: Constraints, writing: Form, type: string): 
   };
   const isListed = !readable || known?.every((value) => readable.some((one) => isEqual(one, value)));
   return [
-    ...(isListed ? [] : [`may be anything, and must be ${readable.map((one) => JSON.stringify(one)).join(" or ")}`]),
+    ...(isListed
+      ? []
+      : [
+          `the writer allows any value, but the reader requires ${readable.map((one) => JSON.stringify(one)).join(" or ")}`,
+        ]),
     ...limitFaults(reading, writing, type),
     ...Object.entries(holds)
       .filter(

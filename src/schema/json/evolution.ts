@@ -21,16 +21,17 @@ import {
   valueFaults,
 } from "./evolution-values.ts";
 
-// What one JSON Schema refuses of the values that another one allows. That cannot be decided for all schemas, so in doubt it is told. Two things
-// are taken on trust: messages had no property that only the reader lists, and the branches of a oneOf exclude each other.
+// Finds values that one JSON Schema allows and another rejects. That is undecidable in general, so doubtful cases are
+// reported. Two assumptions apply: messages have no property that only the reader lists, and the branches of a oneOf
+// are mutually exclusive.
 
 type Fault = readonly [path: string, words: string];
-/** `writing`: the value has met all of these schemas. */
+/** The written value satisfies all schemas in `writing`. */
 type Compare = (reading: unknown, writing: readonly unknown[], step?: string) => Fault[];
 
 const maxFaults = 50;
 
-/** What `reader` refuses of what `writer` allows, by the text of both: a line for each place. */
+/** The incompatibilities between a reader's and a writer's definition, one line per path. */
 export function jsonFaults(reader: string, writer: string): string[] {
   const ids = new Map<unknown, number>();
   const idOf = (schema: unknown) => ids.get(schema) ?? ids.set(schema, ids.size).size - 1;
@@ -58,7 +59,7 @@ export function jsonFaults(reader: string, writer: string): string[] {
   return [...new Set(faults.map(([path, words]) => at(path.replace(/^\./, ""), words)))];
 }
 
-/** `forms`: what is read, of which one must fit. */
+/** `forms` are the reader's alternatives, one of which must match. */
 function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fault[] {
   function ofType(type: string, form: Form): Fault[] {
     const faults = forms
@@ -71,8 +72,9 @@ function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fa
           ...conditionFaults(compare, reading, [...form, { type }]),
         ]),
       );
-    const read = forms.length === 0 ? "and refused" : `read as ${[...new Set(forms.map(named))].join(" or ")}`;
-    // Of several, the one that was probably meant.
+    const read =
+      forms.length === 0 ? "but rejected by the reader" : `read as ${[...new Set(forms.map(named))].join(" or ")}`;
+    // Report the closest alternative, which is probably the intended one.
     return (
       faults.sort((a, b) => a.length - b.length)[0] ?? [
         ["", `written as ${forms.length > 1 ? type : named(writing)}, ${read}`],
@@ -81,7 +83,7 @@ function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fa
   }
   const refused = listOf(writing)?.filter((value) => ofType(typeOf(value), [exactly(value), ...writing]).length > 0);
   return (
-    refused?.map((value) => ["", `may be ${JSON.stringify(value)}, which is refused`]) ??
+    refused?.map((value) => ["", `the writer allows ${JSON.stringify(value)}, but the reader rejects it`]) ??
     typesOf(writing).flatMap((type) => ofType(type, writing))
   );
 }
@@ -114,18 +116,20 @@ function propertyFaults(compare: Compare, reading: Constraints, writing: Form): 
   const always = valuesOf<string[]>(writing, "required").flat();
   const faults = required
     .filter((name) => !always.includes(name))
-    .map((name): Fault => [`.${name}`, "may be missing, and is required"]);
+    .map((name): Fault => [`.${name}`, "required by the reader, but may be missing"]);
   for (const name of new Set([...keysOf("properties"), ...always, ...Object.keys(properties)])) {
     const written = writtenAs(name);
     for (const schema of (written.length > 0 || always.includes(name)) && !written.includes(false)
       ? schemasOf(reading, name)
       : []) {
       faults.push(
-        ...(schema === false ? [[`.${name}`, "written, and refused"] as const] : compare(schema, written, `.${name}`)),
+        ...(schema === false
+          ? [[`.${name}`, "allowed by the writer, but rejected by the reader"] as const]
+          : compare(schema, written, `.${name}`)),
       );
     }
   }
-  // A property that is not listed has met one of the patterns of each part, or its rule for the others. `but`: patterns that it does not match.
+  // In each part, an unlisted property satisfies a pattern or `additionalProperties`. It matches no pattern in `but`.
   const unlisted = (pattern?: string, but: object = {}) =>
     writing.map(({ patternProperties: own = {}, additionalProperties = true }) => {
       const possible = Object.entries(own).flatMap(([one, schema]) => (one in but ? [] : [schema]));
@@ -140,7 +144,7 @@ function propertyFaults(compare: Compare, reading: Constraints, writing: Form): 
   const ofOthers = compare(others, unlisted(undefined, patternProperties), ".*");
   faults.push(
     ...(others === false && ofOthers.length > 0
-      ? [["", "may have other properties than those listed, and is refused with them"] as const]
+      ? [["", "the writer allows additional properties, but the reader rejects them"] as const]
       : ofOthers),
   );
   const names = unlisted().includes(false) ? { enum: keysOf("properties") } : { type: "string" };
@@ -153,7 +157,7 @@ function propertyFaults(compare: Compare, reading: Constraints, writing: Form): 
       { type: "object", required: [name] },
       ...writing.map((one) => one.dependentSchemas?.[name]),
     ];
-    faults.push(...compare(schema, then).map(([path, words]): Fault => [path, `${words}, where there is ${name}`]));
+    faults.push(...compare(schema, then).map(([path, words]): Fault => [path, `${words} (when ${name} is present)`]));
   }
   return faults;
 }

@@ -13,49 +13,74 @@ import { detachDefaults, mayHaveDefaults, withGeneratedDefaults } from "./standa
 import { type Check, isStandardSchema, jsonSchemaOf, type StandardSchema, standardCheck } from "./standard-schema.ts";
 import { jsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
 
-/** Options of {@link json}. */
+/** Options for {@link json}. */
 export interface JsonOptions extends SchemaOptions {
   /**
-   * The JSON Schema, as an object or as text. It is registered as the definition, and every message is validated before
-   * it is sent, as brokers validate it. `$schema` says which draft it is: 4, 6, 7, 2019-09 or 2020-12 (default).
-   * `format` is checked up to draft 7, and ignored from 2019-09 on. References must stay within the schema and `references`. Needs the
-   * package `@cfworker/json-schema`.
+   * The JSON Schema, as an object or a JSON string. It is registered as the definition, and every message is validated
+   * before it is sent, with the same rules as on the broker. `$schema` selects the draft: 4, 6, 7, 2019-09 or 2020-12
+   * (default). `format` is checked in draft 7 and earlier, and ignored in later drafts. Every `$ref` must resolve
+   * within the schema or `references`. Requires the package `@cfworker/json-schema`.
    *
-   * Or a schema of Zod, Valibot, ArkType and others that follow https://standardschema.dev: it decides what is sent, and the package is not needed.
+   * Alternatively, a [Standard Schema](https://standardschema.dev) from Zod, Valibot, ArkType or another library. That
+   * library then validates messages, and `@cfworker/json-schema` is not required.
    *
-   * Without it, every JSON value is sent, and a subject that does not exist is registered with a schema that allows
-   * everything.
+   * If omitted, any JSON value can be sent, and a missing subject is registered with a schema that allows everything.
    */
   schema?: object | string | undefined;
-  /** The documents that `$ref` leads to, by their paths from the schema, or their URLs. They are registered with it, as one. */
+  /** The documents that `$ref` refers to, keyed by relative path or URL. They are bundled into the definition. */
   references?: Readonly<Record<string, object>> | undefined;
-  /** The JSON Schema to register for a `schema` of another library. Default: the one that it gives of itself, as Zod's do from 4.2 on, or none. */
+  /**
+   * The JSON Schema to register when `schema` is a Standard Schema. Default: the JSON Schema that the library
+   * generates, if it supports that (as Zod 4.2 or later does).
+   */
   jsonSchema?: object | string | undefined;
   /**
-   * Whether consumers refuse messages that do not fit `schema`, as they do what is no JSON: with `SCHEMA_REJECTED`. Default: only with a Standard
-   * Schema. Otherwise they get them, and the first one is told by the warning `MESSAGE_INVALID`. Producers always refuse what does not fit.
+   * Whether consumers reject messages that do not match `schema` with `SCHEMA_REJECTED`, as they do invalid JSON. If
+   * `false`, such messages are delivered, and the first one triggers the warning `MESSAGE_INVALID`. Producers always
+   * validate. Default: `true` for a Standard Schema, otherwise `false`.
    */
   validate?: boolean | undefined;
 }
 
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
 
-/** JSON, with a `schema` of Zod and others, which has the types: `send` takes its input, and consumers get its output. */
+/**
+ * Creates a JSON schema from a Standard Schema, such as a Zod schema, and infers its types. `send` accepts the input
+ * type, and consumers receive the output type.
+ *
+ * @throws `TypeError` if the subject or an option is invalid, or the schema is asynchronous.
+ *
+ * @example
+ * ```ts
+ * const schema = json("orders-value", { schema: z.object({ id: z.string(), total: z.number() }) });
+ * ```
+ */
 export function json<In, Out>(
   subject: string,
   options: JsonOptions & { schema: StandardSchema<In, Out>; validate?: true | undefined },
 ): Schema<In, Out>;
-/** The same where consumers get messages as they were sent. */
+/** Creates a JSON schema from a Standard Schema that only validates on send. Consumers receive messages as sent. */
 export function json<In>(
   subject: string,
   options: JsonOptions & { schema: StandardSchema<In, unknown>; validate: false },
 ): Schema<In>;
 /**
- * JSON. In the registry the type is `json_schema`. `T` is the type that `send` takes:
- * `json<Order>("orders", { schema })`.
+ * Creates a JSON schema, registered with the type `json_schema`. `T` is the type that `send` accepts.
  *
- * `send` rejects a value that the schema does not allow with `SCHEMA_REJECTED`, and one that JSON cannot express (a
- * bigint, a function, `undefined`) or would reduce to `{}` (a `Map`, a `Blob`, a promise) with a `TypeError`.
+ * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema. It rejects with a `TypeError` if JSON
+ * cannot represent the value (a bigint, a function, `undefined`) or would reduce it to `{}` (a `Map`, a `Blob`, a
+ * promise).
+ *
+ * @throws `TypeError` if the subject or an option is invalid.
+ *
+ * @example
+ * ```ts
+ * const schema = json<{ id: string }>("orders-value", {
+ *   schema: { type: "object", properties: { id: { type: "string" } }, required: ["id"] },
+ * });
+ * const producer = await danube.createProducer({ topic: "/default/orders", schema });
+ * await producer.send({ id: "o-1" });
+ * ```
  */
 export function json<T = unknown>(subject: string, options?: JsonOptions): Schema<T>;
 export function json(
@@ -65,11 +90,11 @@ export function json(
   checkSchemaArguments(subject, options);
   checkBoolean("validate", validate);
   if (validate && schema === undefined) {
-    throw new TypeError(`"validate" needs a "schema"`);
+    throw new TypeError(`"validate" requires "schema"`);
   }
   const standard = isStandardSchema(schema) ? schema : undefined;
   if (jsonSchema !== undefined && !standard) {
-    throw new TypeError(`"jsonSchema" is for a "schema" of another library, and "schema" is none`);
+    throw new TypeError(`"jsonSchema" requires "schema" to be a Standard Schema`);
   }
   const given = standard ? (jsonSchema ?? jsonSchemaOf(standard)) : schema;
   const definition = given === undefined ? undefined : textOf(references ? withReferences(given, references) : given);
@@ -78,13 +103,15 @@ export function json(
     standard !== undefined && (given === undefined || jsonSchema !== undefined || mayHaveDefaults(given));
   const checked: Check = (value, budget) => {
     if (!check) {
-      throw new TypeError("a json schema must be prepared before it validates; createProducer and subscribe do");
+      throw new TypeError(
+        "the json() schema is not prepared; await its prepare() first (createProducer and subscribe do this automatically)",
+      );
     }
     return check(value, budget);
   };
   const parse = (data: Uint8Array): unknown => parseJson(decoder.decode(data));
 
-  /** Validates what is sent, and not the value: JSON drops and converts things (undefined, Date). */
+  /** Validates the serialized text rather than the value, because JSON drops `undefined` and converts dates. */
   function validated(text: string): string {
     const input = JSON.parse(text);
     const { value, complaint, cause } = checked(input, validationBudget(text.length));
@@ -99,7 +126,7 @@ export function json(
     subject,
     type: "json_schema",
     compare: jsonFaults,
-    // A subject that exists may have any definition where none was given here.
+    // Without a definition here, an existing subject may have any.
     ...(definition !== undefined && { definition }),
     ...(standard && definition !== undefined && { isSame: (other: string) => sameMeaning(definition, other) }),
     ...options,
@@ -141,7 +168,7 @@ export function json(
                 isTold = true;
                 hears(
                   "MESSAGE_INVALID",
-                  `does not fit schema ${subject}, and is delivered all the same; "validate: true" refuses such messages: ${complaint}`,
+                  `does not match schema ${subject} but was delivered (set "validate: true" to reject such messages): ${complaint}`,
                 );
               }
               return value;
@@ -152,7 +179,7 @@ export function json(
   };
 }
 
-/** A check that only serves a warning gives up early, and never fails the message. */
+/** A check that only serves a warning has a small budget, and never fails the message. */
 function quickComplaint(check: Check, value: unknown): string | undefined {
   try {
     return check(value, warningBudget()).complaint;
@@ -172,14 +199,14 @@ function withReferences(schema: object | string, references: Readonly<Record<str
   return bundleJson(parsedOrThrow(textOf(schema)), "schema:/the/folder/of/it", find) ?? schema;
 }
 
-/** The schema's text, when it is one. */
+/** Serializes and checks a JSON Schema. */
 function textOf(schema: unknown): string {
   const text = typeof schema === "string" ? schema : stringify(schema, false);
   const parsed = parsedOrThrow(text);
   if (typeof parsed !== "boolean" && (typeof parsed !== "object" || parsed === null || Array.isArray(parsed))) {
-    throw new TypeError(`"schema" must be a JSON Schema, an object or its text`);
+    throw new TypeError(`"schema" must be a JSON Schema, as an object or a JSON string`);
   }
-  // Throws for what cannot be followed.
+  // Throws for unsupported patterns and references.
   forValidator(parsed);
   return text;
 }
@@ -188,7 +215,7 @@ function parsedOrThrow(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw withDetails(new TypeError(`"schema" is not JSON: ${(cause as Error).message}`, { cause }), {
+    throw withDetails(new TypeError(`"schema" is not valid JSON: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],
     });
   }
@@ -204,12 +231,12 @@ function stringify(value: unknown, allowsBigints: boolean): string {
       throw tooDeep();
     }
     if (!allowsBigints || !/bigint/i.test((cause as Error).message)) {
-      throw new TypeError(`"payload" cannot be written as JSON: ${(cause as Error).message}`, { cause });
+      throw new TypeError(`"payload" cannot be serialized as JSON: ${(cause as Error).message}`, { cause });
     }
     text = textWithBigints(value);
   }
   if (text === undefined) {
-    throw new TypeError(`"payload" cannot be written as JSON: it is ${typeof value}`);
+    throw new TypeError(`"payload" cannot be serialized as JSON: received ${typeof value}`);
   }
   return text;
 }
@@ -220,7 +247,7 @@ async function loadCheck(definition: string): Promise<Check> {
     const complaintOf = jsonSchemaValidator(library, definition);
     return (value, budget) => ({ value, complaint: complaintOf(value, budget) });
   } catch (cause) {
-    throw withDetails(new TypeError(`"schema" is no JSON Schema: ${(cause as Error).message}`, { cause }), {
+    throw withDetails(new TypeError(`"schema" is not a valid JSON Schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],
     });
   }

@@ -1,4 +1,4 @@
-// Releases of Zod and others write the same JSON Schema in different words. Here it gets one form.
+// Releases of Zod and other libraries generate different but equivalent JSON Schemas. This module normalizes them.
 
 type Keywords = Record<string, unknown>;
 
@@ -7,7 +7,7 @@ const ofSchemas =
   /^(items|prefixItems|contains|additionalProperties|propertyNames|not|if|then|else|allOf|anyOf|oneOf)$/;
 const ofNamedSchemas = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;
 const unordered = /^(type|enum|required|allOf|anyOf|oneOf)$/;
-/** Keywords with the value that says nothing, as JSON in that form. */
+/** The value with which each keyword has no effect, as normalized JSON. */
 const neutral: Keywords = {
   $schema: '"https://json-schema.org/draft/2020-12/schema"',
   additionalProperties: "{}",
@@ -19,10 +19,10 @@ const neutral: Keywords = {
   minLength: "0",
 };
 
-/** Whether both allow the same values. In doubt they do not. */
+/** Whether both schemas allow the same values. `false` if in doubt. */
 export function sameMeaning(a: string, b: string): boolean {
   try {
-    // Beside these keywords, a schema that allows everything does say something.
+    // Next to `unevaluated*` keywords, even a schema that allows everything has an effect.
     return !(a + b).includes('"unevaluated') && textOf(normal(JSON.parse(a))) === textOf(normal(JSON.parse(b)));
   } catch {
     return false;
@@ -54,7 +54,7 @@ function normal(schema: unknown): unknown {
     }
   }
   if (all["format"] === "email") {
-    // Zod words its pattern anew from time to time.
+    // Zod changes its email pattern between releases.
     delete all["pattern"];
   }
   const branches = all["anyOf"] as Keywords[] | undefined;

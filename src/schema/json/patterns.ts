@@ -1,6 +1,6 @@
-// Brokers read patterns by a library for Rust. What it takes and JavaScript does not, or in another sense, is written anew here.
+// Brokers use a Rust regex library. This module translates the syntax that JavaScript rejects or reads differently.
 
-/** What stands for itself there, and what it is here. */
+/** Rust syntax and its JavaScript equivalent. */
 // biome-ignore format: a table
 const others: Record<string, string> = {
   "\\A": "(?<![\\s\\S])", "\\z": "(?![\\s\\S])", "(?P<": "(?<",
@@ -11,7 +11,7 @@ const others: Record<string, string> = {
 
 const tokens = /\\[pPux]\{[^}]*\}|\\[pP][A-Z]|\\.|\(\?P<|\[:[a-z]+:\]|\{\d+(?:,\d*)?\}|\[\^?\]?|[\]}.]/gsu;
 
-/** The pattern as `new RegExp(…, "u")` takes it. Throws a `TypeError` for what JavaScript cannot say. */
+/** Translates a pattern for `new RegExp(…, "u")`. Throws a `TypeError` if JavaScript has no equivalent. */
 export function readable(pattern: string): string {
   const found = [translated(pattern), pattern].find((one) => {
     try {
@@ -21,13 +21,15 @@ export function readable(pattern: string): string {
     }
   });
   if (found === undefined) {
-    throw new TypeError(`"schema" has a pattern that JavaScript cannot read: ${JSON.stringify(pattern.slice(0, 200))}`);
+    throw new TypeError(
+      `"schema" has a pattern that JavaScript does not support: ${JSON.stringify(pattern.slice(0, 200))}`,
+    );
   }
   return found;
 }
 
 function translated(pattern: string): string {
-  // Flags for all that follows: newer engines have them for a group.
+  // Leading inline flags become a modifier group, which newer engines support.
   const [, flags = "", rest = pattern] = /^\(\?([imsu]+)\)(.*)$/s.exec(pattern) ?? [];
   const known = flags.replaceAll("u", "");
   let depth = 0;
@@ -42,7 +44,7 @@ function translated(pattern: string): string {
     if (token.startsWith("[")) {
       depth++;
       isNested ||= depth > 1;
-      // Where it comes first, the bracket is one of the characters.
+      // At the start of a class, a closing bracket is a literal.
       return token.replace("]", "\\]");
     }
     if (token === "]" && depth > 0) {
@@ -55,7 +57,7 @@ function translated(pattern: string): string {
   return known === "" ? written : `(?${known}:${written})`;
 }
 
-/** An escape: JavaScript refuses those that stand for the character itself, but for its own syntax. */
+/** Translates an escape. JavaScript only allows identity escapes for its own syntax characters. */
 function escaped(token: string): string {
   const character = token.slice(1);
   if (/^[pP][A-Z]$/.test(character)) {

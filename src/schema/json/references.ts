@@ -2,13 +2,13 @@ import { inside, isObject } from "./definition.ts";
 
 type Node = Record<string, unknown>;
 
-/** The schemas of one or more documents, by the URLs that `$ref` can name them with. */
+/** Indexes the schemas of one or more documents by the URLs that `$ref` can use. */
 export class JsonReferences {
   /** Each schema, with the URL that its references are relative to. */
   readonly bases: Map<Node, string> = new Map();
   readonly #places = new Map<string, { schema: unknown; pointer: string }>();
 
-  /** `pointer`: where the document stands in the whole. */
+  /** `pointer` is the location of the document in the bundle. */
   add(document: unknown, url: string, pointer: string = ""): this {
     const [, old] = /draft-0?([467])/.exec(String(Object(document).$schema)) ?? [];
     const visit = (schema: unknown, outer: string, pointer: string): void => {
@@ -33,7 +33,7 @@ export class JsonReferences {
     return this;
   }
 
-  /** Where the `$ref` of a schema leads. Only `url` where its document is not here. */
+  /** Resolves the `$ref` of a schema. Returns only `url` if the target document has not been added. */
   follow(from: Node): { url: string; schema?: unknown; pointer?: string } {
     const [url, fragment] = resolve(from["$ref"], this.bases.get(from) as string);
     const path = fragment.startsWith("/") ? fragment : "";
@@ -55,8 +55,8 @@ function resolve(reference: unknown, base: string): [url: string, fragment: stri
 }
 
 /**
- * One document with those that it refers to, since the registry keeps one text. `undefined` where it needs no other. `load` gives the document of a URL, if it
- * has one, and is told that of the first.
+ * Bundles a document with those that it references, since the registry stores one definition. `undefined` if it needs
+ * no others. `load` receives a URL and the root document's URL, and returns the document if it has one.
  */
 export function bundleJson(
   document: unknown,
@@ -70,7 +70,7 @@ export function bundleJson(
   const draft = draftOf(Object(root)) ?? "2020";
   const keyword = Number(draft) < 2019 ? "definitions" : "$defs";
   const loaded = new Set<string>();
-  // The loop also comes to the schemas that it adds.
+  // The loop also visits the schemas that it adds.
   for (const schema of references.bases.keys()) {
     const target = typeof schema["$ref"] === "string" ? references.follow(schema) : undefined;
     const found =
@@ -81,7 +81,7 @@ export function bundleJson(
       const other = copy(found);
       const name = `file-${loaded.add(target.url).size}`;
       if ((draftOf(other) ?? draft) !== draft) {
-        throw new TypeError(`${schema["$ref"]} is of another draft than the schema that refers to it`);
+        throw new TypeError(`${schema["$ref"]} uses a different JSON Schema draft than the schema that references it`);
       }
       root[keyword] = { ...(root[keyword] as object), [name]: other };
       references.add(other, target.url, `/${keyword}/${name}`);
@@ -92,7 +92,7 @@ export function bundleJson(
     if (pointer !== undefined) {
       schema["$ref"] = `#${pointer}`;
     }
-    // Pointers count from the nearest id.
+    // Pointers are relative to the nearest ID, so nested IDs must go.
     for (const name of schema === root ? [] : ["$id", "id", "$schema", "$anchor"]) {
       delete schema[name];
     }

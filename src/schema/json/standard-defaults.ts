@@ -2,8 +2,8 @@ import { classOf, isPlain } from "../../lib/cross-realm.ts";
 import { textWithBigints } from "../../lib/json.ts";
 import { inside, isObject } from "./definition.ts";
 
-// Defaults of Standard Schemas. A generated one, such as a random ID or the current time, would make the definition differ
-// at each start, and a payload at each attempt. Libraries do not tell which are generated, so two results are compared.
+// Defaults of Standard Schemas. A generated one, such as a random ID or the current time, would change the definition
+// on each start, and a payload on each attempt. Libraries do not mark them as generated, so two results are compared.
 
 const dayMs = 86_400_000;
 
@@ -41,7 +41,7 @@ function memberOf(parent: unknown, key: string | number): unknown {
   return (parent as Record<string, unknown> | null | undefined)?.[key];
 }
 
-/** Whether a JSON Schema has an optional property. Only those have defaults, which take a pass over each message to find. */
+/** Whether a JSON Schema has an optional property. Only those have defaults, and finding them costs a pass. */
 export function mayHaveDefaults(schema: unknown): boolean {
   if (typeof schema !== "object" || schema === null) {
     return false;
@@ -84,7 +84,7 @@ function descend(input: Container, output: Container, key: string | number, onAd
   }
 }
 
-/** Copies the defaults in `output`. Schemas hand out the same object each time, and a handler may change it. */
+/** Copies the defaults in `output`. Schemas return the same object each time, and a handler may mutate it. */
 export function detachDefaults(input: unknown, output: unknown): void {
   forEachAdded(input, output, (_, parent, __, key) => {
     // Unlike an assignment, this does not throw for the frozen results of `readonly()`.
@@ -103,8 +103,8 @@ function copyOf(value: unknown, enclosing: ReadonlySet<unknown>): unknown {
 }
 
 /**
- * The JSON to send for `text`: with the generated defaults of `output`, so that every consumer and attempt gets the same ones.
- * `outputOf` validates JSON text, and returns `undefined` if that fails.
+ * The JSON to send for `text`. It includes the generated defaults of `output`, so that every consumer and attempt gets
+ * the same ones. `outputOf` validates JSON text, and returns `undefined` if that fails.
  */
 export function withGeneratedDefaults(
   text: string,

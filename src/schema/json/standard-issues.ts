@@ -29,8 +29,8 @@ function pathOf({ path = [] }: Issue): string[] {
 }
 
 /**
- * JSON has dates and bigints as strings. Converts those back where `issues` say that the schema expects them, as `z.date()`
- * does. Changes `root.value` in place, and returns whether it did.
+ * JSON holds dates and bigints as strings. Converts those back where `issues` show that the schema expects them, as
+ * `z.date()` does. Changes `root.value` in place, and returns whether it did.
  */
 export function reviveExpected(
   root: { value: unknown },

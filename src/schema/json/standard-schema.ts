@@ -4,7 +4,7 @@ import { type Budget, checkDepth, isStackOverflow } from "../limits.ts";
 import { withoutGeneratedDefaults } from "./standard-defaults.ts";
 import { describeIssues, type Issue, reviveExpected } from "./standard-issues.ts";
 
-/** The result of validating parsed JSON: the value that consumers get, or what is wrong. */
+/** The result of validating parsed JSON: the value that consumers receive, or a description of the problem. */
 interface Checked {
   readonly value?: unknown;
   readonly complaint?: string | undefined;
@@ -15,18 +15,21 @@ interface Checked {
 /** Throws a `LimitError` if the value is too deep, or `budget` does not suffice. */
 export type Check = (value: unknown, budget: Budget) => Checked;
 
-/** A schema of Zod, Valibot, ArkType and others, as https://standardschema.dev has it. `In`: what it takes. `Out`: what it makes of that. */
+/**
+ * A [Standard Schema](https://standardschema.dev), as implemented by Zod, Valibot, ArkType and others. `In` is its
+ * input type and `Out` its output type.
+ */
 export interface StandardSchema<In = unknown, Out = In> {
-  /** What it has for other libraries. */
+  /** The properties defined by the Standard Schema specification. */
   readonly "~standard": {
-    /** Says whether a value fits, and what becomes of it. */
+    /** Validates a value, and returns the output or the issues. */
     readonly validate: (value: unknown) => unknown;
-    /** Only for the compiler. */
+    /** The input and output types. Used only for type inference. */
     readonly types?: { readonly input: In; readonly output: Out } | undefined;
   };
 }
 
-/** What `validate` gives. */
+/** The result of `validate`. */
 interface Result {
   readonly value?: unknown;
   readonly issues?: readonly Issue[];
@@ -37,7 +40,7 @@ interface WithJsonSchema {
   readonly jsonSchema?: { input(options: { target: string; libraryOptions?: object | undefined }): object };
 }
 
-/** What JSON Schema cannot express, such as a date or a refinement, is left unconstrained: the schema itself checks it. */
+/** Anything that JSON Schema cannot express, such as a date, is left unconstrained: the schema itself checks it. */
 const lenientOptions: Readonly<Record<string, object>> = {
   zod: { unrepresentable: "any" },
   valibot: { errorMode: "ignore" },
@@ -55,28 +58,28 @@ function isConvertedToJsonSchema(schema: object): boolean {
   return isPlain(schema) && property?.enumerable === false && property.value?.vendor === "zod" && !("_zod" in schema);
 }
 
-/** The JSON Schema that it gives of itself. Not all libraries have that. */
+/** The JSON Schema that the library generates. Not all libraries support that. */
 export function jsonSchemaOf({ "~standard": standard }: StandardSchema): object | undefined {
   const { vendor = "", jsonSchema } = standard as WithJsonSchema;
   const convert = () => jsonSchema?.input({ target: "draft-2020-12", libraryOptions: lenientOptions[vendor] });
   try {
     return withoutGeneratedDefaults(convert(), convert()) as object | undefined;
   } catch (cause) {
-    const message = `"schema" has no JSON Schema, which "jsonSchema" may give: ${(cause as Error).message}`;
+    const message = `cannot convert "schema" to JSON Schema: ${(cause as Error).message}; provide one as "jsonSchema"`;
     throw new TypeError(message, { cause });
   }
 }
 
-const asynchronous = '"schema" must not be asynchronous: do such checks in the handler';
+const asynchronous = '"schema" must not be asynchronous; run asynchronous checks in the handler';
 
-/** Zod is asynchronous only for values that get as far as such a check, so its definition is searched. */
+/** Zod only turns asynchronous for values that reach an async check, so this searches its definition. */
 function hasAsyncPart(part: unknown, seen: Set<unknown> = new Set()): boolean {
   if (typeof part !== "object" || part === null || seen.has(part)) {
     return classOf(part) === "AsyncFunction";
   }
   seen.add(part);
   const definition = (part as { _zod?: { def: object } })._zod?.def ?? part;
-  // To read a default would call the user's function.
+  // Reading a default would call the user's function.
   return Object.keys(definition).some(
     (key) => key !== "defaultValue" && hasAsyncPart(Reflect.get(definition, key), seen),
   );

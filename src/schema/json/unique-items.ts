@@ -1,7 +1,7 @@
 import type { Budget } from "../limits.ts";
 
-// The validator checks `uniqueItems` by comparing every pair of items, which takes hours for a large message. Long arrays
-// are hashed here instead, and the schema says that they are none of those that have duplicates.
+// The validator checks `uniqueItems` by comparing every pair of items, which takes hours for a large message. Long
+// arrays are hashed here instead, and the rewritten schema forbids the arrays that turn out to have duplicates.
 
 const maxPairwise = 64;
 

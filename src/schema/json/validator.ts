@@ -4,13 +4,13 @@ import { type Budget, checkDepth, validationBudget, warningBudget } from "../lim
 import { forValidator } from "./definition.ts";
 import { findDuplicates, isDuplicateError } from "./unique-items.ts";
 
-/** What the package `@cfworker/json-schema` exports. */
+/** The exports of `@cfworker/json-schema`. */
 export type JsonSchemaLibrary = typeof import("@cfworker/json-schema");
 
-/** Says what is wrong with a value, or `undefined` when nothing is. Throws a `LimitError` if `budget` does not suffice. */
+/** Describes why a value is invalid; `undefined` if it is valid. Throws a `LimitError` if `budget` runs out. */
 export type JsonSchemaValidator = (value: unknown, budget: Budget) => string | undefined;
 
-/** The most complaints that are told; one wrong property can make dozens. */
+/** Maximum number of reported errors. One invalid property can cause dozens. */
 const maxComplaints = 3;
 
 // biome-ignore format: a list of words
@@ -19,25 +19,25 @@ const containers: ReadonlySet<string> = new Set([
   "items", "prefixItems", "additionalItems", "unevaluatedItems", "allOf", "$ref", "$recursiveRef", "if",
 ]);
 
-/** Who sends JSON without a schema, or no JSON at all, need not have the package: it is `UNSUPPORTED` only here that it is not there. */
+/** Loads the optional package, which only `json()` with a JSON Schema needs. Rejects with `UNSUPPORTED` if missing. */
 export async function loadJsonSchemaLibrary(): Promise<JsonSchemaLibrary> {
-  // Bundlers put it in where it is installed, for which they must see its name, and pass over it where it is not, which they do
-  // for an `import()` that stands in a `try` itself.
+  // Bundlers need the literal name to include the package. They only tolerate a missing package if the `import()` is
+  // directly inside a `try`.
   try {
     return await import("@cfworker/json-schema");
   } catch (cause) {
-    const message = `json() with a schema needs the package "@cfworker/json-schema": npm install @cfworker/json-schema`;
+    const message = `json() with a schema requires the package "@cfworker/json-schema"; run npm install @cfworker/json-schema`;
     throw new DanubeError("UNSUPPORTED", message, { cause });
   }
 }
 
-/** Makes a validator of a JSON Schema's text. An interpreter, so it also works where code must not be made at run time. */
+/** Creates a validator from a definition. It is an interpreter, so it works where code generation is forbidden. */
 export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: string): JsonSchemaValidator {
   const { schema, draft, withDuplicates } = forValidator(JSON.parse(definition));
   const subschemas = library.dereference(schema);
   const reference = danglingReference(subschemas);
   if (reference !== undefined) {
-    throw new Error(`${JSON.stringify(reference)} leads to nothing in it, and nothing is fetched`);
+    throw new Error(`cannot resolve $ref ${JSON.stringify(reference)}; external references are not fetched`);
   }
   let current = validationBudget(0);
   // Otherwise the schema itself bounds the depth, and the steps for each part of a value.
@@ -87,7 +87,7 @@ function hasCycle(root: unknown, subschemas: Readonly<Record<string, unknown>>):
   return visit(root);
 }
 
-/** The library has no hook for its steps, but it reads `type` each time it applies a subschema. These are our own copies. */
+/** The library has no hook for its steps, but reads `type` whenever it applies a subschema. These are our copies. */
 function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () => void): void {
   for (const subschema of new Set(subschemas)) {
     if (typeof subschema === "object") {
@@ -102,7 +102,7 @@ function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () =
 }
 
 function describeErrors(errors: readonly OutputUnit[]): string {
-  // Each level says once more that something below it is wrong: what is below tells what.
+  // Each enclosing keyword repeats that something inside it failed. The innermost errors are the informative ones.
   const telling = errors.filter(({ keyword }) => !containers.has(keyword));
   const told = (telling.length > 0 ? telling : errors).slice(0, maxComplaints);
   const complaints = told.map(({ instanceLocation, keywordLocation, error }) => {
@@ -111,12 +111,12 @@ function describeErrors(errors: readonly OutputUnit[]): string {
   return complaints.join("; ");
 }
 
-/** Complaints about numbers begin with the number, which is a part of the message. */
+/** Errors about numbers start with the value, which is part of the payload. */
 function withoutValue(complaint: string): string {
   return complaint.replace(/^-?\d\S* is (not a multiple|greater|less)/, "Number is $1");
 }
 
-/** The library notices one only when a value leads there. */
+/** Finds an unresolvable `$ref`. The library would only notice it when a value reaches it. */
 function danglingReference(places: Readonly<Record<string, Definition | boolean>>): string | undefined {
   for (const place of Object.values(places)) {
     const { $ref, __absolute_ref__: target = "" } = typeof place === "object" ? place : {};

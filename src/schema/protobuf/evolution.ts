@@ -13,20 +13,20 @@ import {
 
 export interface ProtobufField {
   readonly name: string;
-  /** A scalar, or the full name of a message or an enum. Of a map, that of its values. */
+  /** A scalar type, or the full name of a message or enum. For a map, the value type. */
   readonly type: string;
   readonly kind: "scalar" | "enum" | "message" | "group";
-  /** Of a map. */
+  /** The key type of a map. */
   readonly key?: string | undefined;
   readonly oneof: unknown;
   readonly isRepeated: boolean;
   readonly isRequired: boolean;
 }
 
-/** By their full names. `name`: that within the package. `fields`: by their numbers. */
+/** Messages by full name. `name` is relative to the package, and `fields` is keyed by field number. */
 export type ProtobufMessages = Map<string, { name: string; fields: Map<number, ProtobufField> }>;
 
-/** Types that are read as each other. */
+/** Groups of wire-compatible types. */
 const alike = [/^(u?int\d+|bool|enum)$/, /^sint/, /^(string|bytes)$/, /fixed32$/, /fixed64$/];
 const isAlike = (a = "", b = "") => a === b || alike.some((types) => types.test(a) && types.test(b));
 const wireOf = ({ kind, type }: ProtobufField) => (kind === "scalar" ? type : kind);
@@ -47,11 +47,11 @@ function entryFields(field: ProtobufField, messages: ProtobufMessages): (Protobu
   return [entry?.get(1), entry?.get(2)];
 }
 
-/** What a reader with one definition takes for something else than it was by the other. */
+/** The incompatibilities between a reader's and a writer's messages. */
 export function messageFaults(readable: ProtobufMessages, written: ProtobufMessages): string[] {
   const pairs = new Set<string>();
   for (const [full, { name }] of written) {
-    // The package is not on the wire, and may have got another name.
+    // The package name is not on the wire, and may have changed.
     const read = readable.has(full)
       ? full
       : [...readable].find(([other, one]) => one.name === name && !written.has(other))?.[0];
@@ -77,13 +77,13 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
     if (readable.has(reading.type) && written.has(writing.type)) {
       pairs.add(`${reading.type} ${writing.type}`);
     } else if (reading.kind === "message" && writing.kind === "message") {
-      // Of an import that is not here, only the name is known.
+      // For an import that is not available, only the name is known.
       const [a, b] = [reading.type, writing.type].map((type) => `.${type.replace(/^\./, "")}`) as [string, string];
       if (!a.endsWith(b) && !b.endsWith(a)) {
         return false;
       }
     }
-    // One value is a list of one.
+    // A singular field can be read as a repeated one.
     return (
       isAlike(wireOf(reading), wireOf(writing)) &&
       isAlike(reading.key, writing.key) &&
@@ -91,7 +91,7 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
     );
   }
 
-  // The loop also comes to the pairs that their fields add.
+  // The loop also visits the pairs that their fields add.
   for (const pair of pairs) {
     const [read = "", full = ""] = pair.split(" ");
     const { name, fields } = written.get(full) ?? {};
@@ -104,12 +104,12 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
           shown(writing) === shown(reading) ? [writing.type, reading.type] : [shown(writing), shown(reading)];
         add(`written as ${was}, read as ${is}`);
       }
-      // A number that is used again, as a rule.
+      // Usually a reused field number.
       if (writing && writing.name !== reading.name) {
         add(`written as "${writing.name}", read as "${reading.name}"`);
       }
       if (reading.isRequired && !writing?.isRequired) {
-        add("may be missing, and is required");
+        add("required by the reader, but may be missing");
       }
       const isApart = (other?: ProtobufField) =>
         writing && other && (other.oneof === undefined || other.oneof !== writing.oneof);
@@ -119,7 +119,7 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
             other < number && oneof !== undefined && oneof === reading.oneof && isApart(fields?.get(other)),
         ) ?? [];
       if (rival) {
-        add(`may be set together with field ${rival}, and a oneof keeps only one of them`);
+        add(`may be set together with field ${rival}, but the reader's oneof keeps only one of them`);
       }
     }
   }
@@ -128,7 +128,7 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
 
 export const isDescriptorSet = (definition: string): boolean => /^[\w+/\s]+=*\s*$/.test(definition);
 
-/** Of descriptors in base64, which is what `protobuf()` registers. */
+/** Parses a base64 FileDescriptorSet, which `protobuf()` registers by default. */
 export function describedMessages(definition: string): ProtobufMessages {
   const messages: ProtobufMessages = new Map();
   function add(file: FileDescriptorProto, outer: string, message: DescriptorProto): void {

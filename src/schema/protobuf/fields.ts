@@ -3,13 +3,14 @@ import { isWrapperDesc, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { kindOf } from "../../lib/check.ts";
 import { bytesIn, classOf, isPlain } from "../../lib/cross-realm.ts";
 
-// protobuf-es passes over what it does not know of an object, and sends the rest. Here each value is right, or refused by its place.
+// protobuf-es silently skips unknown properties. This module validates each value, and reports the path of a mismatch.
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * The fields of a message as protobuf-es takes them, which is the object itself if nothing is to be changed. Members of a oneof may be given by
- * their own names, Timestamps as a Date, and maps as a Map. Throws a `TypeError` that names what does not fit.
+ * Converts a message's fields to the form that protobuf-es accepts, returning the same object if nothing changes.
+ * Accepts oneof members by their own names, a Date for a Timestamp, and a Map for a map. Throws a `TypeError` with the
+ * path of a mismatch.
  */
 export function fieldsOf(descriptor: DescMessage, given: Fields, path: string): Fields {
   let fields = given;
@@ -21,12 +22,12 @@ export function fieldsOf(descriptor: DescMessage, given: Fields, path: string): 
     const field = Object.hasOwn(descriptor.field, name) ? descriptor.field[name] : undefined;
     const group = field ? field.oneof : descriptor.oneofs.find(({ localName }) => localName === name);
     if (!field && !group) {
-      throw new TypeError(`"${path}" has ${JSON.stringify(name)}, which is no field of ${descriptor.typeName}`);
+      throw new TypeError(`"${path}" has unknown field ${JSON.stringify(name)} for ${descriptor.typeName}`);
     }
     if (field && group) {
       const { case: other } = Object(fields[group.localName]) as { case?: string };
       if (other !== undefined) {
-        throw new TypeError(`"${path}" has both ${other} and ${name}, and may have one of them`);
+        throw new TypeError(`"${path}" must not set both ${other} and ${name}, which belong to the same oneof`);
       }
       fields = { ...fields, [group.localName]: { case: name, value: fieldValue(field, value, path, name) } };
       continue;
@@ -52,23 +53,23 @@ function chosen(group: DescOneof, given: unknown, path: string): unknown {
   const field = group.fields.find(({ localName }) => localName === name);
   if (!field) {
     const names = group.fields.map(({ localName }) => localName);
-    throw new TypeError(`"${path}" must have a case, which is one of ${names.join(", ")}, and its value`);
+    throw new TypeError(`"${path}" must be { case, value }, where case is one of ${names.join(", ")}`);
   }
   if (value === undefined && field.message) {
     // An empty message.
     return given;
   }
   if (value === undefined || value === null) {
-    throw new TypeError(`"${path}" has the case ${field.localName}, and no value`);
+    throw new TypeError(`"${path}" is missing a value for case ${field.localName}`);
   }
   const fitted = fieldValue(field, value, path, "value");
   return fitted === value ? given : { case: name, value: fitted };
 }
 
-/** `name`: within `path`, which are put together where they are needed only, since that takes time. */
+/** `path` and `name` are only joined when needed, because that is slow. */
 function fieldValue(field: DescField, given: unknown, path: string, name: string): unknown {
   if (field.fieldKind === "list") {
-    // Of numbers, also an Int32Array.
+    // Typed arrays such as Int32Array are accepted too.
     if (!Array.isArray(given) && !ArrayBuffer.isView(given)) {
       throw new TypeError(`"${path}.${name}" must be an array, not ${kindOf(given)}`);
     }
@@ -100,7 +101,7 @@ function eachScalar(field: DescField, given: object, path: string): object {
   return given;
 }
 
-/** A value, or one of a list or a map. */
+/** Converts a singular value, or one element of a list or map. */
 function single(field: DescField, given: unknown, path: string, name: string): unknown {
   const { message } = field;
   if (!message) {
@@ -131,7 +132,7 @@ function single(field: DescField, given: unknown, path: string, name: string): u
   return fieldsOf(message, given, at);
 }
 
-/** Also an instance of a user's class. */
+/** Accepts plain objects and class instances. */
 function isFields(given: unknown): given is Fields {
   return (
     typeof given === "object" &&
@@ -140,7 +141,7 @@ function isFields(given: unknown): given is Fields {
   );
 }
 
-/** What protobuf-es would write as another value; the rest it refuses itself. */
+/** Rejects the values that protobuf-es would silently coerce. It rejects other invalid values itself. */
 function scalar(type: ScalarType, given: unknown, path: string, name: string): unknown {
   const bytes = type === ScalarType.BYTES ? bytesIn(given) : undefined;
   if (bytes) {
@@ -156,21 +157,21 @@ function scalar(type: ScalarType, given: unknown, path: string, name: string): u
           : type === ScalarType.DOUBLE && typeof given !== "number" && Number.isNaN(Number(given));
   if (isWrong) {
     const kind = typeof given === "string" && type === ScalarType.STRING ? "well-formed Unicode" : ScalarType[type];
-    throw new TypeError(`"${path}.${name}" must be ${kind.toLowerCase()}, and is ${kindOf(given)}`);
+    throw new TypeError(`"${path}.${name}" must be ${kind.toLowerCase()}, received ${kindOf(given)}`);
   }
   return given;
 }
 
-/** A Struct has JSON's values. Of a Date protobuf-es would make an empty object, and of a bigint null. */
+/** A Struct holds JSON values. protobuf-es would turn a Date into an empty object, and a bigint into null. */
 function checkJson(given: unknown, path: string): void {
   if (["bigint", "function", "symbol"].includes(typeof given)) {
-    throw new TypeError(`"${path}" must be JSON, and is ${typeof given}`);
+    throw new TypeError(`"${path}" must be a JSON value, received ${typeof given}`);
   }
   if (typeof given !== "object" || given === null) {
     return;
   }
   if (!Array.isArray(given) && !isPlain(given)) {
-    throw new TypeError(`"${path}" must be JSON, and is ${classOf(given)}`);
+    throw new TypeError(`"${path}" must be a JSON value, received ${classOf(given)}`);
   }
   for (const [name, value] of Object.entries(given)) {
     checkJson(value, `${path}.${name}`);
