@@ -4,7 +4,7 @@ import type { Finding } from "../consumer/diagnostics/findings.ts";
 import type { TrackedSubscription } from "../consumer/open-subscription.ts";
 import { checkGiven, checkInteger, checkOptions } from "../lib/check.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import type { Danube } from "./danube.ts";
+import type { Danube, Health } from "./danube.ts";
 
 /** See `Danube.health`. */
 export function createHealth(
@@ -31,8 +31,7 @@ export function createHealth(
     const { stuckAfterMs = Number.POSITIVE_INFINITY } = options;
     const { state, connections, counters, producers } = danube.status();
     if (state !== "open") {
-      const live = state !== "closed";
-      return { ready: false, live, reasons: [`the client is ${live ? "closing" : "closed"}`] };
+      return healthAfterClose(state);
     }
     if (!isAsking) {
       void ask();
@@ -63,6 +62,10 @@ export function createHealth(
       reasons: found.map(({ text }) => text),
     };
   };
+}
+
+export function healthAfterClose(state: "closing" | "closed"): Health {
+  return { ready: false, live: state === "closing", reasons: [`the client is ${state}`] };
 }
 
 function findingsOf(subscription: TrackedSubscription, stuckAfterMs: number): Finding[] {

@@ -6,6 +6,7 @@ import { type SchemasMethod, schemasBy } from "../../registry/schema-calls.ts";
 import type { Build } from "../builds/build.ts";
 import { type Client, createClient } from "../create-client.ts";
 import type { Danube, DanubeStatus } from "../danube.ts";
+import { healthAfterClose } from "../health.ts";
 import { historyOf } from "../history.ts";
 import type { ConnectArgument } from "../options.ts";
 import { type ClientSetup, createSetup } from "../setup.ts";
@@ -77,7 +78,7 @@ export function connectShared(argument: ConnectArgument, build: Build, thisReque
           (current().schemas[name] as SchemasMethod)(...args),
     ),
     ready: async () => current().ready(),
-    health: (options) => requests.here().own.danube.health(options),
+    health: (options) => (state === "open" ? current().health(options) : healthAfterClose(state)),
     status,
     close,
     [Symbol.asyncDispose]: () => close(),

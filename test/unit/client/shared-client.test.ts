@@ -218,3 +218,10 @@ test("what is taken out of it works: schemas, ready, writable, flush, close", as
 test("wrong options are told at once, and without a request", () => {
   expect(() => connectShared("ftp://b", fullBuild(nodeTransports), () => () => true)).toThrow(TypeError);
 });
+
+test("health() reports a client that another request has closed", async () => {
+  const { danube } = keep(await start());
+  await danube.close();
+  serving = "b";
+  expect(danube.health()).toEqual({ ready: false, live: false, reasons: ["the client is closed"] });
+});
