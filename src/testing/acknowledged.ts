@@ -7,7 +7,7 @@ import type { Stored } from "./consumers/stored.ts";
 
 const shown = { messages: 5, characters: 40 };
 
-/** `acknowledged()` of the embedded broker. */
+/** Implements `EmbeddedBroker.acknowledged()`. */
 export function createAcknowledged(
   topics: ClusterTopics,
 ): (topic: string, subscription: string, timeoutMs?: number) => Promise<void> {
@@ -18,15 +18,15 @@ export function createAcknowledged(
       for (const name of topics.names(topic)) {
         const served = await topics.served(name);
         if (!served.topic.record.reliable) {
-          throw new RangeError(`${name} is not reliable: its messages are not acknowledged`);
+          throw new RangeError(`cannot wait for acknowledgements: topic ${name} is non-reliable`);
         }
         const missing = served.topic.missing(subscription);
         if (!missing) {
           const others = [...served.topic.subscriptions.keys()].join(", ") || "none";
-          trouble.push(`${name} has no subscription ${subscription}; there is ${others}`);
+          trouble.push(`subscription ${subscription} not found on ${name} (existing subscriptions: ${others})`);
         } else if (missing.length > 0) {
           trouble.push(
-            `${missing.length} messages of ${name} are not acknowledged by ${subscription}: ${list(missing)}`,
+            `subscription ${subscription} has ${missing.length} unacknowledged message(s) on ${name}: ${list(missing)}`,
           );
         }
       }
@@ -34,7 +34,7 @@ export function createAcknowledged(
         return;
       }
       if (now() - startedAt >= timeoutMs) {
-        throw new DanubeError("TIMEOUT", `after ${timeoutMs} ms ${trouble.join("; ")}`);
+        throw new DanubeError("TIMEOUT", `acknowledged() timed out after ${timeoutMs} ms: ${trouble.join("; ")}`);
       }
       await sleep(5);
     }

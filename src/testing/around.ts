@@ -5,18 +5,18 @@ import { type Exchange, headerOf } from "./http2/exchange.ts";
 import { isPanic } from "./panic.ts";
 import type { Rpc } from "./types.ts";
 
-/** Around every call: authentication, faults, the count. `call`: with what it came, or Connect's context, which has that. */
+/** Wraps every RPC with authentication, fault injection and call counting. */
 export type Around = <T>(rpc: Rpc, call: Exchange | HandlerContext, work: () => T | Promise<T>) => Promise<T>;
 
-/** What a call of Connect came with. */
+/** Context key for the HTTP/2 exchange of an RPC that Connect handles. */
 export const exchangeKey: ContextKey<Exchange | undefined> = createContextKey<Exchange | undefined>(undefined);
 
 export interface AroundOptions {
-  /** The broker's. */
+  /** Index of the broker. */
   index: number;
   faults: Faults;
   credentials: AcceptedCredentials;
-  /** How often the broker was killed. */
+  /** Number of times the broker has been killed. */
   deaths(): number;
 }
 
@@ -26,10 +26,10 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
     const before = deaths();
     return faults.around(rpc, index, exchange, () => {
       if (deaths() > before) {
-        // It died with what it was asked for. Otherwise it might load a topic that another broker is about to have.
+        // In-flight calls die with the broker. Otherwise it might load a topic that is being reassigned.
         throw new ConnectError("the broker was killed", Code.Aborted);
       }
-      // A client without a token comes here for one.
+      // Clients call Authenticate to obtain a token, so it cannot require one.
       if (rpc !== "Authenticate") {
         credentials.check(headerOf(exchange, "authorization"));
       }
@@ -38,7 +38,7 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
   };
 }
 
-/** Where the real broker's code panics, the call's stream is reset, and the connection stays. */
+/** Emulates a panic in the real broker: the call's stream is reset, and the connection stays open. */
 async function answered<T>(exchange: Exchange, work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
@@ -47,7 +47,7 @@ async function answered<T>(exchange: Exchange, work: () => T | Promise<T>): Prom
       throw error;
     }
     exchange.reset();
-    // Nothing more may go out on it.
+    // Never settles, because nothing more may be sent on the stream.
     return new Promise(() => {});
   }
 }

@@ -3,7 +3,7 @@ import { optionError } from "../lib/error-details.ts";
 import { isWithin, type Range, type Version } from "../protocol/features.ts";
 import type { BrokerFault, BrokerOptions } from "./types.ts";
 
-/** The versions that have each fault, as far as that is known. Where it is not, the one that asks more of clients is taken for true. */
+/** The versions affected by each bug. Where that is unknown, the range assumes the worse case for clients. */
 export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
   "unread-stream-blocks-topic": { to: "0.15" },
   "unread-stream-blocks-subscription": { from: "0.16" },
@@ -26,13 +26,13 @@ export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
   "cold-reads-give-up": { from: "0.17" },
 };
 
-/** Part of the protocol, so that they come with the generation. */
+/** These bugs are part of the protocol, so the `generation` option enables them. */
 const ofGeneration: readonly BrokerFault[] = [
   "ack-timeout-is-fixed",
   "replay-goes-to-first-stream",
   "subscribe-counts-as-connected",
 ];
-/** A version in `faults` does not include these: tests of users rely on their absence, or they depend on the storage. */
+/** A version in `faults` does not enable these: users' tests rely on their absence, or they depend on the storage. */
 const byNameOnly: readonly BrokerFault[] = [
   ...ofGeneration,
   "key-shared-name-expires",
@@ -42,7 +42,7 @@ const byNameOnly: readonly BrokerFault[] = [
 
 const names = Object.keys(faultRanges) as readonly BrokerFault[];
 
-/** The versions that can be asked for by name. */
+/** The versions that the `faults` option accepts. */
 export const faultyVersions: readonly (Version & BrokerOptions["faults"])[] = ["0.15.1", "0.17", "0.19"];
 
 export function resolveFaults(faults: BrokerOptions["faults"], generation: Version): ReadonlySet<BrokerFault> {
@@ -56,7 +56,7 @@ function askedFor(faults: BrokerOptions["faults"] = []): readonly BrokerFault[] 
   }
   if (!Array.isArray(faults)) {
     const versions = faultyVersions.map((one) => `"${one}"`).join(", ");
-    throw optionError("faults", `must be one of ${versions}, or a list of names, not ${describe(faults)}`);
+    throw optionError("faults", `must be one of ${versions} or an array of fault names; received ${describe(faults)}`);
   }
   for (const fault of faults) {
     checkOneOf("faults", fault, names);

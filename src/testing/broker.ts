@@ -11,7 +11,7 @@ import { randomId } from "./random-id.ts";
 import type { Shared } from "./shared.ts";
 import { type KnownProducer, loadTopic, type Topic } from "./topic.ts";
 
-/** One broker's state: what it has loaded. Its answers are the real broker's, word for word where clients look. */
+/** One broker and its loaded topics. Responses match the real broker's, verbatim where clients inspect them. */
 export interface Broker {
   readonly index: number;
   readonly loaded: Map<string, Topic>;
@@ -21,7 +21,7 @@ export interface Broker {
   createProducer(wanted: RequestedProducer): bigint;
   publish(message: StreamMessage): Promise<unknown> | undefined;
   knowsProducer(id: bigint): boolean;
-  /** Has a consumer join the loaded topic, and gives its id; consumers create no topics. */
+  /** Adds a consumer to a loaded topic and returns its ID. Consumers never create topics. */
   join(topic: string, join: (topic: Topic) => Promise<bigint>): Promise<bigint>;
   findConsumer(id: bigint): KnownConsumer | undefined;
 }
@@ -32,12 +32,12 @@ export function createBroker(index: number, shared: Shared): Broker {
   const dispatchCompared = has(version, "dispatchCompared");
   const softDispatch = has(version, "softDispatch");
   const ofTopic = has(version, "producerOfTopic");
-  // The first words of the brokers with reliable options.
+  // Brokers with reliable options use an older wording.
   const elsewhere = has(version, "reliableOptions")
     ? "The topic exist on the namespace but it is served by another broker, redo the Lookup request"
     : "The topic exists but is served by another broker, redo the Lookup request";
   const loaded = new Map<string, Topic>();
-  // Of all loaded topics: producer ids, as brokers keep them.
+  // Indexed by ID across all loaded topics, as in real brokers.
   const producers = new Map<bigint, Topic>();
   const consumers = new Map<bigint, Topic>();
 
@@ -47,14 +47,14 @@ export function createBroker(index: number, shared: Shared): Broker {
     return topic;
   }
 
-  /** The topic if this broker serves it, or takes itself for its owner. */
+  /** Returns the topic if this broker serves it or believes that it is the owner. */
   function localTopic(name: string): Topic | undefined {
     const here = loaded.get(name);
     const record = metadata.topics.get(name);
     return here ?? (record && !standalone && metadata.findBroker(name) === index ? load(record) : undefined);
   }
 
-  /** The topic, which a producer creates where it is not there. */
+  /** Finds the topic. If it does not exist, a producer creates it. */
   function topicFor(name: string, wanted: RequestedProducer | undefined): Topic {
     const topic = localTopic(name);
     if (topic) {
@@ -79,7 +79,7 @@ export function createBroker(index: number, shared: Shared): Broker {
     );
   }
 
-  /** The first producer that names a schema gives it to the topic. */
+  /** The first producer that specifies a schema assigns it to the topic. */
   function agreeOnSchema({ record: { name }, schema }: Topic, subject: string): void {
     if (schema.subject === subject) {
       return;
@@ -153,7 +153,7 @@ export function createBroker(index: number, shared: Shared): Broker {
           Code.FailedPrecondition,
         );
       }
-      // A standalone broker that creates the topic for this producer does not come to its schema.
+      // A standalone broker that creates the topic for this producer skips the schema assignment.
       if (subject !== undefined && !isNew) {
         agreeOnSchema(topic, subject);
       }

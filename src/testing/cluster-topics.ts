@@ -4,22 +4,22 @@ import { now } from "../lib/time.ts";
 import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
 import type { Topic } from "./topic.ts";
 
-/** A topic where it is served. */
+/** A topic and the broker that serves it. */
 export interface ServedTopic {
   readonly topic: Topic;
   /** The broker's index. */
   readonly broker: number;
 }
 
-/** The topics of the cluster, for the test that has started it. */
+/** Topic lookup for the methods of `EmbeddedBroker`. */
 export interface ClusterTopics {
   /** The names of a topic's partitions, or of the topic itself. */
   names(topic: string): string[];
-  /** The topic, as soon as a broker serves it. */
+  /** Waits until a broker serves the topic. */
   served(name: string): Promise<ServedTopic>;
 }
 
-/** Owners that die are replaced by then, unless `failoverMs` says otherwise. */
+/** Long enough for a failover, unless `failoverMs` is raised. */
 const longestWaitMs = 10_000;
 
 export function createClusterTopics(
@@ -32,7 +32,7 @@ export function createClusterTopics(
         ? [topic]
         : metadata.namesFrom(`${topic}-part-`).filter((name) => /^\d+$/.test(name.slice(topic.length + 6)));
       if (names.length === 0) {
-        throw new RangeError(`there is no topic ${topic}; createTopic() makes one`);
+        throw new RangeError(`topic ${topic} not found; create it with createTopic()`);
       }
       return names.sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
     },
@@ -44,7 +44,7 @@ export function createClusterTopics(
           return found;
         }
         if (now() - startedAt > longestWaitMs) {
-          throw new DanubeError("UNAVAILABLE", `no broker serves ${name}`);
+          throw new DanubeError("UNAVAILABLE", `no broker is serving topic ${name}`);
         }
         await sleep(5);
       }

@@ -4,12 +4,12 @@ import { toFields, toHeaders } from "../transport/grpc/header-fields.ts";
 import { exchangeKey } from "./around.ts";
 import { type Exchange, headerOf, mostBodyBytes, type RequestHandler } from "./http2/exchange.ts";
 
-/** Answers calls by Connect. `missing`: told of a call that there is none of. */
+/** Handles RPCs with Connect. `missing` is called with the name of any RPC that has no handler. */
 export function connectCalls(routes: (router: ConnectRouter) => void, missing: (call: string) => void): RequestHandler {
   const router = createConnectRouter({
-    // Above the brokers' limit, so that a message beyond it gets their answer and not the library's.
+    // Above the broker's limit, so that an oversized message gets the broker's error instead of Connect's.
     readMaxBytes: mostBodyBytes,
-    // As brokers.
+    // Real brokers support only uncompressed gRPC.
     acceptCompression: [],
     connect: false,
     grpcWeb: false,
@@ -22,7 +22,7 @@ export function connectCalls(routes: (router: ConnectRouter) => void, missing: (
     const handler = handlers.get(path);
     if (!handler) {
       missing(path.slice(path.lastIndexOf("/") + 1));
-      // As tonic does: without a word.
+      // Like tonic, send UNIMPLEMENTED without a message.
       exchange.respond([":status", "200", "content-type", "application/grpc", "grpc-status", "12"], true);
       return;
     }
@@ -41,7 +41,7 @@ export function connectCalls(routes: (router: ConnectRouter) => void, missing: (
       .then((response) => send(exchange, response))
       .catch((reason) => {
         if (ConnectError.from(reason).code !== Code.Aborted) {
-          console.error(`the embedded broker failed at ${path}`, reason);
+          console.error(`the embedded broker failed to handle ${path}`, reason);
         }
       });
   };

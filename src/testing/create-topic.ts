@@ -8,7 +8,7 @@ import { newTopic } from "./new-topic.ts";
 import type { Shared } from "./shared.ts";
 import type { NewTopicOptions } from "./types.ts";
 
-/** The topic, or its partitions, that `createTopic()` of the embedded broker adds to the cluster's metadata. */
+/** Adds a topic, or its partitions, to the cluster metadata for `EmbeddedBroker.createTopic()`. */
 export function createTopic(shared: Shared, topic: string, options: NewTopicOptions = {}): TopicRecord[] {
   const { metadata, version } = shared;
   checkOptions("the options of createTopic()", options, ["dispatch", "partitions", "intent"]);
@@ -16,10 +16,10 @@ export function createTopic(shared: Shared, topic: string, options: NewTopicOpti
   if (options.intent !== undefined) {
     checkOneOf("intent", options.intent, intentNames);
     if (!has(version, "intents")) {
-      throw optionError("intent", `is for brokers from 0.17 on: those of ${version} have none`);
+      throw optionError("intent", `requires Danube 0.17 or later; the emulated version is ${version}`);
     }
     if (options.dispatch !== undefined) {
-      throw optionError("intent", 'decides about "dispatch": give one of them', "dispatch");
+      throw optionError("intent", 'cannot be combined with "dispatch"; specify only one', "dispatch");
     }
   }
   const intent = options.intent && intentOf(options.intent);
@@ -32,7 +32,7 @@ export function createTopic(shared: Shared, topic: string, options: NewTopicOpti
   const names = partitions === undefined ? [topic] : partitionsOf(topic, partitions);
   return names.map((name) => {
     if (metadata.topics.has(name)) {
-      throw new RangeError(`there is a topic ${name} already`);
+      throw new RangeError(`topic ${name} already exists`);
     }
     return addTopic(shared, name, dispatch === "reliable", intent);
   });
@@ -42,7 +42,7 @@ export function partitionsOf(topic: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${topic}-part-${i}`);
 }
 
-/** Administrators give names in full. */
+/** The admin API requires fully qualified topic names. */
 export function checkFullName({ topicNames, failures }: Shared, topic: string): void {
   if (topicNames(topic) !== topic) {
     throw failures.invalidName(topic);
@@ -57,7 +57,7 @@ export function addTopic(shared: Shared, topic: string, reliable: boolean, inten
     topic,
     exclusive: false,
     dispatch: { reliable },
-    // Brokers that keep a schema with each topic want one.
+    // Brokers that store a schema with each topic require one.
     schema: has(shared.version, "inlineSchema")
       ? { name: "", type: Type.Bytes, definition: new Uint8Array() }
       : undefined,

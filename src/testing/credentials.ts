@@ -4,13 +4,14 @@ import type { Failures } from "./failures.ts";
 import type { BrokerOptions } from "./types.ts";
 
 /**
- * Who is let in, at all brokers of a cluster. Real ones until 0.10 take the whole header for the token, and refuse `Bearer`,
- * which their own clients send. Real ones that exchange API keys know none; these know those that they are given.
+ * Authentication for all brokers of a cluster. Danube 0.10 and earlier treat the whole header as the token, and so
+ * reject the `Bearer` prefix that their own clients send. Real brokers that implement the API key exchange have no
+ * valid keys; the embedded broker accepts those in the `apiKeys` option.
  */
 export interface AcceptedCredentials {
-  /** Throws unless the call may go on. */
+  /** Throws unless the `authorization` header is valid. */
   check(authorization: string | undefined): void;
-  /** A new token for an API key. */
+  /** Exchanges an API key for a new token. */
   exchange(apiKey: string): string;
 }
 

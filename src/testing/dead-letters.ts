@@ -11,8 +11,8 @@ import type { TopicRecord } from "./metadata.ts";
 import type { Shared } from "./shared.ts";
 
 /**
- * What a broker does with a message that was delivered too often. Returns whether there is a topic that takes it: a reliable one, which it creates where there is
- * none. Like those of brokers, dead letters have no key.
+ * Dead-letters a message that has exhausted its deliveries, creating the dead-letter topic if necessary. Returns
+ * `false` if that topic cannot be created or is non-reliable. As with real brokers, dead letters have no key.
  */
 export function publishDeadLetter(
   shared: Shared,
@@ -46,20 +46,20 @@ function topicFor(shared: Shared, topic: string): TopicRecord | undefined {
     try {
       shared.serve(addTopic(shared, topic, true));
     } catch {
-      // It may have no namespace, or a name that is none. Brokers try it again and again.
+      // The namespace may be missing, or the name invalid. Real brokers retry indefinitely.
     }
   }
   return metadata.topics.get(topic);
 }
 
-/** What a subscription gets with its first consumer, unless it has a policy: by the topic's intent, or that of all others. */
+/** The default failure policy of a new subscription, derived from the topic's intent if it has one. */
 export function usualPolicy(shared: Shared, { name, intent }: TopicRecord, subscription: string): KnownPolicy {
   const { redelivery } = shared.dispatch;
   const usual = defaultPolicy(redelivery);
   if (!intent) {
     return usual;
   }
-  // As the time for an acknowledgement: a test may have shortened it.
+  // Scale the delays with the ack timeout, which a test may have shortened.
   const factor = redelivery.ackTimeoutMs / 30_000;
   const policy = create(SubscriptionFailurePolicySchema, {
     ...usual.policy,

@@ -3,7 +3,7 @@ import { Code, ConnectError, encodeBinaryHeader } from "@connectrpc/connect";
 import { ErrorMessageSchema, ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { has, type Version } from "../protocol/features.ts";
 
-/** Makes those failures that old brokers tell twice, with their kind in a trailer; of the others it knows nothing. */
+/** Creates the errors that older brokers report twice: in the status, and with an error type in a trailer. */
 export interface Failures {
   of(message: string, code: Code, kind?: ErrorType): ConnectError;
   invalidName(topic: string): ConnectError;

@@ -5,8 +5,8 @@ const everyMs = 500;
 let told = false;
 
 /**
- * The client and the brokers go by the real timers, whatever a test has put in their place. But the connections of Deno and Bun wait for
- * the global `setImmediate`: where that is faked they stand still, and this tells why. Gives a function that ends it.
+ * Warns if `setImmediate` is faked. The client and the brokers always use the real timers, but connections on Deno and
+ * Bun depend on the global `setImmediate` and stall without it. Returns a function that stops watching.
  */
 export function watchTimers(): () => void {
   const runtime = ["Deno", "Bun"].find((name) => name in globalThis);
@@ -17,11 +17,11 @@ export function watchTimers(): () => void {
     if (!told && "clock" in Object(globalThis.setImmediate)) {
       told = true;
       console.warn(
-        `danube: setImmediate is faked, and connections stand still on ${runtime} without it. Name what to fake, for example vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "Date"] })`,
+        `danube: setImmediate is faked, which stalls connections on ${runtime}; fake only specific timers, for example vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "Date"] })`,
       );
     }
   }, everyMs);
-  // Tests that forget to close their broker end all the same.
+  // A test that forgets to close its broker must not be kept alive by this timer.
   unrefTimer(timer);
   return () => clearInterval(timer);
 }

@@ -3,15 +3,15 @@ import { sleep } from "../lib/sleep.ts";
 import type { Exchange } from "./http2/exchange.ts";
 import type { Fault, Rpc } from "./types.ts";
 
-/** The faults that are waiting to happen, and the count of calls that did. */
+/** Pending injected faults and RPC call counters. */
 export interface Faults {
   add(fault: Fault): () => void;
-  /** Does `work`, with what is to go wrong with this call. */
+  /** Runs `work`, applying the first pending fault that matches the call. */
   around<T>(rpc: Rpc, broker: number, exchange: Pick<Exchange, "cut">, work: () => T | Promise<T>): Promise<T>;
-  /** Counts a call that comes to nothing. */
+  /** Counts a call that has no handler. */
   count(call: string, broker: number): void;
   calls(rpc: Rpc, broker?: number): number;
-  /** Ends the delays. */
+  /** Cancels pending delays. */
   end(): void;
 }
 
@@ -72,7 +72,7 @@ export function createFaults(): Faults {
   };
 }
 
-/** The answer of a call whose client is gone; thrown, because there is no client left to answer. */
+/** Drops the connection. Throws, because no client is left to receive a response. */
 function cutOff(exchange: Pick<Exchange, "cut">): never {
   exchange.cut();
   throw new ConnectError("the connection was cut, on demand", Code.Aborted);

@@ -1,10 +1,10 @@
 import { checkOneOf } from "../lib/check.ts";
 import { has, type Version } from "../protocol/features.ts";
 
-/** The versions that the embedded broker can imitate. Each stands for all versions with the same requests. */
+/** A Danube version that the embedded broker can emulate. Each value represents all versions with the same protocol. */
 export type BrokerGeneration = "0.4" | "0.5" | "0.6" | "0.7" | "0.15" | "0.17" | "0.19";
 
-/** The one version that is meant. */
+/** The exact release that each generation emulates. */
 const versions: Readonly<Record<BrokerGeneration, Version>> = {
   "0.4": "0.4.0",
   "0.5": "0.5.2",
@@ -22,7 +22,7 @@ export function versionOf(generation: BrokerGeneration = "0.15"): Version {
   return versions[generation];
 }
 
-/** Whether brokers of a generation are administered at a port of their own. */
+/** Whether brokers of a generation serve the admin API on a separate port. */
 export function hasAdminPort(generation?: BrokerGeneration): boolean {
   return !has(versionOf(generation), "adminWithClients");
 }

@@ -3,11 +3,11 @@ import { prefixed } from "../transport/grpc/messages.ts";
 import type { HeaderFields } from "../transport/http2/fields.ts";
 import { type Exchange, headerOf, type RequestHandler } from "./http2/exchange.ts";
 
-/** What an answer begins with, and ends with where all went well. */
+/** The headers and trailers of a successful response. */
 export const grpcHead: HeaderFields = [":status", "200", "content-type", "application/grpc"];
 export const grpcOk: HeaderFields = ["grpc-status", "0"];
 
-/** Leaves to a handler what is a gRPC call. gRPC-Web, for one, is refused as Connect does with other calls. */
+/** Passes only gRPC requests to the handler. Others, such as gRPC-Web, get HTTP 415, as they do from Connect. */
 export function ofGrpc(handler: RequestHandler): RequestHandler {
   return (exchange) => {
     const type = headerOf(exchange, "content-type");
@@ -19,14 +19,14 @@ export function ofGrpc(handler: RequestHandler): RequestHandler {
   };
 }
 
-/** Answers a call with its one message. */
+/** Sends a unary response. */
 export function answer(exchange: Exchange, message: Uint8Array): void {
   exchange.respond(grpcHead);
   exchange.write(prefixed(message));
   exchange.end(grpcOk);
 }
 
-/** Refuses a call as tonic does: with its status in the headers, and nothing behind them. */
+/** Rejects a call with a trailers-only response, as tonic does. */
 export function refuse(exchange: Exchange, reason: unknown): void {
   const { code, rawMessage, metadata } = ConnectError.from(reason);
   const fields = [...grpcHead, "grpc-status", String(code), "grpc-message", encodeURIComponent(rawMessage)];

@@ -6,7 +6,7 @@ import { type Exchange, headerOf } from "./http2/exchange.ts";
 /** tonic's default limit on a message, which Danube does not raise. */
 const maxMessageBytes = 4_194_304;
 
-/** The one message of a call, as `decode` reads it. Throws, in tonic's words, for a request that has none. */
+/** Decodes the single message of a request. Throws tonic's error if the message is missing or invalid. */
 export function messageOf<T>(exchange: Exchange, decode: (bytes: Uint8Array) => T): T {
   const bytes = bytesOf(exchange);
   try {

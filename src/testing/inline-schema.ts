@@ -2,7 +2,7 @@ import { Schema_TypeSchema as Type } from "../../gen/danube_0_4/danube_api_pb.ts
 import { panic } from "./panic.ts";
 import type { TopicState } from "./types.ts";
 
-/** A schema as brokers without a registry keep it. */
+/** A schema as stored by brokers without a registry. */
 export interface TopicInlineSchema {
   readonly name: string;
   readonly type: Type;
@@ -16,14 +16,14 @@ const names: Partial<Record<Type, NonNullable<TopicState["schema"]>["type"]>> = 
   [Type.JSON]: "json",
 };
 
-/** Brokers do not get over a type that they do not know. */
+/** Real brokers panic on an unknown schema type. */
 export function known(schema: TopicInlineSchema): TopicInlineSchema {
   return schema.type in names ? schema : panic("Invalid type schema");
 }
 
 const decoder = new TextDecoder();
 
-/** As `topics()` tells it. */
+/** Converts a schema to the form that `topics()` returns. */
 export function schemaState({ name, type, definition }: TopicInlineSchema): TopicState["schema"] {
   return { name, type: names[type] as "bytes", definition: decoder.decode(definition) };
 }

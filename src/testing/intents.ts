@@ -3,14 +3,14 @@ import type { NewTopicOptions } from "./types.ts";
 
 type IntentName = NonNullable<NewTopicOptions["intent"]>;
 
-/** The settings that brokers choose by what an administrator says that a new topic is for. */
+/** The settings that brokers derive from the intent of a new topic. */
 export interface IntentSettings {
   readonly reliable: boolean;
-  /** How often a message that fails is delivered again. */
+  /** Maximum number of redeliveries of a failed message. */
   readonly redeliveries: number;
-  /** How long the first of them waits; the delays double. */
+  /** Delay before the first redelivery. Each further delay doubles. */
   readonly firstDelayMs: number;
-  /** Then it goes to the topic's dead letters; else the subscription stops there. */
+  /** Whether a message that exhausts its redeliveries is dead-lettered. Otherwise it stalls the subscription. */
   readonly hasDeadLetters: boolean;
 }
 
@@ -47,7 +47,7 @@ const intents: Readonly<Record<IntentName, IntentSettings & { aliases: string }>
 
 export const intentNames = Object.keys(intents) as readonly IntentName[];
 
-/** The intent that a request names, in one of its spellings. Throws, in the brokers' words, for others. */
+/** Resolves an intent name or alias. Throws the real broker's error for an unknown name. */
 export function intentOf(given: string): IntentSettings | undefined {
   const wanted = given.trim().toLowerCase().replaceAll("-", "_");
   if (wanted === "") {

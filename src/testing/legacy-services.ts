@@ -4,7 +4,7 @@ import { AuthService, Discovery, ErrorType } from "../../gen/danube_0_4/danube_a
 import type { Around } from "./around.ts";
 import type { Shared } from "./shared.ts";
 
-/** The calls that brokers once had. */
+/** Registers the RPCs that only older brokers have. */
 export function registerLegacyServices(
   router: ConnectRouter,
   { shared, around }: { shared: Shared; around: Around },
@@ -17,7 +17,7 @@ export function registerLegacyServices(
 
   router.rpc(Discovery.method.getSchema, ({ requestId, topic }, context) =>
     around("GetSchema", context, () => {
-      // Partitions are taken to be of one schema, and other topics that begin alike to be partitions.
+      // Brokers assume that all partitions share a schema, and that any topic with this prefix is a partition.
       const [first] = metadata.partitionsOf(topicNames(topic));
       if (first === undefined) {
         const message = `Unable to find the requested topic: ${topic}`;

@@ -20,12 +20,12 @@ export interface MessageCallsOptions {
   around: Around;
 }
 
-/** The calls that are made for each message, by their paths. Connect would take most of the time of a message. */
+/** Handlers for the per-message RPCs, by path. They bypass Connect, which would dominate the cost of a message. */
 export function messageCalls({ broker, shared, around }: MessageCallsOptions): ReadonlyMap<string, RequestHandler> {
   const readMessage = messageReader(shared.version);
   const findMessage = messageFinder(broker, shared);
 
-  /** A call with one message each way. The answer has nothing in it but the id of the request. */
+  /** Handles a unary RPC whose response contains only the request ID. */
   function unary<T extends { requestId: bigint }>(
     rpc: Rpc,
     decode: (bytes: Uint8Array) => T,
@@ -63,7 +63,7 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
   ]);
 }
 
-/** What brokers of a version know of a message: fields that came later do not get through. */
+/** Drops the message fields that were introduced after `version`. */
 function messageReader(version: Version): (message: StreamMessage) => StreamMessage {
   const registry = has(version, "registry");
   const routingKey = has(version, "routingKey");

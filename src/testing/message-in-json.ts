@@ -4,7 +4,7 @@ import { isBytes } from "../lib/cross-realm.ts";
 
 const form = jsonForm((value) => (isBytes(value) ? toBase64(value) : digits(value)));
 
-/** The same message, which JSON.stringify writes with the bytes of its payload in base64. */
+/** Makes `JSON.stringify` write the message's payload as base64. Returns the same object. */
 export function messageInJson<T extends object>(message: T): T {
   return Object.setPrototypeOf(message, form);
 }

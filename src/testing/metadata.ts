@@ -5,29 +5,28 @@ import type { IntentSettings } from "./intents.ts";
 import { createSchemaStore, type SchemaStore } from "./schema/store.ts";
 import type { AcceptedMessage, TopicRetention } from "./types.ts";
 
-/** What outlives a topic's instance on a broker: a reliable topic's messages and how far each subscription is. */
+/** The state of a reliable topic that survives an unload: its messages and subscription cursors. */
 export interface Log {
   messages: Stored[];
   cursors: Map<string, bigint>;
-  /** What consumers have reported of open messages, in base64: by subscription and offset. */
+  /** Base64 checkpoints of unacknowledged messages, by subscription and offset. */
   checkpoints: Map<string, Map<bigint, string>>;
 }
 
-/** A topic as the cluster knows it, wherever it is served. */
+/** A topic's cluster metadata, independent of the broker that serves it. */
 export interface TopicRecord {
   readonly name: string;
   readonly reliable: boolean;
-  /** What it was created with, at brokers that keep it with the topic. */
+  /** The schema it was created with, on brokers that store one per topic. */
   readonly schema: TopicInlineSchema | undefined;
   readonly retention: TopicRetention | undefined;
-  /** What an administrator has said that it is for. */
   readonly intent: IntentSettings | undefined;
   /** The index of the broker it is assigned to. */
   owner: number | undefined;
   /** The log, while no broker has the topic loaded. */
   log: Log | undefined;
   readonly accepted: AcceptedMessage[];
-  /** The failure policies of its subscriptions: of all that ever had a consumer, and were not deleted, and those that were set. */
+  /** Failure policies by subscription: those set explicitly, and the defaults of subscriptions that had a consumer. */
   readonly policies: Map<string, KnownPolicy>;
   /** The cursors in the cluster's metadata, which lag behind those of the log, and survive it. */
   readonly storedCursors: Map<string, bigint>;
@@ -40,15 +39,15 @@ export interface TopicRecord {
 /** The cluster's shared records; brokers replicate theirs through raft. */
 export interface ClusterMetadata {
   readonly topics: Map<string, TopicRecord>;
-  /** Topics that were deleted, and that their brokers go on to serve, since another one was told of it. */
+  /** Deleted topics that their owner still serves, because the wrong broker was notified of the deletion. */
   readonly forgotten: Set<TopicRecord>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
   /** The broker that brokers believe to serve `topic`. */
   findBroker(topic: string): number | undefined;
-  /** The names of the namespace that begin with `topic`. */
+  /** The topic names that start with `topic`. */
   namesFrom(topic: string): string[];
-  /** What brokers take for the partitions of `topic`: itself, if it is there, or else all that begin with it. */
+  /** The partitions that brokers report for `topic`: the topic if it exists, else all topics with that prefix. */
   partitionsOf(topic: string): string[];
 }
 
@@ -62,8 +61,8 @@ export function createMetadata(namespaces: readonly string[]): ClusterMetadata {
     namespaces: new Set(["default", "system", ...namespaces]),
     schemas: createSchemaStore(),
     findBroker(topic) {
-      // As the real one: the first assignment, by broker and then by name, that has the name somewhere in its path.
-      // A name that another one begins with can so be found at the other one's broker.
+      // Like the real broker, pick the first assignment (by broker, then by name) whose path contains the name.
+      // A topic whose name is a prefix of another can therefore resolve to the other topic's broker.
       let first: TopicRecord | undefined;
       for (const record of forgotten.size > 0 ? [...topics.values(), ...forgotten] : topics.values()) {
         if (record.owner !== undefined && record.name.includes(topic) && (!first || isBefore(record, first))) {

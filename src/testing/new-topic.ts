@@ -6,7 +6,7 @@ import { type ClusterMetadata, namespaceOf, type TopicRecord } from "./metadata.
 import type { RequestedProducer } from "./producer-request.ts";
 import type { Shared } from "./shared.ts";
 
-/** The topic that a producer wants and that is not there; throws where brokers create none. */
+/** Builds the record of a topic that a producer creates. Throws if a real broker would reject the creation. */
 export function newTopic(
   { metadata, version, failures }: Shared,
   wanted: RequestedProducer,
@@ -60,7 +60,7 @@ function refuseClash(name: string, metadata: ClusterMetadata): void {
     }
     return;
   }
-  // Any topic that begins with the name counts as a partition of it.
+  // Any topic with this name as a prefix counts as a partition.
   const partitions = metadata.namesFrom(name);
   if (partitions.length > 0) {
     throw new ConnectError(

@@ -18,19 +18,19 @@ const optionNames = [
   "adminPort", "web",
 ] as const satisfies (keyof BrokerOptions)[];
 
-/** What the cluster as a whole is. */
+/** Validated {@link BrokerOptions}, with defaults applied. */
 export interface ClusterOptions {
   readonly version: Version;
   readonly count: number;
   readonly standalone: boolean;
   readonly port: number;
-  /** `undefined`: administration is where clients connect. */
+  /** `undefined` if the admin API is served only on the client port. */
   readonly adminPort: number | undefined;
-  /** To listen on. */
+  /** The address to listen on. */
   readonly host: string;
-  /** The same as it stands in URLs, by which it is reached from here. */
+  /** The host for URLs that reach the brokers from this machine. */
   readonly urlHost: string;
-  /** As it stands in URLs. */
+  /** The advertised host, in URL form. */
   readonly advertisedHost: string;
   readonly connectUrl: string | undefined;
   readonly web: WebOptions | undefined;
@@ -51,20 +51,20 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   const { mode = canBeAlone && count === 1 ? "standalone" : "cluster" } = options;
   checkOneOf("mode", mode, ["standalone", "cluster"]);
   if (mode === "standalone" && !canBeAlone) {
-    throw optionError("mode", `must be "cluster": brokers of ${version} are never alone`);
+    throw optionError("mode", `must be "cluster": Danube ${version} does not support standalone mode`);
   }
   if (options.apiKeys && !has(version, "apiKeys")) {
-    throw optionError("apiKeys", `are for brokers until 0.10: those of ${version} take "tokens" only`, "tokens");
+    throw optionError("apiKeys", `requires Danube 0.10 or earlier; use "tokens" with Danube ${version}`, "tokens");
   }
   for (const name of ["proxy", "connectUrl", "web"] as const) {
     if (options[name] && has(version, "bareAddress")) {
-      throw optionError(name, `is for brokers from 0.7.3 on: those of ${version} tell clients of no proxy`);
+      throw optionError(name, `requires Danube 0.7.3 or later: Danube ${version} cannot advertise a proxy`);
     }
   }
   if (options.proxy && options.connectUrl) {
     throw optionError(
       "proxy",
-      'puts one in front, and "connectUrl" says where another one is: give one of them',
+      'cannot be combined with "connectUrl"; use either the built-in proxy or an external one',
       "connectUrl",
     );
   }
@@ -79,7 +79,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     host: host.replace(/^\[(.*)\]$/, "$1"),
     urlHost,
     advertisedHost: advertisedHost === undefined ? urlHost : inUrls("advertisedHost", advertisedHost),
-    // Brokers put this before it themselves, whatever the proxy speaks.
+    // Real brokers add this scheme too, even if the proxy uses TLS.
     connectUrl: connectUrl && !connectUrl.includes("://") ? `http://${connectUrl}` : connectUrl,
     web: resolveWebOptions(options.web),
     failoverMs,
@@ -94,18 +94,18 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   };
 }
 
-/** A host, as URLs have it: IPv6 in brackets. */
+/** Formats a host for use in a URL, with brackets around an IPv6 address. */
 function inUrls(name: string, host: string): string {
   checkNonEmptyString(name, host);
   const isBare = host.includes(":") && !host.startsWith("[");
   try {
     return new URL(typedUrl(`http://${isBare ? `[${host}]` : host}:1`, false)).hostname;
   } catch {
-    throw optionError(name, `must be a host name or an IP address, not ${describe(host)}`);
+    throw optionError(name, `must be a host name or an IP address; received ${describe(host)}`);
   }
 }
 
-/** A broker that listens on every address is reached by that of this machine itself. */
+/** Replaces a wildcard address with the loopback address. */
 function reachable(host: string): string {
   return !isUnspecified(`http://${host}`) ? host : host === "0.0.0.0" ? "127.0.0.1" : "[::1]";
 }

@@ -1,4 +1,4 @@
-/** Marks what is thrown where the real broker's code panics, which ends the call without a status. */
+/** Marks errors that emulate a panic in the real broker, which ends the call without a status. */
 const panicked: unique symbol = Symbol("panicked");
 
 export function panic(why: string): never {

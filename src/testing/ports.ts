@@ -6,8 +6,9 @@ const patienceMs = 10_000;
 const tries = 20;
 
 /**
- * Ports that systems only give to programs that ask for them: Linux gives those from 32,768 on, others those from 49,152 on. Each process takes a part of
- * them for itself, by listening at its first port. So no other program answers at the port of a server that was stopped, and it gets that again.
+ * A range below the ephemeral ports, which start at 32,768 on Linux and 49,152 elsewhere. Each process claims a part of
+ * it by listening on that part's first port. This keeps other processes off the port of a stopped server, so that the
+ * server can restart on it.
  */
 const range = { first: 20_000, parts: 60, partSize: 200 };
 
@@ -20,7 +21,7 @@ interface Claim {
 let claim: Promise<Claim> | undefined;
 let holders = 0;
 
-/** Another port of this process, which may be in use. */
+/** Returns the next port in this process's part of the range. It may be in use. */
 export async function nextPort(): Promise<number> {
   claim ??= claimPart();
   return (await claim).next();
@@ -77,13 +78,13 @@ function listenAsMarker(port: number): Promise<Server | undefined> {
   });
 }
 
-/** Listens at a port that is free. */
+/** Listens on a free port. */
 export async function listenAnywhere<T>(listen: (port: number) => Promise<T>): Promise<T> {
   for (let tried = 0; tried < tries; tried++) {
     try {
       return await listen(await nextPort());
     } catch (error) {
-      // Windows keeps some ports for itself.
+      // Windows reserves some ports.
       if (!["EADDRINUSE", "EACCES"].includes(codeOf(error))) {
         throw error;
       }
@@ -92,7 +93,7 @@ export async function listenAnywhere<T>(listen: (port: number) => Promise<T>): P
   return listen(0);
 }
 
-/** Listens at a port that was let go of. Another program may have it for a while: then it waits until that has ended, for ten seconds. */
+/** Listens on a previously released port. Retries for up to 10 s if another process has taken it. */
 export async function listenAgain<T>(listen: () => Promise<T>): Promise<T> {
   const until = now() + patienceMs;
   for (;;) {

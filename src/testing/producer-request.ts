@@ -6,15 +6,15 @@ import { known, type TopicInlineSchema } from "./inline-schema.ts";
 import { decode } from "./prost.ts";
 import type { TopicRetention } from "./types.ts";
 
-/** What a CreateProducer asks for, whichever form it came in. */
+/** A CreateProducer request, normalized across protocol versions. */
 export interface RequestedProducer {
   readonly requestId: bigint;
   readonly name: string;
   readonly topic: string;
   readonly exclusive: boolean;
-  /** `"unknown"` is a strategy that there is none of. */
+  /** `"unknown"` if the strategy is not a valid enum value. */
   readonly dispatch: WantedDispatch | "missing" | "unknown";
-  /** The schema itself, for a new topic to keep. */
+  /** The inline schema to store with a new topic. */
   readonly schema: TopicInlineSchema | undefined;
   /** The subject of a schema in the registry. */
   readonly subject: string | undefined;
@@ -25,7 +25,7 @@ interface WantedDispatch {
   readonly retention?: TopicRetention | undefined;
 }
 
-/** How brokers of a version read a CreateProducer; throws, in their words, for what they cannot decode. */
+/** Decodes CreateProducer requests as brokers of `version` do, including their decoding errors. */
 export function producerRequestReader(version: Version): (bytes: Uint8Array) => RequestedProducer {
   if (has(version, "reliableOptions")) {
     return withReliableOptions;
@@ -51,7 +51,7 @@ function withInlineSchema(bytes: Uint8Array): RequestedProducer {
   return {
     ...common(request),
     dispatch: byNumber(dispatchStrategy),
-    // These brokers look at it at once, to log it; those before them only when they make a topic.
+    // These brokers check the type immediately, to log it. Earlier ones check it only when they create a topic.
     schema: schema && known({ name: schema.name, type: schema.typeSchema, definition }),
     subject: undefined,
   };
@@ -67,7 +67,7 @@ function withSubject(bytes: Uint8Array): RequestedProducer {
   };
 }
 
-/** What all forms have in the same fields. */
+/** The fields that all protocol versions share. */
 interface Common {
   requestId: bigint;
   producerName: string;
@@ -89,7 +89,7 @@ function toDispatch({ strategy, reliableOptions }: v04.TopicDispatchStrategy): W
   if (byNumber(strategy) === "missing") {
     return "unknown";
   }
-  // Reliable without options is, in silence, not reliable.
+  // A reliable strategy without options silently becomes non-reliable.
   if (strategy !== v04.DispatchStrategy.Reliable || !reliableOptions) {
     return { reliable: false };
   }

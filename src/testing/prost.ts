@@ -2,16 +2,16 @@ import { type DescField, type DescMessage, fromBinary, type MessageShape, Scalar
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
 
-// Brokers decode with prost, which refuses a field of another wire type than its own and leaves out fields that it does
-// not know. protobuf-es takes what comes for what it expects, so that the wire types must be looked at before.
+// Brokers decode with prost, which rejects a field with the wrong wire type and skips unknown fields. protobuf-es does
+// not check wire types, so they are checked here first.
 
 interface DecodeFault {
-  /** The fields that lead to it, the innermost first. */
+  /** The path to the invalid field, innermost first. */
   path: string;
   what: string;
 }
 
-/** Decodes as brokers do, or fails in their words. */
+/** Decodes a message as brokers do, including their decoding errors. */
 export function decode<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> {
   const fault = firstFault(schema, bytes);
   if (fault) {
@@ -43,7 +43,7 @@ function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undef
   return undefined;
 }
 
-/** Of the fields that requests have: no lists, no floating point. */
+/** Covers only the field types used in requests: no repeated or floating-point fields. */
 function wireTypeOf(field: DescField): WireType {
   const isText = field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
   return isText || field.fieldKind === "message" ? WireType.LengthDelimited : WireType.Varint;

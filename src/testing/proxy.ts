@@ -8,11 +8,11 @@ export const brokerUnreachable = "upstream connect error or disconnect/reset bef
 export interface ProxyOptions {
   host: string;
   tls: { cert: string; key: string; ca?: string | undefined } | undefined;
-  /** The broker of that name; without a name, any. */
+  /** Finds the broker with this advertised URL, or any broker if the URL is `undefined`. */
   route(brokerUrl: string | undefined): RequestHandler | undefined;
 }
 
-/** The proxy that Danube puts in front of a cluster: one address, and a header that says which broker is meant. */
+/** Emulates Danube's Envoy proxy: one address for the cluster, with a header that selects the broker. */
 export function createProxy({ host, tls, route }: ProxyOptions): { server: Server } {
   const handler: RequestHandler = (exchange) => {
     const broker = route(headerOf(exchange, "x-danube-broker-url"));

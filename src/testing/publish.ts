@@ -11,7 +11,7 @@ import type { PublishOptions } from "./types.ts";
 
 const optionNames = ["key", "attributes", "producer", "schemaId", "schemaVersion"] as const;
 
-/** `publish()` of the embedded broker. */
+/** Implements `EmbeddedBroker.publish()`. */
 export function createPublish(
   topics: ClusterTopics,
 ): (topic: string, payload: string | BinaryData, options?: PublishOptions) => Promise<void> {

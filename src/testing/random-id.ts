@@ -1,4 +1,4 @@
-/** Ids are random, all 64 bits of them. */
+/** Returns a random 64-bit ID. */
 export function randomId(): bigint {
   return crypto.getRandomValues(new BigUint64Array(1))[0] as bigint;
 }

@@ -11,51 +11,60 @@ import { selectTransport, type TransportTable } from "../transport/select-transp
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { messageInJson } from "./message-in-json.ts";
 
-/** What the acknowledgements, and the end of the stream, may take when a reader is closed. */
+/** Time limit for flushing acknowledgements, and again for ending the stream, when a reader closes. */
 const closeMs = 1_000;
 
-/** A message as a consumer of the topic gets it. */
+/** A message received by a {@link Reader}. */
 export interface ReadMessage {
-  /** The bytes that were sent. */
+  /** The raw payload bytes. */
   payload: Uint8Array;
-  /** The payload as UTF-8. */
+  /** The payload decoded as UTF-8. */
   text: string;
-  /** The attributes that went with it. */
+  /** The message attributes. */
   attributes: Record<string, string>;
-  /** The routing key. */
+  /** The routing key, if any. */
   key: string | undefined;
-  /** The name of the producer that sent it. */
+  /** Name of the producer that sent the message. */
   producer: string;
-  /** When it was sent, by the producer's clock, in milliseconds since 1970. */
+  /** Publish time according to the producer's clock, in milliseconds since the Unix epoch. */
   publishTime: bigint;
-  /** The broker's offset, on a reliable topic. */
+  /** Offset of the message in the topic. Meaningful only on reliable topics. */
   offset: bigint;
-  /** The id of the schema's subject, where the producer has a schema. */
+  /** ID of the schema subject, if the producer has a schema. */
   schemaId: bigint | undefined;
-  /** The version of the schema. */
+  /** Schema version, if the producer has a schema. */
   schemaVersion: number | undefined;
 }
 
-/** Reads a topic back, to check what arrived. */
+/** Reads messages from a topic so that a test can check what was published. Created by {@link openReader}. */
 export interface Reader {
   /**
-   * The next `count` messages, in the order of delivery, each acknowledged; calls are served one after the other. Rejects with `TIMEOUT` when they have not
-   * come after `timeoutMs` (default 10,000), naming how many did.
+   * Resolves to the next `count` messages in delivery order. Messages are acknowledged automatically, and concurrent
+   * calls are served in order.
+   *
+   * Rejects with `TIMEOUT` if too few messages arrive within `timeoutMs` (default 10,000). The error reports how many
+   * were received.
+   *
+   * @example
+   * ```ts
+   * const messages = await reader.take(2);
+   * assert.deepEqual(messages.map(({ text }) => text), ["first", "second"]);
+   * ```
    */
   take(count: number, timeoutMs?: number): Promise<ReadMessage[]>;
-  /** Ends the subscription's stream and the connections. */
+  /** Closes the reader's message stream and connections. */
   close(): void;
 }
 
-/** Options of {@link openReader}. */
+/** Options for {@link openReader}. */
 export interface Reading {
-  /** Readers with different subscriptions get every message each. Default `"reader"`. */
+  /** Subscription name. Readers with different subscriptions each receive every message. Default `"reader"`. */
   subscription?: string | undefined;
-  /** The consumer's name. Default `"reader"`. */
+  /** Consumer name. Default `"reader"`. */
   consumer?: string | undefined;
 }
 
-/** `openReader` over the transports that a runtime has. */
+/** Implements `openReader` with the given runtime's transports. */
 export async function openReaderOver(
   transports: TransportTable,
   options: ConnectOptions | string,
@@ -77,7 +86,7 @@ export async function openReaderOver(
     clientClosing: new AbortController().signal,
     listener: {
       onDelivery(delivery) {
-        // What comes later is for the next reader.
+        // Messages that arrive after close() stay unacknowledged, for the next reader.
         if (!closed) {
           inbox.put(toRead(delivery.message));
           delivery.source.handled(delivery);
@@ -88,7 +97,7 @@ export async function openReaderOver(
   });
 
   async function end(): Promise<void> {
-    // Brokers ignore the acknowledgements that come after the end of the stream.
+    // Brokers ignore acknowledgements that arrive after the stream has ended.
     await waitFor(partition.flush(), closeMs);
     await waitFor(partition.close(), closeMs);
     cluster.brokers.close();
@@ -103,7 +112,7 @@ export async function openReaderOver(
   }
 
   const limits = {
-    name: `open a reader of ${topic}`,
+    name: `openReader for ${topic}`,
     timeoutMs: resolved.attemptTimeoutMs,
     closing: new AbortController().signal,
   };
@@ -123,7 +132,7 @@ export async function openReaderOver(
   return { take: inbox.take, close };
 }
 
-/** What has come and was not taken, and the calls that wait for more. */
+/** Buffers received messages and pending `take()` calls. */
 function createInbox(topic: string) {
   const messages: ReadMessage[] = [];
   const waiting: { count: number; resolve(taken: ReadMessage[]): void }[] = [];
@@ -156,7 +165,7 @@ function createInbox(topic: string) {
         const timer = setTimeout(() => {
           waiting.splice(waiting.indexOf(wanted), 1);
           const why = broken ? `: ${broken.message}` : "";
-          const message = `${messages.length} of ${count} messages of ${topic} came within ${timeoutMs} ms${why}`;
+          const message = `take() timed out after ${timeoutMs} ms with ${messages.length} of ${count} messages received from ${topic}${why}`;
           reject(new DanubeError("TIMEOUT", message, { cause: broken }));
         }, timeoutMs);
         waiting.push(wanted);

@@ -7,13 +7,13 @@ import { createServerConnection } from "./http2/connection.ts";
 import type { RequestHandler } from "./http2/exchange.ts";
 import { listenAgain, listenAnywhere } from "./ports.ts";
 
-/** An HTTP/2 server that can be ended the hard way, and started again at the same address. */
+/** An HTTP/2 server that can be stopped abruptly and restarted on the same address. */
 export interface Server {
-  /** The port it listens on, or will again. */
+  /** The port it listens on, which is kept across restarts. */
   port(): number;
   listening(): boolean;
   start(): Promise<void>;
-  /** Cuts every connection and stops listening. */
+  /** Drops all connections and stops listening. */
   stop(): Promise<void>;
 }
 
@@ -24,7 +24,7 @@ export interface ServerOptions {
   handler: RequestHandler;
 }
 
-/** A client that does not take note of the end of its connection has it ended for it, so many milliseconds later. */
+/** How long to wait for a client to close its side of an ended connection before destroying the socket. */
 const lingerMs = 1_000;
 
 export function createHttp2Server({ host, port, tls, handler }: ServerOptions): Server {
@@ -51,7 +51,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       handler,
       usual: [grpcHead, grpcOk],
     });
-    // Without the methods of a Buffer, which programs would see in a payload.
+    // Convert to a plain Uint8Array, so that payloads do not expose Buffer methods.
     socket.on("data", ({ buffer, byteOffset, length }: Buffer) =>
       connection.receive(new Uint8Array(buffer, byteOffset, length)),
     );
@@ -61,7 +61,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       cancelLinger?.();
       connection.ended();
     });
-    // A client that goes away in the middle of something is nothing to report.
+    // An abrupt client disconnect is not worth reporting.
     socket.on("error", () => {});
   }
 
@@ -70,7 +70,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       return createServer(serve);
     }
     const { cert, key, ca } = tls;
-    // Clients without ALPN, such as Cloudflare Workers, speak HTTP/2 all the same: tonic, which brokers are made of, takes it so.
+    // Like tonic in real brokers, assume HTTP/2 even for clients without ALPN, such as Cloudflare Workers.
     const options = { cert, key, ALPNProtocols: ["h2"] };
     return createTlsServer(ca ? { ...options, ca, requestCert: true, rejectUnauthorized: true } : options, serve);
   }
@@ -100,7 +100,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       wanted = true;
       const made = await startListening();
       if (!wanted) {
-        // Stopped while it waited.
+        // stop() was called while waiting for the port.
         made.close();
         return;
       }
@@ -109,7 +109,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       server = made;
     },
     async stop() {
-      // Not by the callback of close(): Deno before 2.7 miscounts connections, and may never call it.
+      // Do not wait for the callback of close(): Deno before 2.7 miscounts connections and may never call it.
       server?.close();
       server = undefined;
       wanted = false;

@@ -15,7 +15,7 @@ import type { Broker } from "./broker.ts";
 import { producerRequestReader } from "./producer-request.ts";
 import type { Shared } from "./shared.ts";
 
-/** What the brokers of a cluster tell clients about each other. */
+/** The addresses that a broker advertises to clients. */
 export interface Advertised {
   connectUrl: string;
   brokerUrl: string;
@@ -31,7 +31,7 @@ export interface ServicesOptions {
   around: Around;
 }
 
-/** The RPCs of one broker, but for those of consumers, and SendMessage. */
+/** Registers a broker's discovery, CreateProducer and health check RPCs. */
 export function registerServices(
   router: ConnectRouter,
   { broker, shared, advertised, proxy, around }: ServicesOptions,
@@ -43,7 +43,7 @@ export function registerServices(
   function address(index: number, here: boolean): { connectUrl: string; brokerUrl?: string; proxy?: boolean } {
     const { connectUrl, brokerUrl, listening } = advertised(index);
     if (has(version, "bareAddress")) {
-      // Of itself a broker tells where it listens, whatever is advertised.
+      // For its own topics, a broker returns its listen address instead of the advertised one.
       return { connectUrl: here ? listening : brokerUrl };
     }
     return { connectUrl, brokerUrl, proxy };
@@ -72,7 +72,7 @@ export function registerServices(
   });
 
   const { createProducer } = ProducerService.method;
-  // As the bytes that came, which a message without fields keeps as they are: each version reads them in its own way.
+  // An empty message preserves the raw bytes as unknown fields, so that each version can decode them differently.
   router.rpc({ ...createProducer, input: EmptySchema }, (request, context) =>
     around("CreateProducer", context, () => {
       const wanted = readProducerRequest(toBinary(EmptySchema, request));

@@ -11,13 +11,13 @@ export interface Shared {
   readonly metadata: ClusterMetadata;
   readonly options: BrokerOptions;
   readonly standalone: boolean;
-  /** The version to be like. */
+  /** The Danube version to emulate. */
   readonly version: Version;
   readonly failures: Failures;
   readonly topicNames: TopicNames;
   readonly credentials: AcceptedCredentials;
   readonly dispatch: Dispatch;
-  /** Has a new topic served: by the standalone broker, or by that which the cluster's leader chooses. */
+  /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
   serve(record: TopicRecord): void;
   /** Publishes without a producer. Resolves when the message is accepted. */
   publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;

@@ -35,14 +35,14 @@ import { topicState } from "./topic-state.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./types.ts";
 import type { WebServer } from "./web/server.ts";
 
-/** How long a topic refuses messages before it is gone. */
+/** How long a topic rejects messages before it is unloaded. */
 const drainMs = 20;
 
 /** One broker and the server in front of it. */
 interface Node {
   readonly broker: Broker;
   readonly server: Server;
-  /** The port for administration, where that is another one. */
+  /** The admin server, if the admin API has a separate port. */
   readonly admin: Server | undefined;
   readonly handler: RequestHandler;
   deaths: number;
@@ -52,9 +52,11 @@ interface Node {
 }
 
 /**
- * Starts the embedded broker: a real gRPC server over HTTP/2 that speaks Danube's protocol and keeps everything in
- * memory. It behaves like Danube 0.15.1, but with shorter delays, and without the faults that {@link BrokerOptions.faults}
- * names. With `generation` it is like other versions.
+ * Starts the embedded broker, an in-memory gRPC server that implements the Danube protocol over HTTP/2. By default it
+ * emulates Danube 0.15.1, with shorter delays and without the known bugs that {@link BrokerOptions.faults} enables. Use
+ * {@link BrokerOptions.generation} to emulate other versions.
+ *
+ * Rejects with a `TypeError` if an option is invalid, or with the system error if a requested port is in use.
  *
  * @example
  * ```ts
@@ -98,7 +100,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
   const at = (i: number): Node => {
     const node = nodes[i];
     if (!node) {
-      throw new RangeError(`there is no broker ${i}: the first of ${nodes.length} is 0`);
+      throw new RangeError(`broker index ${i} is out of range: expected 0 to ${nodes.length - 1}`);
     }
     return node;
   };
@@ -123,7 +125,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
       : alive.find(({ broker }) => advertised(broker.index).brokerUrl === name);
   }
 
-  /** The broker that runs and has the fewest topics. */
+  /** Returns the index of the running broker with the fewest topics. */
   function leastLoaded(except?: number): number | undefined {
     const loads = nodes.map(({ broker, server }) => ({
       index: broker.index,
@@ -143,7 +145,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     });
   }
 
-  /** A topic where a running broker has it; its owner before others that take themselves for it. */
+  /** Finds a running broker that has the topic loaded, preferring the owner to brokers that only believe they are. */
   function servedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
     const holders = nodes.filter(({ broker, server }) => server.listening() && broker.loaded.has(name));
     const { broker } = holders.find((node) => node.broker.index === owner) ?? holders[0] ?? {};
@@ -154,7 +156,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
   function recordOf(topic: string): TopicRecord {
     const record = metadata.topics.get(topic);
     if (!record) {
-      throw new RangeError(`there is no topic ${topic}`);
+      throw new RangeError(`topic ${topic} not found`);
     }
     return record;
   }
@@ -165,14 +167,14 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
       (broker.loaded.get(record.name) as { draining: boolean }).draining = true;
     }
     await sleep(drainMs);
-    // Also from one that was started meanwhile: the next one would not have the log.
+    // Include brokers that started during the drain. Otherwise the next owner would not get the log.
     for (const { broker } of nodes) {
       broker.unload(record.name);
     }
     assign(record, next);
   }
 
-  /** A reliable topic goes to another broker, a non-reliable one to none. */
+  /** Moves a reliable topic to another broker. A non-reliable topic is left without an owner. */
   function unloadFromOwner(record: TopicRecord): Promise<void> {
     return unload(record, record.reliable ? (leastLoaded(record.owner) ?? record.owner) : undefined);
   }
@@ -221,7 +223,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
         : createHttp2Server({
             host,
             port: adminPort === 0 ? 0 : adminPort + index,
-            // Without certificates of clients.
+            // The admin port does not require client certificates.
             tls: options.tls && { cert: options.tls.cert, key: options.tls.key },
             handler: answering(administered),
           });
@@ -244,7 +246,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     await proxy?.server.start();
     web = await startWeb();
   } catch (error) {
-    // A port that is taken must not leave the others open.
+    // If one port is in use, release the others.
     await close();
     throw error;
   }
@@ -270,7 +272,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     await Promise.all([node.server.stop(), node.admin?.stop()]);
     for (const [name, { record }] of [...node.broker.loaded]) {
       node.broker.unload(name, "killed");
-      // Brokers store them when they unload a topic.
+      // Real brokers persist checkpoints only on a clean unload.
       record.log?.checkpoints.clear();
       if (dispatch.faults.has("killed-broker-loses-log")) {
         record.log = undefined;

@@ -3,27 +3,27 @@ import type { HandlerContext } from "../consumer/subscription.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
 
-/** A message from {@link createTestMessage}, which records what a handler does with it. */
+/** A message created by {@link createTestMessage}. It records the handler's `ack()`, `nack()` and `reply()` calls. */
 export interface TestMessage<T = Uint8Array> extends Message<T> {
   /** Which of `ack()` and `nack()` was called first, if any. */
   readonly outcome: "ack" | "nack" | undefined;
-  /** The options of that `nack()`. */
+  /** The options passed to `nack()`, if `outcome` is `"nack"`. */
   readonly nackOptions: NackOptions | undefined;
   /** The payloads that were passed to `reply()`. */
   readonly replies: readonly unknown[];
 }
 
-/** A context from {@link createTestContext}, which records what a handler does with it. */
+/** A handler context created by {@link createTestContext}. It records the handler's `checkpoint()` calls. */
 export interface TestContext extends HandlerContext {
   /** The values that were passed to `checkpoint()`. */
   readonly checkpoints: readonly unknown[];
 }
 
 /**
- * Creates a message for a unit test of a handler. No broker is involved.
+ * Creates a message for unit testing a handler without a broker.
  *
- * Every member is optional. `bytes` defaults to the payload: bytes unchanged, a string as UTF-8, anything else as JSON.
- * Functions that you pass replace the ones that record.
+ * All members are optional. `bytes` defaults to the encoded payload: bytes are used unchanged, strings are encoded as
+ * UTF-8, and other values as JSON. Methods passed in `members` replace the recording implementations.
  *
  * @example
  * ```ts
@@ -74,7 +74,7 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
 }
 
 /**
- * Creates the second argument of a handler for a unit test. By default, `signal` never aborts.
+ * Creates a handler context (the handler's second argument) for a unit test. By default, `signal` never aborts.
  *
  * @example
  * ```ts

@@ -1,7 +1,7 @@
 import { has, type Version } from "../protocol/features.ts";
 import type { Failures } from "./failures.ts";
 
-/** The full name of the topic that a request names. Throws, in the brokers' words, for what they do not take for a name. */
+/** Resolves a requested topic name to its full form. Throws the real broker's error for an invalid name. */
 export type TopicNames = (given: string) => string;
 
 const word = /^[\p{Alphabetic}\p{N}_-]*$/u;
@@ -18,7 +18,7 @@ export function createTopicNames(version: Version, failures: Failures): TopicNam
   };
 }
 
-/** Only their characters are checked. */
+/** Checks only the number of parts and their characters, so parts may be empty. */
 function ofThreeParts(given: string): string | undefined {
   const parts = given.split("/");
   return parts.length === 3 && parts.every((part) => word.test(part)) ? given : undefined;

@@ -3,7 +3,7 @@ import { schemaState } from "./inline-schema.ts";
 import type { TopicRecord } from "./metadata.ts";
 import type { TopicState } from "./types.ts";
 
-/** What `topics()` tells of a topic. */
+/** Builds the entry that `topics()` returns for a topic. */
 export function topicState(record: TopicRecord, brokers: readonly Broker[]): TopicState {
   const { name: topic, reliable, schema, retention, owner } = record;
   const holders = brokers.filter(({ loaded }) => loaded.has(topic));

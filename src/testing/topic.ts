@@ -12,7 +12,7 @@ import type { Log, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
 import type { Shared } from "./shared.ts";
 
-/** A producer, as the topic knows it until it is unloaded. */
+/** A registered producer. The topic keeps it until it is unloaded. */
 export interface KnownProducer {
   readonly id: bigint;
   readonly name: string;
@@ -25,38 +25,38 @@ export interface Topic {
   readonly producers: Map<bigint, KnownProducer>;
   readonly subscriptions: Map<string, Subscription>;
   readonly schema: StoredTopicSchema;
-  /** Refuses messages: the topic is about to go. */
+  /** Whether the topic is about to be unloaded and rejects messages. */
   draining: boolean;
-  /** Resolves when every subscription has taken notice, which those of consumers that do not read delay. */
+  /** Resolves when every subscription has accepted the message. A consumer that does not read can delay this. */
   publish(message: StreamMessage, broker: number): Promise<unknown> | undefined;
-  /** Makes a new subscription. */
+  /** Creates a subscription. */
   subscribe(name: string, type: SubscriptionType): Subscription;
-  /** Forgets a subscription. */
+  /** Deletes a subscription. */
   unsubscribe(name: string): void;
   /** The messages of a reliable topic, by offset. */
   readonly log: readonly Stored[];
-  /** Stores where a subscription goes on, and forgets its consumers. */
+  /** Sets a subscription's cursor and removes its consumers. */
   seek(name: string, offset: bigint): void;
   /** Keeps Subscribe waiting until `call` has settled, as the lock on a real topic's subscriptions does. */
   holdSubscriptions<T>(call: Promise<T>): Promise<T>;
   /** Resolves when no call holds the subscriptions. */
   subscriptionsReleased(): Promise<unknown>;
-  /** Skips the messages of a task, for all subscriptions. Returns how many were open. */
+  /** Skips a task's messages in all subscriptions. Returns the number that were in flight. */
   cancelTask(id: string): Promise<number>;
-  /** What a subscription has not acknowledged, also one without consumers since the topic was loaded. */
+  /** Returns a subscription's unacknowledged messages, even if it has had no consumer since the topic was loaded. */
   missing(subscription: string): Stored[] | undefined;
   findConsumer(id: bigint): KnownConsumer | undefined;
-  /** Ends the consumers' streams and gives the log back to the cluster. A broker that is killed stores nothing. */
+  /** Ends the consumers' streams and returns the log to the cluster. A killed broker persists nothing. */
   unload(how?: "killed"): void;
 }
 
-/** What `messages()` gives of a topic; up to twice as many are kept. */
+/** Maximum number of messages that `messages()` returns per topic. Up to twice as many are kept. */
 export const maxAccepted = 100_000;
 const decoder = new TextDecoder();
 
 export function loadTopic(record: TopicRecord, shared: Shared): Topic {
   const { metadata, dispatch } = shared;
-  // A second instance of a topic (see Metadata.findBroker) has a log of its own.
+  // A second instance of a topic (see ClusterMetadata.findBroker) has a separate log.
   const log: Log = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
   if (dispatch.faults.has("cursor-is-stored-late")) {
@@ -97,7 +97,7 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
             name,
             type,
             log: log.messages,
-            // A new subscription begins with what comes next; one that was here before goes on.
+            // A new subscription starts at the next message. An existing one resumes at its cursor.
             start: stored ?? BigInt(log.messages.length),
             isResumed: stored !== undefined,
             ...dispatch,
@@ -178,7 +178,7 @@ function note(record: TopicRecord, message: StreamMessage, broker: number): void
   record.accepted.push({
     topic: record.name,
     payload,
-    // Most are never looked at.
+    // Decoded lazily, because most messages are never inspected.
     get text() {
       return decoder.decode(payload);
     },
@@ -191,7 +191,7 @@ function note(record: TopicRecord, message: StreamMessage, broker: number): void
     schemaVersion,
     broker,
   });
-  // In one go: to take the oldest from so many costs as much as to take half of them.
+  // Trim in bulk: removing one element from the front costs as much as removing half of the array.
   if (record.accepted.length >= 2 * maxAccepted) {
     record.accepted.splice(0, maxAccepted);
   }

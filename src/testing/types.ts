@@ -2,143 +2,171 @@ import type { BinaryData } from "../schema/plain.ts";
 import type { AdminRpc } from "./admin/rpc.ts";
 import type { BrokerGeneration } from "./generations.ts";
 
-/** Options of {@link startBroker}. The defaults are those of Danube 0.15.1. */
+/** Options for {@link startBroker}. The defaults match Danube 0.15.1. */
 export interface BrokerOptions {
   /**
-   * The version to imitate: `"0.4"` (0.4.0), `"0.5"` (0.5.2), `"0.6"` (0.6.0), `"0.7"` (0.7.2), `"0.15"` (0.15.1, the
-   * default), `"0.17"` or `"0.19"`. Requests, calls and error messages are those of that version; before 0.15, everything
-   * else is as in 0.15.1. `topics()` returns the retention of 0.4, which has no effect.
+   * Danube version to emulate: `"0.4"` (0.4.0), `"0.5"` (0.5.2), `"0.6"` (0.6.0), `"0.7"` (0.7.2), `"0.15"` (0.15.1,
+   * the default), `"0.17"` or `"0.19"`. Request formats, available RPCs and error messages match that version. For
+   * versions before 0.15, all other behavior matches 0.15.1. The retention settings of 0.4 are reported by `topics()`
+   * but have no effect.
    */
   generation?: BrokerGeneration | undefined;
-  /** How many brokers. 1 (default) is `--mode standalone`, more are a cluster; before 0.9 one is a cluster too. */
+  /**
+   * Number of brokers, from 1 to 100. Default 1. Multiple brokers form a cluster. A single broker runs in standalone
+   * mode, except when emulating versions before 0.14.
+   */
   brokers?: number | undefined;
   /**
-   * `"standalone"`: topics are served at once, but before 0.18 not after a restart. `"cluster"`: a new topic is assigned to
-   * one of the brokers, and the topics of a dead one to others. Default: by the number of brokers; brokers before 0.9
-   * are never standalone.
+   * Deployment mode. With `"standalone"`, new topics are served immediately, but versions before 0.18 do not serve them
+   * after a restart. With `"cluster"`, each new topic is assigned to a broker, and the topics of a dead broker are
+   * reassigned. Defaults to `"standalone"` for one broker and `"cluster"` for more. Versions before 0.14 support only
+   * `"cluster"`.
    */
   mode?: "standalone" | "cluster" | undefined;
-  /** The port of the first broker; the others take the following ones. Default 0: any that is free. */
+  /** Port of the first broker. Additional brokers use consecutive ports. Default 0, which selects free ports. */
   port?: number | undefined;
   /**
-   * The port for administration of the first broker; the others take the following ones. Default 0: any that is free. From
-   * 0.17 on there is one only if it is given: brokers are administered where clients connect.
+   * Admin API port of the first broker. Additional brokers use consecutive ports. Default 0, which selects free ports.
+   * Danube 0.17 or later serves the admin API on the client port, so a separate port is opened only if this is set.
    */
   adminPort?: number | undefined;
-  /** The address to listen on, or a host name. Default `127.0.0.1`. With `0.0.0.0` and `::` the URLs are those of this machine itself. */
+  /**
+   * IP address or host name to listen on. Default `127.0.0.1`. With `0.0.0.0` or `::`, the broker URLs use the loopback
+   * address.
+   */
   host?: string | undefined;
-  /** The host that brokers advertise to clients, with their own port. Default: that of their URLs. */
+  /** Host that the brokers advertise to clients, each with its port. Defaults to the host in the broker URLs. */
   advertisedHost?: string | undefined;
-  /** Refuses a second producer beside an exclusive one. Default `false`, as every broker up to 0.15.1. */
+  /**
+   * Rejects a producer that would share a topic with an exclusive producer. Default `false`, because Danube 0.15.1 and
+   * earlier do not enforce exclusive access.
+   */
   enforceExclusive?: boolean | undefined;
-  /** Puts a proxy in front, as Danube's Envoy: clients reach brokers only through it, by `x-danube-broker-url`. */
+  /**
+   * Starts a proxy that emulates Danube's Envoy setup. Clients reach the brokers only through the proxy, which routes
+   * by the `x-danube-broker-url` header. Default `false`.
+   */
   proxy?: boolean | undefined;
   /**
-   * The URL of a proxy of your own, such as an Envoy, like `--connect-url` of the broker. Clients are told to connect
-   * to it, and to name the broker in the header `x-danube-broker-url`. They can reach the brokers without it, too.
-   * `host:port` is advertised as `http://host:port`, as brokers do.
+   * URL of an external proxy, such as Envoy. Equivalent to the broker's `--connect-url` flag. The brokers direct
+   * clients to this URL, and clients select a broker with the `x-danube-broker-url` header. The brokers also remain
+   * directly reachable. As with real brokers, `host:port` is advertised as `http://host:port`.
    */
   connectUrl?: string | undefined;
   /**
-   * Also serves gRPC-Web, at {@link EmbeddedBroker.webUrl}, so that browsers and edge runtimes need no Envoy. Default
-   * `false`. Not available for generations before `"0.15"`.
+   * Also serves gRPC-Web at {@link EmbeddedBroker.webUrl}, so that browsers and edge runtimes can connect without
+   * Envoy. Default `false`. Requires generation `"0.15"` or later.
    */
   web?: boolean | WebOptions | undefined;
-  /** Namespaces beside `default` and `system`. */
+  /** Namespaces to create in addition to `default` and `system`. */
   namespaces?: readonly string[] | undefined;
-  /** Default `true`. */
+  /** Whether creating a producer also creates its topic if the topic does not exist. Default `true`. */
   autoCreateTopics?: boolean | undefined;
-  /** Producers per topic, 0 (default) for any number. */
+  /** Maximum number of producers per topic. Default 0 (unlimited). */
   maxProducersPerTopic?: number | undefined;
-  /** Subscriptions per topic, 0 (default) for any number. Once reached, known subscriptions get no new consumers either. */
+  /**
+   * Maximum number of subscriptions per topic. Default 0 (unlimited). At the limit, existing subscriptions also reject
+   * new consumers.
+   */
   maxSubscriptionsPerTopic?: number | undefined;
-  /** Consumers per topic, 0 (default) for any number. Brokers count those that have gone, too. */
+  /** Maximum number of consumers per topic, including disconnected ones. Default 0 (unlimited). */
   maxConsumersPerTopic?: number | undefined;
-  /** Consumers per subscription, 0 (default) for any number. Brokers count those that have gone, too. */
+  /** Maximum number of consumers per subscription, including disconnected ones. Default 0 (unlimited). */
   maxConsumersPerSubscription?: number | undefined;
   /**
-   * How many messages of a reliable subscription can be delivered and not acknowledged: the broker's
-   * `dispatch.max_unacked_messages`. Default 10, at most 10,000.
+   * Maximum number of unacknowledged messages per reliable subscription, from 1 to 10,000. Equivalent to the broker's
+   * `dispatch.max_unacked_messages` setting. Default 10.
    */
   maxUnackedMessages?: number | undefined;
   /**
-   * Milliseconds until a message that was not acknowledged is delivered again. Default 30,000, as at real brokers. The
-   * delays between further deliveries are shortened by the same factor.
+   * Time in milliseconds after which an unacknowledged message is redelivered. Default 30,000, as on real brokers. The
+   * backoff between redeliveries scales with this value.
    */
   redeliveryMs?: number | undefined;
   /**
-   * Faults of real brokers that the embedded one is to have, too: single ones by name, or a version for all that it has.
-   * Default: none. Then it delivers messages as Danube's documentation promises.
+   * Known broker bugs to emulate: a list of {@link BrokerFault} names, or a Danube version to enable the bugs of that
+   * version. By default, messages are delivered as Danube's documentation specifies.
    */
   faults?: "0.15.1" | "0.17" | "0.19" | readonly BrokerFault[] | undefined;
-  /** The namespace's limit on payloads, in bytes; 0 (default) for none but the protocol's 4,194,304. */
+  /** Maximum payload size in bytes (a namespace policy). Default 0, which leaves only the gRPC limit of 4,194,304. */
   maxMessageSize?: number | undefined;
-  /** Serves TLS; with `ca`, asks clients for a certificate. PEM. */
+  /** Enables TLS with a PEM-encoded certificate and key. If `ca` is set, clients must present a certificate (mTLS). */
   tls?: { cert: string; key: string; ca?: string | undefined } | undefined;
   /**
-   * The tokens that are accepted, after `Bearer`, or alone up to 0.10. Without `tokens` and `apiKeys`, no token is
-   * needed.
+   * Accepted bearer tokens. Danube 0.10 and earlier expect the token without the `Bearer` prefix. Authentication is
+   * disabled unless `tokens` or `apiKeys` is set.
    */
   tokens?: readonly string[] | undefined;
-  /** The API keys that Authenticate accepts, for brokers up to 0.10. */
+  /** API keys that the Authenticate RPC accepts. Supported only when emulating Danube 0.10 and earlier. */
   apiKeys?: readonly string[] | undefined;
-  /** Milliseconds until the topics of a dead broker go to others. Default 1,000; real clusters take 32,000 to 40,000. */
+  /**
+   * Delay in milliseconds before the topics of a dead broker are reassigned. Default 1,000. Real clusters take 32,000
+   * to 40,000.
+   */
   failoverMs?: number | undefined;
-  /** Milliseconds until a broker has loaded a topic that was assigned to it. Default 50; real ones take up to 500. */
+  /** Time in milliseconds that a broker takes to load an assigned topic. Default 50. Real brokers take up to 500. */
   loadMs?: number | undefined;
 }
 
 /** Settings for {@link BrokerOptions.web}. */
 export interface WebOptions {
-  /** The port for gRPC-Web. Default 0: any free port. */
+  /** Port for gRPC-Web. Default 0, which selects a free port. */
   port?: number | undefined;
   /**
-   * The origins whose pages may connect, such as `"https://app.example.com"`. Default: `localhost` and loopback
-   * addresses, on any port.
+   * Origins allowed by CORS, such as `"https://app.example.com"`. Defaults to `localhost` and loopback addresses on
+   * any port.
    */
   origins?: readonly string[] | undefined;
 }
 
 /**
- * A way in which real brokers lose or hold back messages, or stop. The versions that have it are those that are known;
- * where none are given, all do.
+ * A known Danube bug that loses, delays or stalls messages. The known affected versions are in parentheses. A bug
+ * without versions affects all of them.
  *
- * - `"unread-stream-blocks-topic"` (up to 0.15): a consumer of a reliable topic that has subscribed, and does not open its
- *   stream or does not read it, blocks the topic. After 37 messages (key-shared: 133) no producer gets an answer.
- * - `"unread-stream-blocks-subscription"` (from 0.16): a consumer that does not read its stream holds up the others of its
- *   subscription, and in the end their calls.
- * - `"sixth-delivery-stops-subscription"`: a message that is refused, or not acknowledged in time, after its sixth delivery
- *   is not delivered again, and nor is any other message of the subscription (key-shared: of the key).
- * - `"lag-is-lost"` (up to 0.16): a subscription that is more than 256 messages behind gets the newest 256 only. When the topic is moved, it gets the others, as
- *   with brokers that share their storage.
- * - `"lag-stops-subscription"` (0.17): a subscription that is more than 256 messages behind gets the next 256, and then nothing more until the topic is moved.
- * - `"redelivery-waits-for-publish"`: when the newest message is acknowledged while an older one is open, nothing is
- *   delivered, and no acknowledgement has an effect, until the next message is published.
- * - `"resumed-subscription-stops"` (up to 0.17): a subscription that is resumed after its topic was moved gets nothing more once several
- *   messages are published at the same time. The next move repairs it.
- * - `"moved-stream-stays-open"`: the consumers' streams do not end when their topic is moved. They bring nothing more.
- * - `"killed-broker-loses-log"` (up to 0.17): a broker that is killed takes the messages of its topics with it, and offsets begin at 0
- *   again.
- * - `"standby-never-takes-over"` (up to 0.18): when the active consumer of a failover subscription dies, the others get nothing.
- * - `"cursor-is-stored-late"` (up to 0.17): a cursor is stored at most every 10 s, when it advances. After a kill the subscription
- *   resumes there, or at the next message if none was stored. With `"killed-broker-loses-log"` it receives nothing until the new
- *   log reaches that cursor, and with `"unread-stream-blocks-topic"` it blocks its topic meanwhile.
- * - `"new-subscription-waits-for-publish"` (up to 0.17): a subscription that starts at the end of a topic with messages executes
- *   no consumer's calls until the next message is published. A call that waits for a subscription also delays Subscribe.
- * - `"replay-drops-key-and-schema"` (from 0.17): replayed dead letters lose their key and their schema ID.
+ * - `"unread-stream-blocks-topic"` (0.15 and earlier): a consumer that subscribes to a reliable topic but does not open
+ *   or read its stream blocks the topic. After 37 messages (key-shared: 133), producers receive no more responses.
+ * - `"unread-stream-blocks-subscription"` (0.16 or later): a consumer that does not read its stream blocks delivery to
+ *   the subscription's other consumers, and eventually their RPCs.
+ * - `"sixth-delivery-stops-subscription"`: if the sixth delivery of a message is nacked or times out, neither that
+ *   message nor any other message of the subscription (key-shared: of the key) is delivered.
+ * - `"lag-is-lost"` (0.16 and earlier): a subscription that lags by more than 256 messages receives only the newest
+ *   256. It receives the rest when the topic is moved, as on brokers with shared storage.
+ * - `"lag-stops-subscription"` (0.17): a subscription that lags by more than 256 messages receives the next 256, then
+ *   stalls until the topic is moved.
+ * - `"redelivery-waits-for-publish"`: if the newest message is acknowledged before an older one, deliveries stop and
+ *   acknowledgements have no effect until the next message is published.
+ * - `"resumed-subscription-stops"` (0.17 and earlier): a subscription that resumes after a topic move stalls once
+ *   several messages are published concurrently. The next move restores delivery.
+ * - `"moved-stream-stays-open"`: consumer streams stay open when their topic is moved, but deliver no more messages.
+ * - `"killed-broker-loses-log"` (0.17 and earlier): a killed broker loses the messages of its topics, and offsets
+ *   restart at 0.
+ * - `"standby-never-takes-over"` (0.18 and earlier): when the active consumer of a failover subscription dies, the
+ *   standby consumers receive no messages.
+ * - `"cursor-is-stored-late"` (0.17 and earlier): a cursor is persisted only when it advances, and at most every 10 s.
+ *   After a kill, the subscription resumes at the persisted cursor, or at the next message if there is none. With
+ *   `"killed-broker-loses-log"`, it receives nothing until the new log reaches that cursor. With
+ *   `"unread-stream-blocks-topic"`, it also blocks the topic during that time.
+ * - `"new-subscription-waits-for-publish"` (0.17 and earlier): a subscription that starts at the end of a non-empty
+ *   topic processes no consumer RPCs until the next message is published. A blocked RPC also delays Subscribe.
+ * - `"replay-drops-key-and-schema"` (0.17 or later): replayed dead letters lose their key and schema ID.
  *
- * Brokers of the generations up to 0.15 always have these three; later ones have them if they are named:
+ * These bugs are always enabled for generation 0.15 and earlier. For later generations, list them explicitly:
  *
- * - `"ack-timeout-is-fixed"` (up to 0.16): a consumer cannot ask for more time for a message.
- * - `"replay-goes-to-first-stream"` (up to 0.16): open messages are sent again on the first stream after a Subscribe, and on no other.
- * - `"subscribe-counts-as-connected"` (up to 0.16): a consumer that has subscribed counts as connected, also if it never opens its stream.
+ * - `"ack-timeout-is-fixed"` (0.16 and earlier): a consumer cannot extend the acknowledgement timeout of a message.
+ * - `"replay-goes-to-first-stream"` (0.16 and earlier): unacknowledged messages are redelivered only on the first
+ *   stream opened after a Subscribe.
+ * - `"subscribe-counts-as-connected"` (0.16 and earlier): a subscribed consumer counts as connected even if it never
+ *   opens its stream.
  *
- * These three have to be named:
+ * These bugs are enabled only if listed explicitly:
  *
- * - `"key-shared-name-expires"` (up to 0.17): a key-shared consumer that was away for 3 s gets nothing more under its name.
- * - `"key-shared-loses-messages"` (up to 0.18): the open messages of a key-shared consumer that has gone are given to no other one.
- * - `"cold-reads-give-up"` (from 0.17): the first admin read at an offset finds nothing, except for the newest message, as with slow
- *   object storage. A peek is empty, a time range is incomplete, and a seek by time goes to the end of the topic.
+ * - `"key-shared-name-expires"` (0.17 and earlier): a key-shared consumer that was disconnected for 3 s receives no
+ *   more messages under the same name.
+ * - `"key-shared-loses-messages"` (0.18 and earlier): the unacknowledged messages of a disconnected key-shared consumer
+ *   are not redelivered to other consumers.
+ * - `"cold-reads-give-up"` (0.17 or later): the first admin read at any offset except the newest returns nothing, as
+ *   with slow object storage. A peek is empty, a time range is incomplete, and a seek by time moves to the end of the
+ *   topic.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -161,7 +189,7 @@ export type BrokerFault =
   | "replay-drops-key-and-schema"
   | "cold-reads-give-up";
 
-/** The calls that brokers answer. `"GetSchema"` is the registry's, and before 0.6 the one that tells a topic's schema. */
+/** Name of a broker RPC. `"GetSchema"` refers to the schema registry RPC or, before 0.6, the topic schema RPC. */
 export type Rpc =
   | "TopicLookup"
   | "TopicPartitions"
@@ -189,148 +217,197 @@ export type Rpc =
   | "ListSubjects"
   | AdminRpc;
 
-/** A failure on demand. */
+/** A fault to inject with {@link EmbeddedBroker.fault}. */
 export interface Fault {
-  /** The RPC. */
+  /** The RPC to inject the fault into. */
   rpc: Rpc;
-  /** How many calls it affects. Default 1. */
+  /** Number of calls to affect. Default 1. */
   times?: number | undefined;
-  /** Only on this broker. */
+  /** Index of the broker to affect. Defaults to all brokers. */
   broker?: number | undefined;
-  /** Milliseconds to wait first. */
+  /** Delay in milliseconds before the call is handled. */
   delayMs?: number | undefined;
-  /** Answers with this gRPC status (its number: 14 is UNAVAILABLE) instead of doing what was asked. */
+  /** Fails the call with this numeric gRPC status code (for example, 14 for UNAVAILABLE) instead of executing it. */
   code?: number | undefined;
-  /** The text that goes with `code`. */
+  /** The gRPC status message to send with `code`. */
   message?: string | undefined;
   /**
-   * Cuts the client's connection: `"request"` before the call has an effect, `"response"` after it, instead of the
-   * answer.
+   * Drops the client's connection, either before the call is executed (`"request"`) or after it is executed but before
+   * the response is sent (`"response"`).
    */
   drop?: "request" | "response" | undefined;
 }
 
 /** A message that the broker accepted. */
 export interface AcceptedMessage {
-  /** The topic, or the partition. */
+  /** Name of the topic or partition. */
   topic: string;
-  /** The bytes that were sent. */
+  /** The raw payload bytes. */
   payload: Uint8Array;
-  /** The payload as UTF-8. */
+  /** The payload decoded as UTF-8. */
   text: string;
-  /** The attributes that went with it. */
+  /** The message attributes. */
   attributes: Record<string, string>;
-  /** The routing key. */
+  /** The routing key, if any. */
   key: string | undefined;
-  /** The name of the producer that sent it. */
+  /** Name of the producer that sent the message. */
   producer: string;
-  /** The producer's own counter. */
+  /** Request ID, from a counter maintained by the producer. */
   requestId: bigint;
-  /** When it was sent, by the producer's clock, in milliseconds since 1970. */
+  /** Publish time according to the producer's clock, in milliseconds since the Unix epoch. */
   publishTime: bigint;
-  /** The id of the schema's subject, where the producer has a schema. */
+  /** ID of the schema subject, if the producer has a schema. */
   schemaId: bigint | undefined;
-  /** The version of the schema. */
+  /** Schema version, if the producer has a schema. */
   schemaVersion: number | undefined;
-  /** Which broker accepted it. */
+  /** Index of the broker that accepted the message. */
   broker: number;
 }
 
-/** How long a reliable topic of a 0.4 broker is to keep its messages. The embedded broker keeps them anyway. */
+/** Retention settings of a reliable topic in Danube 0.4. The embedded broker reports them but does not apply them. */
 export interface TopicRetention {
-  /** The size of a piece of the log, in MiB. */
+  /** Size of a log segment, in MiB. */
   segmentSizeMb: number;
-  /** When a piece may go: when all subscriptions have acknowledged it, or when it is old enough. */
+  /** When a segment may be deleted: after all subscriptions have acknowledged it, or after it expires. */
   retention: "until-acknowledged" | "until-expired";
-  /** How old that is. */
+  /** Age in seconds at which a segment expires. */
   retentionSeconds: number;
 }
 
-/** A topic, in `topics()`. */
+/** The state of a topic, as returned by {@link EmbeddedBroker.topics}. */
 export interface TopicState {
-  /** The topic, or the partition. */
+  /** Name of the topic or partition. */
   topic: string;
-  /** Fixed by the producer that created it. */
+  /** Dispatch strategy, fixed when the topic is created. */
   dispatch: "reliable" | "non-reliable";
-  /** The schema that it was created with, at brokers before 0.6, which keep one with each topic. */
+  /** The schema that the topic was created with. Set only for versions before 0.6, which store one per topic. */
   schema?: { name: string; type: "bytes" | "string" | "int64" | "json"; definition: string } | undefined;
-  /** What the producer that created it wanted kept, at brokers of 0.4. */
+  /** Retention settings requested by the producer that created the topic. Set only for Danube 0.4. */
   retention?: TopicRetention | undefined;
-  /** The broker that it is assigned to; `undefined` while no broker serves it. */
+  /** Index of the broker that the topic is assigned to, or `undefined` if it is unassigned. */
   owner: number | undefined;
-  /** The brokers that serve it; more than one when an owner was mistaken for another. */
+  /** Indexes of the brokers that serve the topic. Can include brokers that wrongly assume they own it. */
   servedBy: number[];
-  /** The producers that are known, by broker. */
+  /** The topic's registered producers, each with the index of its broker. */
   producers: { name: string; access: "shared" | "exclusive"; broker: number }[];
 }
 
-/** Options of `createTopic()`. */
+/** Options for {@link EmbeddedBroker.createTopic}. */
 export interface NewTopicOptions {
-  /** Default `"reliable"`: messages are kept until they are acknowledged. */
+  /** Dispatch strategy. Default `"reliable"`, which retains messages until they are acknowledged. */
   dispatch?: "reliable" | "non-reliable" | undefined;
-  /** How many partitions. Default: none, a plain topic. */
+  /** Number of partitions. By default, the topic is not partitioned. */
   partitions?: number | undefined;
   /**
-   * Instead of `dispatch`, from 0.17 on: what the topic is for, which decides about its dispatch and about messages that
-   * fail. With `"event_stream"` and `"task_queue"` these go to the topic `<name>-dlq`.
+   * The topic's purpose, which determines its dispatch strategy and failure policy. With `"event_stream"` and
+   * `"task_queue"`, failed messages are dead-lettered to the topic `<name>-dlq`. Requires Danube 0.17 or later, and
+   * cannot be combined with `dispatch`.
    */
   intent?: "realtime" | "event_stream" | "task_queue" | "audit_log" | undefined;
 }
 
-/** Options of `publish()`. */
+/** Options for {@link EmbeddedBroker.publish}. */
 export interface PublishOptions {
   /** The routing key. */
   key?: string | undefined;
-  /** The attributes. */
+  /** The message attributes. */
   attributes?: Readonly<Record<string, string>> | undefined;
-  /** The name of the producer that it seems to come from. Default `"test"`. */
+  /** Producer name to set on the message. Default `"test"`. */
   producer?: string | undefined;
-  /** The id of the schema's subject. */
+  /** ID of the schema subject to set on the message. */
   schemaId?: bigint | undefined;
-  /** The version of the schema. */
+  /** Schema version to set on the message. */
   schemaVersion?: number | undefined;
 }
 
 /** A running embedded broker or cluster. */
 export interface EmbeddedBroker {
-  /** Where clients connect: the brokers, or the proxy in front of them. */
+  /** URLs for clients to connect to: one per broker, or only the proxy's URL if the `proxy` option is set. */
   readonly urls: string[];
-  /** Where `connectAdmin` connects: the port for administration of the first broker, or from 0.17 on the broker itself. */
+  /** URL of the first broker's admin API, for `connectAdmin`. In 0.17 or later, it defaults to the broker's URL. */
   readonly adminUrl: string;
-  /** The URL for browsers, edge runtimes and `transport: "fetch"`. `undefined` without the `web` option. */
+  /** gRPC-Web URL for browsers, edge runtimes and `transport: "fetch"`. `undefined` without the `web` option. */
   readonly webUrl: string | undefined;
-  /** The messages that were accepted for a topic, oldest first. The newest 100,000 are kept. */
+  /**
+   * Returns the messages accepted for a topic or partition, oldest first. Limited to the newest 100,000.
+   *
+   * @example
+   * ```ts
+   * const texts = broker.messages("/default/orders").map(({ text }) => text);
+   * ```
+   */
   messages(topic: string): AcceptedMessage[];
-  /** Every topic of the cluster. */
+  /** Returns the state of every topic in the cluster. */
   topics(): TopicState[];
-  /** Creates a topic, which consumers cannot do. Resolves when it is served. */
+  /**
+   * Creates a topic and resolves when a broker serves it. Useful for consumer tests, because brokers do not create
+   * topics for consumers. Rejects with a `RangeError` if the topic already exists.
+   *
+   * @example
+   * ```ts
+   * await broker.createTopic("/default/orders", { partitions: 3 });
+   * ```
+   */
   createTopic(topic: string, options?: NewTopicOptions): Promise<void>;
   /**
-   * Publishes a message without a producer. In a partitioned topic it goes where the client's producers send it. Resolves
-   * when the broker has accepted it, as `send` does.
+   * Publishes a message without a producer, and resolves when the broker has accepted it. On a partitioned topic, the
+   * message is routed with the client's default routing. Rejects with a `RangeError` if the topic does not exist.
+   *
+   * @example
+   * ```ts
+   * await broker.publish("/default/orders", "order 1", { key: "user-1" });
+   * ```
    */
   publish(topic: string, payload: string | BinaryData, options?: PublishOptions): Promise<void>;
   /**
-   * Resolves when a subscription has acknowledged everything that was published since it began, in all partitions.
-   * Rejects with `TIMEOUT` after `timeoutMs` (default 10,000), naming the messages that are missing.
+   * Resolves when a subscription has acknowledged every message published since it was created, in all partitions.
+   *
+   * Rejects with `TIMEOUT` after `timeoutMs` (default 10,000), listing the unacknowledged messages. Rejects with a
+   * `RangeError` if the topic does not exist or is non-reliable.
+   *
+   * @example
+   * ```ts
+   * await broker.publish("/default/orders", "order 1");
+   * await broker.acknowledged("/default/orders", "billing");
+   * ```
    */
   acknowledged(topic: string, subscription: string, timeoutMs?: number): Promise<void>;
-  /** How often an RPC was called, at all brokers or at one. */
+  /** Returns the number of calls to an RPC, across all brokers or on the broker with the given index. */
   calls(rpc: Rpc, broker?: number): number;
-  /** Ends broker `i` as `kill -9` does. */
+  /**
+   * Stops the broker with index `i` abruptly, like `kill -9`. Rejects with a `RangeError` if `i` is out of range.
+   *
+   * @example
+   * ```ts
+   * await broker.kill(0);
+   * await broker.restart(0);
+   * ```
+   */
   kill(i: number): Promise<void>;
-  /** Starts broker `i` again, at the same address. */
+  /** Restarts the broker with index `i` on the same address. If the broker is running, it is killed first. */
   restart(i: number): Promise<void>;
-  /** Unloads a topic, reliable or not, and gives it to broker `i`. */
+  /**
+   * Unloads a reliable or non-reliable topic and assigns it to the broker with index `i`. Rejects with a `RangeError`
+   * if the topic or the broker does not exist.
+   */
   moveTopic(topic: string, i: number): Promise<void>;
   /**
-   * What `danube-admin topics unload` does: a reliable topic goes to another broker, a non-reliable one to none.
+   * Unloads a topic, like `danube-admin topics unload`. A reliable topic moves to another broker, and a non-reliable
+   * topic is left without an owner. Rejects with a `RangeError` if the topic does not exist.
    */
   unloadTopic(topic: string): Promise<void>;
-  /** Applies a fault to the next calls of an RPC. Returns a function that ends it. */
+  /**
+   * Injects a fault into the next calls to an RPC. Returns a function that removes the fault.
+   *
+   * @example
+   * ```ts
+   * // Fail the next two sends with UNAVAILABLE.
+   * broker.fault({ rpc: "SendMessage", code: 14, times: 2 });
+   * ```
+   */
   fault(fault: Fault): () => void;
-  /** Stops all brokers. You can call it again. */
+  /** Stops all brokers. Idempotent. */
   close(): Promise<void>;
-  /** `close()`, for `await using`. */
+  /** Calls `close()`, to support `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }

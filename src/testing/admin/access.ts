@@ -6,7 +6,7 @@ import {
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
-/** Roles and bindings. They are kept, and allow or forbid nothing: clients with a token may do everything. */
+/** Roles and bindings. They are stored but not enforced: an authenticated client has every permission. */
 export interface AccessRecords {
   readonly roles: Map<string, RoleDefinition>;
   readonly bindings: Map<string, BindingDefinition>;
@@ -52,7 +52,7 @@ export function registerSecurityAdmin(
     listAllBindings: (_, context) =>
       around("ListAllBindings", context, () => {
         const all = [...bindings.values()];
-        // Brokers give those of the whole cluster twice.
+        // Real brokers list cluster-scoped bindings twice.
         return { bindings: [...all.filter(({ scope }) => scope === "cluster"), ...all] };
       }),
     deleteBinding: ({ scope, resourceName, bindingId }, context) =>

@@ -27,7 +27,7 @@ export function registerBrokerAdmin(router: ConnectRouter, { shared, cluster, ar
       }),
     listNamespaces: (_, context) =>
       around("ListNamespaces", context, () => {
-        // Brokers name one again for each of its topics.
+        // Real brokers repeat a namespace for each of its topics.
         const ofTopics = [...metadata.topics.keys()].map(namespaceOf);
         return { namespaces: [...metadata.namespaces, ...ofTopics].sort() };
       }),
@@ -96,7 +96,7 @@ export function registerNamespaceAdmin(router: ConnectRouter, { shared, around }
       }),
     deleteNamespace: ({ name }, context) =>
       around("DeleteNamespace", context, () => {
-        // Topics of namespaces whose names begin so count, too.
+        // Topics in other namespaces with this name as a prefix also count.
         const isUsed = metadata.namesFrom(`/${name}`).length > 0;
         if (isUsed || !namespaces.delete(name)) {
           const why = isUsed ? `Can't delete and non empty namespace: ${name}` : `Namespace ${name} does not exists.`;

@@ -3,20 +3,20 @@ import type { Broker } from "../broker.ts";
 import type { TopicRecord } from "../metadata.ts";
 import type { Shared } from "../shared.ts";
 
-/** What administration sees of the cluster, and does to it. */
+/** The cluster operations that the admin API needs. */
 export interface AdminCluster {
-  /** The brokers that run. */
+  /** Lists the running brokers. */
   brokers(): { index: number; url: string; adminUrl: string }[];
-  /** The brokers that were unloaded, which get no topics. */
+  /** Indexes of the unloaded brokers, which are not assigned topics. */
   readonly drained: Set<number>;
-  /** Gives a topic to another broker. */
+  /** Moves a topic to another broker. */
   unload(record: TopicRecord): Promise<void>;
-  /** Ends a topic, wherever it is served. */
+  /** Unloads a topic from every broker that serves it. */
   remove(record: TopicRecord): void;
 }
 
 export interface AdminServiceOptions {
-  /** The one that is asked. */
+  /** The broker that receives the requests. */
   broker: Broker;
   shared: Shared;
   cluster: AdminCluster;

@@ -8,13 +8,13 @@ import {
 import type { Redelivery } from "../consumers/redelivery.ts";
 import type { Stored } from "../consumers/stored.ts";
 
-/** The failure policy of a subscription, and what comes of it. */
+/** A subscription's failure policy and the redelivery behavior derived from it. */
 export interface KnownPolicy {
   readonly policy: SubscriptionFailurePolicy;
   readonly redelivery: Redelivery;
 }
 
-/** What a subscription gets with its first consumer, unless it has a policy. */
+/** The policy assigned when a subscription without one gets its first consumer. */
 export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
   const { ackTimeoutMs, maxDeliveries, delayMs } = redelivery;
   const policy = create(SubscriptionFailurePolicySchema, {
@@ -28,7 +28,7 @@ export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
   return { policy, redelivery };
 }
 
-/** A policy that was set. `usual`: how the broker delivers again without one. */
+/** Applies an explicit policy on top of `usual`, the default redelivery behavior. */
 export function knownPolicy(
   policy: SubscriptionFailurePolicy,
   usual: Redelivery,

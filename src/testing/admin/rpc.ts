@@ -1,4 +1,4 @@
-/** The calls of the administration port. */
+/** Name of an admin API RPC. */
 export type AdminRpc =
   | "ListBrokers"
   | "ListNamespaces"

@@ -4,7 +4,7 @@ import { registerBrokerAdmin, registerNamespaceAdmin } from "./brokers.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { registerTopicAdmin } from "./topics.ts";
 
-/** What the administration port of one broker answers, in the words of 0.15.1. `access`: the same at all brokers. */
+/** Registers a broker's admin API, with the error messages of 0.15.1. `access` is shared by all brokers. */
 export function registerAdminServices(
   router: ConnectRouter,
   options: AdminServiceOptions,

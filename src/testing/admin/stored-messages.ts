@@ -8,12 +8,12 @@ const ofDeadLetter =
 
 const seekPageSize = 1_000;
 
-/** The calls of 0.17 that read a topic's log. A broker that does not serve the topic finds an empty one. */
+/** Registers the 0.17 RPCs that read a topic's log. A broker that does not serve the topic sees an empty log. */
 export function registerStoredMessages(router: ConnectRouter, { broker, shared, around }: AdminServiceOptions): void {
   const { method } = TopicAdmin;
   const logOf = (topic: string) => broker.loaded.get(topic)?.log ?? [];
   const { faults } = shared.dispatch;
-  /** The messages at which a read has begun before. */
+  /** The messages at which an earlier read started. */
   const cached = new WeakSet<Stored>();
 
   function read(topic: string, from: bigint | number, count: number): Stored[] {
@@ -26,7 +26,7 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
     return log.slice(Number(from), Number(from) + count);
   }
 
-  /** As 0.17 does: in pages, with no regard to the units, and to the end of the log if a page is empty. */
+  /** Searches as 0.17 does: page by page, ignoring time units, and returning the end of the log on an empty page. */
   function offsetAt(topic: string, time: bigint): bigint {
     for (let from = 0; ; from += seekPageSize) {
       const page = read(topic, from, seekPageSize);
@@ -65,7 +65,7 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
         throw new ConnectError("must specify either to_offset or to_timestamp_ns", Code.InvalidArgument);
       }
       if (!served) {
-        // Real brokers may store a position all the same, which the owner overwrites.
+        // Real brokers may still store a cursor, which the owner then overwrites.
         throw new ConnectError("topic storage unavailable", Code.NotFound);
       }
       const resolvedOffset = toOffset ?? offsetAt(topic, time as bigint);

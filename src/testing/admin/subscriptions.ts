@@ -11,7 +11,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
 
   const listsOnce = has(shared.version, "adminWithClients");
 
-  /** Brokers cut names off at a slash. Before 0.17 they repeat a name for each record that they keep of it. */
+  /** Real brokers truncate names at a slash. Before 0.17, they repeat a name for each of its metadata records. */
   function listed(name: string): string[] {
     const record = metadata.topics.get(name);
     const all = record ? [...record.policies.keys(), ...record.consumed, ...record.storedCheckpoints] : [];
@@ -28,7 +28,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
     return Math.max(0, topic.log.length - (stored === undefined ? 0 : Math.max(1, Number(stored))));
   }
 
-  /** Without the broker's suggestions, which are for people. */
+  /** Omits the real broker's human-readable suggestions. */
   function explained(name: string, subscription: string) {
     if (!listed(name).includes(subscription)) {
       return { status: "subscription_not_found", diagnosis: "The topic has no subscription of this name." };
@@ -60,7 +60,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
       const topic = broker.loaded.get(name);
       const known = topic?.subscriptions.get(subscription);
       if (!topic || !known || known.consumers.some((consumer) => consumer.isActive())) {
-        // The same, whatever is the reason.
+        // Real brokers return this error regardless of the cause.
         const why = `Unable to unsubscribe as the subscription ${subscription} has active consumers`;
         const message = `Unable to unsubscribe the subscription ${subscription} due to error: ${why}`;
         throw new ConnectError(message, Code.NotFound);

@@ -9,7 +9,7 @@ import type { AdminServiceOptions } from "./cluster.ts";
 import { registerStoredMessages } from "./stored-messages.ts";
 import { registerSubscriptions } from "./subscriptions.ts";
 
-/** tonic's words for its codes. */
+/** tonic's descriptions of status codes. */
 const codeWords: { readonly [code in Code]?: string } = {
   [Code.InvalidArgument]: "Client specified an invalid argument",
   [Code.AlreadyExists]: "Some entity that we attempted to create already exists",
@@ -46,7 +46,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     return { success: true };
   }
 
-  /** Deletes what is known of a topic, and has the broker `found` end it, which may be another one than that which serves it. */
+  /** Deletes a topic's metadata. The topic is unloaded only if broker `found` is its actual owner. */
   function remove(name: string, found = metadata.topics.get(name)?.owner): void {
     const record = metadata.topics.get(name);
     metadata.topics.delete(name);
@@ -63,14 +63,14 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         `Cannot delete individual partition '${name}'. Delete the base topic instead (e.g., if partition is '/default/mytopic-part-0', delete '/default/mytopic').`,
       );
     }
-    // Also those of another topic whose name begins so.
+    // Also matches the partitions of other topics with this name as a prefix.
     const partitions = metadata.namesFrom(name).filter((one) => one !== name && one.includes("-part-"));
     if (partitions.length === 0 && metadata.findBroker(name) === undefined) {
       throw new Error(`Unable to find topic: ${name}`);
     }
     for (const one of partitions.length > 0 ? partitions : [name]) {
       const found = metadata.findBroker(one);
-      // Partitions without a broker are passed over without a word.
+      // Partitions without a broker are silently skipped.
       if (found !== undefined) {
         remove(one, found);
       }
@@ -80,7 +80,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   const { method } = TopicAdmin;
   router.rpc(method.listNamespaceTopics, ({ name }, context) =>
     around("ListNamespaceTopics", context, () => {
-      // Also those of namespaces whose names begin so.
+      // Also matches other namespaces with this name as a prefix.
       const records = metadata.namesFrom(`/${name}`).map((topic) => metadata.topics.get(topic) as TopicRecord);
       return { topics: records.map((record) => infoOf(record)) };
     }),
@@ -126,7 +126,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
       if (found === undefined) {
         throw new ConnectError(`Unable to unload the topic ${name} due to Unable to find topic`, Code.NotFound);
       }
-      // The broker that was found may be that of another topic: then nothing happens.
+      // The lookup may have found another topic's broker, in which case nothing happens.
       const isMeant = (record: TopicRecord) => record.name === name && record.owner === found;
       const forgotten = [...metadata.forgotten].find(isMeant);
       const record = metadata.topics.get(name);
@@ -134,7 +134,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         metadata.forgotten.delete(forgotten);
         cluster.remove(forgotten);
       } else if (record && isMeant(record)) {
-        // Brokers answer before it is done.
+        // Real brokers respond before the unload completes.
         void cluster.unload(record);
       }
       return { success: true };

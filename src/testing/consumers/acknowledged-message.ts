@@ -6,13 +6,13 @@ import type { Shared } from "../shared.ts";
 import type { Topic } from "../topic.ts";
 import type { Subscription } from "./subscription.ts";
 
-/** What Ack, Nack and ExtendVisibility say of a message. */
+/** The fields that identify a message in Ack, Nack and ExtendVisibility requests. */
 interface MessageReference {
   readonly msgId?: { readonly topicName: string; readonly topicOffset: bigint } | undefined;
   readonly subscriptionName: string;
 }
 
-/** The subscription and the offset of a message that a consumer has. `doing`: for the broker's words when there is none. */
+/** Finds the subscription and offset of a delivered message. `doing` describes the operation in error messages. */
 export type FindMessage = (
   message: MessageReference,
   doing: string,

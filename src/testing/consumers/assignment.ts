@@ -5,8 +5,8 @@ import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 
 /**
- * Chooses who gets a message with that key: `undefined` when it has to wait for a consumer, `"nobody"` when no consumer
- * wants the key.
+ * Selects the consumer for a message key. Returns `undefined` if the message must wait for a consumer, or `"nobody"` if
+ * no consumer's filters match the key.
  */
 export type Assign = (key: string, consumers: readonly Consumer[]) => Consumer | undefined | "nobody";
 
@@ -35,7 +35,7 @@ function oneAtATime(): Assign {
   };
 }
 
-/** `attachedFirst`: those without a stream get messages only if none has one. */
+/** Round-robin. With `attachedFirst`, consumers without a stream receive messages only if no consumer has one. */
 function inTurn(attachedFirst: boolean): Assign {
   let turn = 0;
   return (_key, consumers) => {
@@ -55,14 +55,14 @@ function byKey(keepKeysMs: number, namesExpire: boolean): Assign {
     if (willing.length === 0) {
       return present.length > 0 ? "nobody" : undefined;
     }
-    // The highest hash wins: when a consumer comes or goes, only its own keys change hands.
+    // Rendezvous hashing: when a consumer joins or leaves, only its keys are reassigned.
     const weight = ({ id }: Consumer) => hashModulo(`${key} ${id}`, 2 ** 32);
     const owner = willing.reduce((best, consumer) => (weight(consumer) > weight(best) ? consumer : best));
     return owner.isActive() ? owner : undefined;
   };
 }
 
-/** Whether a pattern is of this key: `*` stands for any text, `?` for one byte. */
+/** Tests whether a pattern matches the key. `*` matches any string, and `?` matches one byte. */
 function matches(key: string): (pattern: string) => boolean {
   const bytes = (text: string) => String.fromCharCode(...utf8.encode(text));
   return (pattern) => {

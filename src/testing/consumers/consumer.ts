@@ -1,49 +1,49 @@
 import { now } from "../../lib/time.ts";
 import type { Stored } from "./stored.ts";
 
-/** A consumer, which its subscription knows by name until the topic is unloaded, and the messages on their way to it. */
+/** A consumer and its delivery queue. The subscription remembers it by name until the topic is unloaded. */
 export interface Consumer {
   readonly id: bigint;
   readonly name: string;
-  /** KeyShared only: patterns of the keys that it wants; none for all. */
+  /** Key patterns of a KeyShared consumer. An empty list matches all keys. */
   readonly keyFilters: readonly string[];
-  /** From Subscribe on, or from 0.17 on while it has a stream, until the client ends that. */
+  /** True from Subscribe (0.17 or later: from opening a stream) until the client closes the stream. */
   isActive(): boolean;
   /** Whether a stream is open. */
   isAttached(): boolean;
-  /** Milliseconds since its client has gone; 0 while it is active. */
+  /** Milliseconds since the client disconnected, or 0 while the consumer is active. */
   awayMs(): number;
-  /** The longest time that it was away, before it subscribed again or until now. */
+  /** Duration of the longest disconnection, including the current one. */
   longestAwayMs(): number;
-  /** Gives it a message, unless `capacity` of them are waiting to be read. */
+  /** Queues a message. Returns `false` if `capacity` messages are already unread. */
   offer(stored: Stored, capacity: number): boolean;
-  /** Resolves when a message is read, or the client goes. */
+  /** Resolves when a message is read or the client disconnects. */
   changed(): Promise<void>;
-  /** How many messages wait to be read. */
+  /** Number of unread messages. */
   unread(): number;
-  /** Whether that of a reliable topic does. */
+  /** Whether the message at `offset` of a reliable topic is queued and unread. */
   hasUnread(offset: bigint): boolean;
-  /** How many were read. */
+  /** Number of messages read. */
   readCount(): number;
-  /** Forgets what was not read, but for the oldest. */
+  /** Discards all but the `oldest` unread messages. */
   keep(oldest: number): void;
-  /** Its client has subscribed, perhaps again: a stream that is open ends. */
+  /** Handles a repeated Subscribe, which ends any open stream. */
   resume(): void;
-  /** Opens a stream; the one before ends. */
+  /** Opens a stream and ends the previous one. */
   attach(): Attachment;
-  /** The topic is unloaded. Its stream ends, or stays open for nothing. */
+  /** Handles a topic unload. Unless `endsStream` is set, the stream stays open but delivers nothing. */
   remove(endsStream: boolean): void;
 }
 
-/** A ReceiveMessages call, as its consumer sees it. */
+/** The consumer's side of a ReceiveMessages call. */
 export interface Attachment {
   /** The next message, or `undefined` at the end. */
   next(): Promise<Stored | undefined>;
-  /** The client has gone. Returns whether this was the consumer's stream until then. */
+  /** Handles a client disconnect. Returns whether this was still the consumer's current stream. */
   detach(): boolean;
 }
 
-/** `presentByStream`: it is not there before its stream is open. */
+/** With `presentByStream`, the consumer is inactive until its stream is open. */
 export function createConsumer(
   id: bigint,
   name: string,
@@ -57,7 +57,7 @@ export function createConsumer(
   let leftAt: number | undefined = withoutStream();
   const awayMs = () => (leftAt === undefined ? 0 : now() - leftAt);
   let longestAwayMs = 0;
-  // Called when there is something to read, and when something was read.
+  // `onUnread` is called when a message is queued, and `onChange` when one is read.
   let onUnread = () => {};
   let onChange: (() => void)[] = [];
 

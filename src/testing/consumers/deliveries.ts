@@ -11,11 +11,11 @@ import type { Attachment } from "./consumer.ts";
 import { delivered } from "./stored.ts";
 import type { KnownConsumer } from "./subscription.ts";
 
-/** ReceiveMessages: the stream on which a consumer gets its messages. */
+/** Handles ReceiveMessages, the stream that delivers a consumer's messages. */
 export function deliveries(broker: Broker, version: Version, around: Around): RequestHandler {
   const rightsOfKnown = has(version, "rightsOfKnown");
 
-  /** A right that is missing, on demand, tells nothing of a consumer that is not known. */
+  /** These versions look up the consumer first, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED. */
   function failureOf(exchange: Exchange, reason: unknown): unknown {
     if (rightsOfKnown && ConnectError.from(reason).code === Code.PermissionDenied) {
       try {
@@ -30,7 +30,7 @@ export function deliveries(broker: Broker, version: Version, around: Around): Re
   return (exchange) => {
     around("ReceiveMessages", exchange, () => openStream(broker, exchange)).then(
       (stream) => deliver(exchange, stream),
-      // In the headers: by headers without a status clients take the stream for open.
+      // The status goes in the headers, because clients treat headers without a status as an open stream.
       (reason) => refuse(exchange, failureOf(exchange, reason)),
     );
   };
@@ -47,7 +47,7 @@ function findConsumer(broker: Broker, exchange: Exchange): KnownConsumer {
 
 function openStream(broker: Broker, exchange: Exchange): Attachment {
   if (exchange.isOver()) {
-    // As with Subscribe: its client would not read it, and the stream that the client has opened since would end.
+    // As with Subscribe: the client would not read this stream, and attaching it would end any newer one.
     throw new ConnectError("the client has gone", Code.Aborted);
   }
   const { consumer, subscription } = findConsumer(broker, exchange);
@@ -63,7 +63,7 @@ function openStream(broker: Broker, exchange: Exchange): Attachment {
 }
 
 async function deliver(exchange: Exchange, stream: Attachment): Promise<void> {
-  // At once, whenever a message comes: clients know by it that the stream is open.
+  // Send the headers before the first message, so that clients know that the stream is open.
   exchange.respond(grpcHead);
   for (let stored = await stream.next(); stored; stored = await stream.next()) {
     if (!exchange.write(prefixed(delivered(stored))) && !exchange.isOver()) {

@@ -9,7 +9,7 @@ import type { Topic } from "../topic.ts";
 import type { BrokerFault, BrokerOptions } from "../types.ts";
 import { createConsumer } from "./consumer.ts";
 
-/** What Subscribe does: gives the id of the consumer with that name, which may be new. */
+/** Implements Subscribe. Returns the ID of the named consumer, creating it if necessary. */
 export async function joinTopic(
   topic: Topic,
   request: ConsumerRequest,
@@ -33,7 +33,7 @@ export async function joinTopic(
     return same.id;
   }
   checkTopicLimits(topic, options);
-  // The first consumer decides: what others ask for means nothing.
+  // The first consumer determines the subscription type. The type requested by later consumers is ignored.
   if (!known && !isType(type, version)) {
     throw refusal(topic, "Should not get here");
   }
@@ -61,7 +61,7 @@ function isType(type: SubscriptionType, version: Version): boolean {
 
 function checkTopicLimits({ record, subscriptions }: Topic, options: BrokerOptions): void {
   const { maxSubscriptionsPerTopic = 0, maxConsumersPerTopic = 0 } = options;
-  // Also for a consumer of a subscription that is there.
+  // The limit applies even to a new consumer of an existing subscription.
   if (maxSubscriptionsPerTopic > 0 && subscriptions.size >= maxSubscriptionsPerTopic) {
     throw new ConnectError(
       `Not allowed to create the subscription for the topic: ${record.name}`,

@@ -1,20 +1,19 @@
 import type { Stored } from "./stored.ts";
 
-/** Where a subscription is in its topic's log. */
+/** A subscription's read position in its topic's log. */
 export interface LogReader {
-  /** The next message, and goes on behind it. */
+  /** Returns the next message and advances the position. */
   next(): Stored | undefined;
-  /** Whether there is none. */
   isAtEnd(): boolean;
 }
 
-/** Real brokers keep so many messages for a subscription that is behind. */
+/** Number of messages that real brokers buffer for a lagging subscription. */
 const realBacklog = 256;
 
 export interface LogReaderOptions {
-  /** What becomes of a subscription that is further behind. */
+  /** The behavior when a subscription lags by more than `realBacklog` messages. */
   lag: "kept" | "lost" | "stops";
-  /** The topic was moved, and what it had is read from the storage that brokers share. */
+  /** Whether the topic was moved, so that its earlier messages are read from shared storage. */
   isResumed: boolean;
 }
 

@@ -4,7 +4,7 @@ import type { Consumer } from "./consumer.ts";
 import { watchReading } from "./read-watch.ts";
 import type { Dispatch, Subscription } from "./subscription.ts";
 
-/** Gives each message to the consumers that are there at that moment. What is not read is lost. */
+/** Dispatches each message to one of the currently connected consumers. Unread messages are lost. */
 export function nonReliableSubscription(
   name: string,
   type: SubscriptionType,

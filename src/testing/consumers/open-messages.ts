@@ -8,36 +8,36 @@ export interface OpenMessage {
   readonly stored: Stored;
   readonly key: string;
   deliveries: number;
-  /** `"dead"`: delivered too often, and never again. */
+  /** `"dead"` if the message has exhausted its deliveries. */
   state: "unsent" | "sent" | "dead";
-  /** When it may be sent, or its acknowledgement must have come. */
+  /** The earliest time to send an unsent message, or the ack deadline of a sent one. */
   dueAt: number;
   consumer: Consumer | undefined;
-  /** Why it failed last. */
+  /** The reason for the last failure. */
   reason: string | undefined;
 }
 
-/** The open messages of a reliable subscription, the oldest first. */
+/** The unacknowledged messages of a reliable subscription, oldest first. */
 export interface OpenMessages {
   count(): number;
   add(stored: Stored): OpenMessage;
   remove(offset: bigint): void;
   get(offset: bigint): OpenMessage | undefined;
   all(): Iterable<OpenMessage>;
-  /** Those that may be sent now. */
+  /** Returns the messages that may be sent now. */
   due(): OpenMessage[];
   hasDead(): boolean;
-  /** A message was given to a consumer. */
+  /** Records a delivery to a consumer. */
   sent(message: OpenMessage, consumer: Consumer): void;
-  /** A message was refused, or not acknowledged in time. */
+  /** Records a nack or an ack timeout. */
   failed(message: OpenMessage, wantedDelayMs: number, reason: string | undefined): void;
-  /** Gives a message more time for its acknowledgement. Returns whether it is open. */
+  /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */
   extend(offset: bigint, extensionMs: number): boolean;
-  /** What a consumer has, or all of it, may be sent again at once. */
+  /** Requeues a consumer's messages, or all messages, for immediate redelivery. */
   release(consumer: Consumer | undefined): void;
 }
 
-/** `maxDeliveries`: a message that fails after so many is dead. */
+/** A message is dead if it fails after `maxDeliveries` deliveries. */
 export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number): OpenMessages {
   const messages = new Map<bigint, OpenMessage>();
   const counts = { unsent: 0, sent: 0, dead: 0 };
@@ -74,7 +74,7 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
     get: (offset) => messages.get(offset),
     all: () => messages.values(),
     due() {
-      // Mostly there are none, and many messages.
+      // Avoid scanning many messages in the common case that none is unsent.
       if (counts.unsent === 0) {
         return [];
       }
@@ -103,7 +103,7 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
     },
     extend(offset, extensionMs) {
       const message = messages.get(offset);
-      // One that waits to be sent again gets new time then.
+      // A message that awaits redelivery gets a new deadline when it is sent.
       if (message?.state === "sent") {
         message.dueAt = Math.max(message.dueAt, now()) + extensionMs;
       }

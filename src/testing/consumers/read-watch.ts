@@ -2,17 +2,16 @@ import type { Timers } from "../timers.ts";
 import type { Consumer } from "./consumer.ts";
 
 /**
- * How many non-reliable messages may wait for a consumer. Real brokers keep 4 for a stream to come, and 8 behind the
- * connection of one that is open, so that clients lose messages which are a little slow. Here only those do which have
- * stopped reading.
+ * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 4 before the stream opens and
+ * 8 while it is open, so even slightly slow clients lose messages. Here, only clients that have stopped reading do.
  */
 const capacity = { detached: 4, stopped: 8, reading: 1_000 };
 
-/** Nothing was read at so many checks in a row. One alone may come from a busy process. */
+/** Consecutive checks without a read before a consumer counts as stopped. A single one may be due to a busy process. */
 const checks = 5;
 const checkMs = 20;
 
-/** Watches whether a consumer reads. Gives how many messages may wait for it. */
+/** Watches whether a consumer is reading. Returns a function that returns its current queue capacity. */
 export function watchReading(consumer: Consumer, timers: Timers): () => number {
   let stoppedAt: number | undefined;
   let checking = false;

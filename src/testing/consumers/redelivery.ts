@@ -1,26 +1,25 @@
 import type { Stored } from "./stored.ts";
 
-/** When brokers deliver a message again. */
+/** The redelivery settings of a subscription. */
 export interface Redelivery {
-  /** How long they wait for an acknowledgement. */
   readonly ackTimeoutMs: number;
-  /** How often they look. */
+  /** Interval between checks for ack timeouts. */
   readonly checkMs: number;
-  /** How long a KeyShared consumer keeps its keys after its client has gone. */
+  /** How long a KeyShared consumer keeps its keys after its client disconnects. */
   readonly keepKeysMs: number;
-  /** How long they wait before the next delivery after so many, where the consumer asked for `wantedMs`. */
+  /** Backoff before the next delivery. `wantedMs` is the delay that the consumer requested. */
   delayMs(deliveries: number, wantedMs: number): number;
-  /** After so many deliveries without an acknowledgement, a message is settled, or holds up the others. */
+  /** After this many failed deliveries, a message is either settled or blocks the subscription. */
   readonly maxDeliveries: number;
-  /** A message that is not settled holds up the others; else it does so only with the fault that real brokers have. */
+  /** Whether an unsettled message blocks the subscription even without `sixth-delivery-stops-subscription`. */
   readonly stops?: boolean;
-  /** Settles a message. `reason`: why it failed last. Returns whether the others go on without it. Left out: none is settled. */
+  /** Drops or dead-letters a message, and returns whether that succeeded. If omitted, no message is settled. */
   isSettled?(stored: Stored, deliveries: number, reason: string | undefined): boolean;
 }
 
 const longestDelayMs = 60_000;
 
-/** The times of a real broker, shortened or lengthened as its 30 s for an acknowledgement are. */
+/** Returns a real broker's timings, scaled by the ratio of `ackTimeoutMs` to its default of 30 s. */
 export function createRedelivery(ackTimeoutMs: number): Redelivery {
   const firstDelayMs = ackTimeoutMs / 30;
   return {

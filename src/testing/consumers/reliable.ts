@@ -12,19 +12,19 @@ import { type Stored, withCheckpoint } from "./stored.ts";
 import type { Dispatch, Subscription } from "./subscription.ts";
 import { createWorkQueue } from "./work-queue.ts";
 
-// What the faults come to: see their names in ../types.ts.
+// The emulated bugs are described at BrokerFault in ../types.ts.
 
-/** Brokers have so many messages wait for a consumer's stream. */
+/** Number of messages that real brokers buffer for a consumer's stream. */
 const maxUnread = 4;
 
 /**
- * Brokers do a subscription's work in turn, also that which a SendMessage or an Ack brings. When a consumer does not read
- * and so much waits, those calls wait, too.
+ * Real brokers process a subscription's work sequentially, including the work caused by SendMessage and Ack. If a
+ * consumer stops reading and this many items are queued, those RPCs block too.
  */
 const maxWaiting = 32;
 const maxWaitingKeyShared = 128;
 
-/** Brokers store a cursor when it advances this long after the last time. */
+/** Minimum interval at which real brokers persist an advancing cursor. */
 const storeEveryMs = 10_000;
 
 export interface ReliableOptions extends Dispatch {
@@ -34,11 +34,11 @@ export interface ReliableOptions extends Dispatch {
   readonly log: readonly Stored[];
   /** The offset to begin with. */
   readonly start: bigint;
-  /** Whether it was there before the topic was loaded. */
+  /** Whether the subscription existed before the topic was loaded. */
   readonly isResumed: boolean;
-  /** What consumers have reported of open messages, in base64, by offset. */
+  /** Base64 checkpoints of unacknowledged messages, by offset. */
   readonly checkpoints: Map<bigint, string>;
-  /** What no consumer gets. */
+  /** The messages to skip instead of delivering. */
   readonly skipped: Skipped | undefined;
   storeCursor(cursor: bigint): void;
 }
@@ -48,7 +48,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
   const { checkpoints, skipped, timers, storeCursor } = options;
   const keyShared = type === SubscriptionType.KeyShared;
-  // Consumers that come or go: only what they have themselves is delivered again.
+  // With several consumers, a connect or disconnect redelivers only that consumer's messages.
   const several =
     keyShared ||
     type === SubscriptionType.Shared ||
@@ -123,11 +123,11 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   async function sendDue(): Promise<void> {
     for (const message of open.due()) {
       if (!(await send(message)) && !several) {
-        // A consumer that comes now must not get those behind it first.
+        // A consumer that connects now must not receive later messages first.
         return;
       }
     }
-    // A message that is dead stops the subscription; a KeyShared one only for its key.
+    // A dead message stalls the subscription, or only its key if the subscription is KeyShared.
     while (open.count() < maxUnacked && (keyShared || !open.hasDead())) {
       const stored = consumers.some((consumer) => consumer.isActive()) ? reader.next() : undefined;
       hasRead ||= stored !== undefined;
@@ -137,7 +137,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     }
   }
 
-  /** Goes on without messages that were delivered too often. */
+  /** Drops or dead-letters the messages that have exhausted their deliveries. */
   function settle(isSettled: NonNullable<Redelivery["isSettled"]>): void {
     for (const message of open.all()) {
       if (message.state === "dead" && isSettled(reported(message.stored), message.deliveries, message.reason)) {
@@ -151,13 +151,13 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     return checkpoint === undefined ? stored : withCheckpoint(stored, checkpoint);
   }
 
-  /** Real brokers go by the newest open message, and then wait for one that is not there. */
+  /** Real brokers measure lag from the newest unacknowledged message, then wait for a message that does not exist. */
   function isTakenForBehind(): boolean {
     const hasCapacity = open.count() > 0 && open.count() < maxUnacked && !open.hasDead();
     return hasCapacity && reader.isAtEnd() && !open.get(BigInt(log.length - 1));
   }
 
-  /** Gives whether it is done with: sent, skipped, or wanted by no consumer. */
+  /** Returns whether the message was handled: sent, skipped, or filtered out by every consumer. */
   async function send(message: OpenMessage): Promise<boolean> {
     const isLost = losesOpen && (message.consumer?.awayMs() ?? 0) >= redelivery.keepKeysMs;
     if (isLost || (message.deliveries === 0 && skipped?.includes(message.stored))) {
@@ -183,7 +183,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     return false;
   }
 
-  /** Of each key one message is open at a time. */
+  /** Only one message per key is in flight at a time. */
   function isBehindItsKey({ stored, key }: OpenMessage): boolean {
     for (const other of open.all()) {
       if (other.key === key) {
@@ -215,7 +215,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     return dispatch();
   }
 
-  /** Has the work go on without waiting for it: however often that is asked for, it is one thing to do. */
+  /** Schedules a dispatch without waiting for it. Repeated calls are coalesced. */
   function wake(): void {
     if (!isWoken) {
       isWoken = true;
@@ -243,7 +243,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       publishing++;
       await (unreadBlocksTopic ? work.add(dispatch) : wake());
       if (mayStop) {
-        // Messages that a program sends at the same time arrive one right after the other.
+        // Messages that an application sends concurrently arrive in quick succession.
         await sleep(1);
       }
       publishing--;
@@ -258,8 +258,8 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     },
     ack: (offset) =>
       work.add(() => {
-        // After a time-out or a refusal it is too late, until the message is delivered again. The end of the stream means nothing to a KeyShared
-        // subscription, until another consumer gets the message.
+        // After a timeout or a nack, acks are ignored until the message is redelivered. A KeyShared subscription still
+        // accepts an ack after the stream has ended, until another consumer receives the message.
         const message = open.get(offset);
         if (message?.state === "sent" || (keyShared && message?.state === "unsent" && message.consumer)) {
           done(offset);

@@ -18,7 +18,7 @@ export interface ConsumerServiceOptions {
   around: Around;
 }
 
-/** What consumers ask of one broker, but for what they ask for each message. */
+/** Registers a broker's consumer RPCs, except Ack and ReceiveMessages (see message-calls.ts). */
 export function registerConsumerService(
   router: ConnectRouter,
   { broker, shared, around }: ConsumerServiceOptions,
@@ -30,7 +30,7 @@ export function registerConsumerService(
   router.rpc({ ...subscribe, input: EmptySchema }, (bytes, context) =>
     around("Subscribe", context, async () => {
       const request = readSubscribe(bytes);
-      // Brokers drop the work for a client that has gone.
+      // Real brokers discard the request if the client has disconnected.
       context.signal.throwIfAborted();
       return {
         requestId: request.requestId,
@@ -54,7 +54,7 @@ export function registerConsumerService(
       const { topic, subscription, offset } = findMessage(request, "extending visibility");
       const extending = subscription.extend(offset, Number(extensionMs));
       const success = await topic.holdSubscriptions(extending).catch(failed("extending visibility"));
-      // Not the deadline that the message has, which may be later.
+      // The message's actual deadline may be later than the reported one.
       return { requestId, success, newDeadlineMs: success ? BigInt(Date.now()) + extensionMs : 0n };
     }),
   );
@@ -86,7 +86,7 @@ export function registerConsumerService(
   );
 }
 
-/** What a broker says when it was asked for something and unloads the topic before it comes to that. */
+/** Produces the broker's error for a request that is still queued when the topic is unloaded. */
 function failed(doing: string): (reason: Error) => never {
   return ({ message }) => {
     throw new ConnectError(`Error ${doing}: ${message}`, Code.Internal);
@@ -96,8 +96,8 @@ function failed(doing: string): (reason: Error) => never {
 const keyFilters = ConsumerRequestSchema.field.keyFilters.number;
 
 /**
- * How brokers of a version read a Subscribe, which comes as a message without fields that keeps the bytes as they are. Throws, in their words, for what
- * they cannot decode. Older ones do not know the patterns of keys, and pass over whatever stands there.
+ * Decodes Subscribe requests as brokers of `version` do, including their decoding errors. The request arrives as an
+ * empty message that preserves the raw bytes. Older brokers do not know the key filters field and skip it.
  */
 function subscribeReader(version: Version): (request: Empty) => ConsumerRequest {
   if (has(version, "keyShared")) {

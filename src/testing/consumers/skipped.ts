@@ -1,15 +1,15 @@
 import { now } from "../../lib/time.ts";
 import type { Stored } from "./stored.ts";
 
-/** Brokers remember so many cancelled tasks, and each for an hour. */
+/** Real brokers remember this many cancelled tasks, each for an hour. */
 const maxTasks = 10_000;
 const taskMs = 3_600_000;
 
-/** The messages of a topic that no consumer gets, as long as a broker has it loaded. */
+/** Tracks which messages are withheld from consumers. The state lasts until the topic is unloaded. */
 export interface Skipped {
-  /** Cancels a task, by the id that its messages name, or by the offset of its first one. */
+  /** Cancels a task, identified by the ID in its messages' attributes or by the offset of its first message. */
   cancel(id: string): void;
-  /** Whether the message belongs to a cancelled task, or its deadline is over. */
+  /** Whether the message belongs to a cancelled task or its deadline has passed. */
   includes(stored: Stored): boolean;
 }
 

@@ -1,25 +1,25 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { type StreamMessage, StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
 
-/** A message with its place in the topic. */
+/** A message and its offset in the topic. */
 export interface Stored {
   readonly offset: bigint;
   readonly message: StreamMessage;
 }
 
-/** What a consumer gets: the message as published, with its offset. */
+/** Encodes a message for delivery, adding its offset. */
 export function delivered({ offset, message }: Stored): Uint8Array {
   const msgId = { ...(message.msgId as NonNullable<StreamMessage["msgId"]>), topicOffset: offset };
   return toBinary(StreamMessageSchema, { ...message, msgId });
 }
 
-/** The same message with what a consumer has reported of it. */
+/** Returns a copy of the message with the checkpoint as an attribute. */
 export function withCheckpoint({ offset, message }: Stored, checkpoint: string): Stored {
   const attributes = { ...message.attributes, "x-danube-checkpoint-b64": checkpoint };
   return { offset, message: { ...message, attributes } };
 }
 
-/** The key by which KeyShared subscriptions divide messages. */
+/** The key by which KeyShared subscriptions distribute messages. */
 export function keyOf({ message: { routingKey, producerName } }: Stored): string {
   return routingKey ?? producerName;
 }

@@ -8,43 +8,42 @@ import type { Stored } from "./stored.ts";
 /** How a broker dispatches messages. */
 export interface Dispatch {
   readonly timers: Timers;
-  /** Messages have deadlines, and belong to tasks that can be cancelled. */
+  /** Whether messages can have deadlines and belong to cancellable tasks. */
   readonly hasTasks: boolean;
   readonly maxUnacked: number;
   readonly redelivery: Redelivery;
   readonly faults: ReadonlySet<BrokerFault>;
 }
 
-/** A consumer, and what it belongs to. */
+/** A consumer and its subscription. */
 export interface KnownConsumer {
   readonly consumer: Consumer;
   readonly subscription: Subscription;
 }
 
-/** A subscription of a loaded topic. Promises resolve when a broker would answer the call that they belong to. */
+/** A subscription of a loaded topic. Each promise resolves when a real broker would respond to the matching RPC. */
 export interface Subscription {
   readonly name: string;
-  /** The first consumer's. */
+  /** Determined by the first consumer. */
   readonly type: SubscriptionType;
   readonly consumers: Consumer[];
   /** A message was published. */
   publish(stored: Stored): Promise<void> | undefined;
-  /** A consumer's client has come or gone: what it had open is delivered again. */
+  /** Redelivers a consumer's unacknowledged messages after its client connects or disconnects. */
   redeliver(consumer: Consumer): Promise<void>;
   /** A consumer has opened a stream. */
   attached(consumer: Consumer): void;
   ack(offset: bigint): Promise<void>;
-  /** `reason`: in the consumer's words. */
   nack(offset: bigint, delayMs: number, reason: string | undefined): Promise<void>;
-  /** Gives a message more time. Returns whether it is open. */
+  /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */
   extend(offset: bigint, extensionMs: number): Promise<boolean>;
-  /** Keeps a checkpoint with a message, for its next delivery. Returns whether it is open. */
+  /** Stores a checkpoint for the message's next delivery. Returns whether the message is unacknowledged. */
   report(offset: bigint, checkpoint: Uint8Array): Promise<boolean>;
-  /** Takes back the open messages that are skipped. Returns how many. */
+  /** Evicts the unacknowledged messages that are now skipped, and returns their number. */
   skip(): Promise<number>;
   /** Everything before this offset is acknowledged. */
   cursor(): bigint;
-  /** The messages since its beginning that are not acknowledged. */
+  /** Returns the unacknowledged messages published since the subscription was created. */
   missing(): Stored[];
   /** The topic is unloaded. */
   close(): void;

@@ -1,11 +1,11 @@
-/** What is to be done, one thing after the other. */
+/** A queue that runs its work items sequentially. */
 export interface WorkQueue {
-  /** Resolves when the work is accepted: at once, unless `limit` are waiting. */
+  /** Resolves when the work is queued, which is immediately unless `limit` items are waiting. */
   add(work: () => void | Promise<void>): Promise<void>;
-  /** The same for work that its caller waits for: gives the result. Rejects when the queue ends before. */
+  /** Queues work and resolves to its result. Rejects if the queue ends first. */
   ask<T>(work: () => T): Promise<T>;
   isIdle(): boolean;
-  /** Accepts everything from now on, and does nothing more. */
+  /** Stops running work. Pending and later `add()` calls resolve immediately. */
   end(): void;
 }
 

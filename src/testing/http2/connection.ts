@@ -15,27 +15,27 @@ import type { RequestHandler } from "./exchange.ts";
 import { createRequests, type IncomingRequest, type ServerStream } from "./requests.ts";
 import { type ExchangeConnection, StreamExchange } from "./stream-exchange.ts";
 
-/** A server's HTTP/2 connection (RFC 9113) over bytes that its owner carries. */
+/** The server side of an HTTP/2 connection (RFC 9113). The caller provides the byte transport. */
 export interface ServerConnection {
-  /** Bytes came. They may be kept. */
+  /** Processes received bytes. The connection may retain the chunk. */
   receive(chunk: Uint8Array): void;
-  /** The socket can take bytes again. */
+  /** Signals that the socket is writable again. */
   drained(): void;
-  /** The client has gone, or was cut off. */
+  /** Signals that the socket has closed. */
   ended(): void;
 }
 
 export interface ServerConnectionOptions {
-  /** Takes bytes, and may keep them until `isTaken()`. `false`: no more until `drained()`, please. */
+  /** Writes bytes, and may retain them until `isTaken()`. Returns `false` to pause writing until `drained()`. */
   write(bytes: Uint8Array): boolean;
-  /** Whether the owner has read everything that was written. */
+  /** Whether all written bytes have been flushed. */
   isTaken(): boolean;
-  /** Ends the connection, behind what was written. */
+  /** Closes the connection after flushing. */
   end(): void;
-  /** Ends it at once. */
+  /** Closes the connection immediately. */
   cut(): void;
   handler: RequestHandler;
-  /** Fields that many answers have: arrays that are the same each time. */
+  /** Frequently used response headers to encode in advance. They are matched by array identity. */
   usual: readonly HeaderFields[];
 }
 
@@ -48,7 +48,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
   const guard = createFloodGuard(now);
   const encoder = createEncoder();
   const usual = new Map<HeaderFields, PreparedFields>(options.usual.map((fields) => [fields, prepareFields(fields)]));
-  /** How much of the preface has come. */
+  /** Number of preface bytes received. */
   let greeted = 0;
   let over = false;
 
@@ -65,7 +65,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
     writer,
     settings,
     onSent: guard.sent,
-    // Of streams that a server opens there are none.
+    // Unused, because this server never opens streams.
     firstStreamId: 2,
     encodeHead: () => new Uint8Array(0),
     onExhausted() {},
@@ -86,7 +86,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
     },
     cut() {
       options.cut();
-      // At once: what is sent from here on goes nowhere.
+      // Do not wait for the socket's close event: later writes must be discarded.
       ended();
     },
   };
@@ -101,7 +101,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
     onHeaderTableSize: encoder.setMaxTableSize,
     onSettings() {},
     onSettingsAck() {},
-    // A client that takes its leave still gets the answers that it waits for.
+    // A client that sends GOAWAY still receives its pending responses.
     onGoaway() {},
     decodeFields: createFieldsDecoder(),
     onRequest(stream, body) {
@@ -134,12 +134,15 @@ export function createServerConnection(options: ServerConnectionOptions): Server
     stream.listener.onFailure(new StreamFailure("lost", "the client has gone"));
   }
 
-  /** §3.4: compares what comes with the preface. Gives what is behind it. A client that speaks something else is answered, too: one with TLS knows by that that there is none. */
+  /**
+   * §3.4: checks the connection preface and returns the bytes after it. A client that uses another protocol also gets a
+   * response, from which a TLS client can detect that the server is plaintext.
+   */
   function greet(chunk: Uint8Array): Uint8Array {
     let at = 0;
     while (greeted < preface.length && at < chunk.length) {
       if (chunk[at++] !== preface.charCodeAt(greeted++)) {
-        throw new ConnectionError(ErrorCode.protocolError, "no preface");
+        throw new ConnectionError(ErrorCode.protocolError, "invalid connection preface");
       }
     }
     return chunk.subarray(at);
@@ -174,12 +177,12 @@ export function createServerConnection(options: ServerConnectionOptions): Server
 
 type NextTick = (work: () => void) => void;
 
-// The real one: a program's tests may replace it, also before this is loaded. Fake timers (sinon's) keep it.
+// Tests may fake nextTick, even before this module loads. Sinon's fake timers keep a reference to the original.
 const { clock } = process.nextTick as { clock?: { _nextTick?: NextTick } };
 const nextTick: NextTick = clock?._nextTick ?? process.nextTick;
 
 /**
- * Runs a function when all promises have been told that settle now: the answers to requests that came together leave in one write.
+ * Runs a function after the pending microtasks, so that responses to requests that arrived together share one write.
  */
 export function soon(work: () => void): void {
   nextTick.call(process, work);

@@ -1,36 +1,36 @@
 import type { HeaderFields } from "../../transport/http2/fields.ts";
 
-/** A request that has come as a whole, and its answer. What is sent on one that is over goes nowhere. */
+/** A fully received request and its response. Anything sent after the exchange has ended is discarded. */
 export interface Exchange {
   readonly path: string;
-  /** The request's fields. */
+  /** The request headers. */
   readonly fields: HeaderFields;
-  /** The request's body. Of one that is longer than {@link mostBodyBytes}, the beginning. */
+  /** The request body, truncated if it exceeds {@link mostBodyBytes}. */
   readonly body: Uint8Array;
-  /** Whether it was answered or reset, or the client has gone. */
+  /** Whether the response is complete, the stream was reset, or the client has disconnected. */
   isOver(): boolean;
-  /** Called when the client has gone, or reset the stream, before it was answered. */
+  /** Called if the client disconnects or resets the stream before the response is complete. */
   onGone: () => void;
-  /** Called when all that was written is on its way. */
+  /** Called when all written data has been sent. */
   onSent: () => void;
-  /** Sends the answer's fields. `end`: they are all of it. */
+  /** Sends the response headers. With `end`, they are the entire response. */
   respond(fields: HeaderFields, end?: boolean): void;
-  /** Sends a part of the body. `false`: the client takes no more for the moment, and `onSent` will tell. */
+  /** Sends a body chunk. Returns `false` on backpressure, in which case `onSent` signals when to continue. */
   write(bytes: Uint8Array): boolean;
-  /** Ends the answer, behind what was written. */
+  /** Sends the trailers after the written data. */
   end(trailers: HeaderFields): void;
-  /** Ends the stream without an answer: RST_STREAM with CANCEL. */
+  /** Resets the stream (RST_STREAM with CANCEL). */
   reset(): void;
-  /** Cuts the client's connection. */
+  /** Drops the client's connection. */
   cut(): void;
 }
 
 export type RequestHandler = (exchange: Exchange) => void;
 
-/** More than any message that brokers take. */
+/** Larger than any message that brokers accept. */
 export const mostBodyBytes: number = 64 * 1024 * 1024;
 
-/** The value of a field of the request. */
+/** Returns the value of a request header. */
 export function headerOf({ fields }: Pick<Exchange, "fields">, name: string): string | undefined {
   for (let i = 0; i < fields.length; i += 2) {
     if (fields[i] === name) {

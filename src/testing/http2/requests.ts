@@ -12,7 +12,7 @@ import type { Outgoing } from "../../transport/http2/outgoing.ts";
 import { ignored, newStream, type Stream } from "../../transport/http2/stream.ts";
 import { mostBodyBytes } from "./exchange.ts";
 
-/** A stream that a client has opened. Its `head` is what came of the request. */
+/** A client-initiated stream. Its `head` holds the parts of the request received so far. */
 export type ServerStream = Stream<IncomingRequest>;
 
 export interface IncomingRequest {
@@ -24,23 +24,23 @@ export interface IncomingRequest {
 
 export interface RequestsOptions extends ControlOptions {
   outgoing: Outgoing<IncomingRequest>;
-  /** Of a header block, in the order of their coming. Throws {@link ConnectionError}, {@link StreamError}. */
+  /** Decodes header blocks, in order of arrival. Throws {@link ConnectionError} or {@link StreamError}. */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
   maxHeaderBytes: number;
-  /** §6.9: what a client may send before it is told to go on. */
+  /** §6.9: the flow-control window sizes. */
   streamWindow: number;
   connectionWindow: number;
-  /** A request has come as a whole. */
+  /** Called when a request has been fully received. */
   onRequest(stream: ServerStream, body: Uint8Array): void;
-  /** The client has reset a stream, or broke a rule on it: `code` is for the client then. */
+  /** Called when the client resets a stream or causes a stream error. For an error, `code` is the code to send. */
   onReset(stream: ServerStream, code?: number): void;
 }
 
-/** The receiving half of a server's connection: what each frame means (RFC 9113 §6). */
+/** The receiving half of a server connection, which handles each frame type (RFC 9113 §6). */
 export interface Requests {
   /** Throws {@link ConnectionError}. */
   readonly onFrame: OnFrame;
-  /** The newest stream of the client. */
+  /** The highest stream ID that the client has opened. */
   lastStreamId(): number;
 }
 
@@ -50,7 +50,7 @@ export function createRequests(options: RequestsOptions): Requests {
   const blocks = createHeaderBlocks(options.maxHeaderBytes, onHeaderBlock);
   let began = false;
   let lastStreamId = 0;
-  // What came on the connection since the client was told to go on.
+  // Bytes received since the last connection-level WINDOW_UPDATE.
   let received = 0;
 
   function finish(stream: ServerStream): void {
@@ -59,10 +59,10 @@ export function createRequests(options: RequestsOptions): Requests {
     options.onRequest(stream, parts.length === 1 ? (parts[0] as Uint8Array) : concat(parts));
   }
 
-  /** §5.1.1: clients open streams, with odd numbers. */
+  /** §5.1.1: client-initiated streams have odd IDs. */
   function refuseIdle(streamId: number): void {
     if (streamId === 0 || streamId % 2 === 0 || streamId > lastStreamId) {
-      throw new ConnectionError(ErrorCode.protocolError, `a frame on stream ${streamId}, which was never opened`);
+      throw new ConnectionError(ErrorCode.protocolError, `received a frame on idle stream ${streamId}`);
     }
   }
 
@@ -72,7 +72,7 @@ export function createRequests(options: RequestsOptions): Requests {
       lastStreamId = streamId;
     }
     refuseIdle(streamId);
-    // §4.3: also of a stream that is over.
+    // §4.3: header blocks must be decoded even for closed streams.
     const fields = options.decodeFields(bytes, from, end);
     if (isNew) {
       const head: IncomingRequest = { fields, parts: [], bytes: 0, isWhole: false };
@@ -92,9 +92,9 @@ export function createRequests(options: RequestsOptions): Requests {
       guard();
       return;
     }
-    // §8.1: trailers, of which gRPC has none in requests.
+    // §8.1: trailers, which gRPC requests do not use.
     if (!endStream || stream.head.isWhole) {
-      throw new StreamError(ErrorCode.protocolError, "fields that are not the end");
+      throw new StreamError(ErrorCode.protocolError, "unexpected HEADERS frame after the request headers");
     }
     checkFields(fields, 0);
     finish(stream);
@@ -106,7 +106,7 @@ export function createRequests(options: RequestsOptions): Requests {
     const to = contentEnd(flags, bytes, start, length);
     const end = (flags & Flag.endStream) !== 0;
     refuseIdle(streamId);
-    // §6.9.1: also of streams that are over.
+    // §6.9.1: DATA on closed streams also counts against the connection window.
     received += length;
     if (received >= connectionWindow >> 1) {
       writer.windowUpdate(0, received);
@@ -120,8 +120,8 @@ export function createRequests(options: RequestsOptions): Requests {
     stream.credit -= length;
     if (head.isWhole || stream.credit < 0) {
       const [code, what] = head.isWhole
-        ? [ErrorCode.streamClosed, "DATA behind the end"]
-        : [ErrorCode.flowControlError, "more than the stream's window"];
+        ? [ErrorCode.streamClosed, "received DATA after END_STREAM"]
+        : [ErrorCode.flowControlError, "DATA exceeds the stream's flow-control window"];
       throw new StreamError(code, what);
     }
     if (from === to && !end) {
@@ -152,7 +152,7 @@ export function createRequests(options: RequestsOptions): Requests {
     }
     if (increment === 0) {
       const RuleError = stream ? StreamError : ConnectionError;
-      throw new RuleError(ErrorCode.protocolError, "a WINDOW_UPDATE by 0");
+      throw new RuleError(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
     }
     outgoing.widen(stream, increment);
   }
@@ -167,12 +167,12 @@ export function createRequests(options: RequestsOptions): Requests {
   ): void {
     // §3.4: the first frame is the client's SETTINGS.
     if (!began && (type !== FrameType.settings || flags & Flag.ack)) {
-      throw new ConnectionError(ErrorCode.protocolError, "no SETTINGS in the beginning");
+      throw new ConnectionError(ErrorCode.protocolError, "expected SETTINGS as the first frame");
     }
     began = true;
     // §6.10.
     if (blocks.unfinished() && type !== FrameType.continuation) {
-      throw new ConnectionError(ErrorCode.protocolError, "a header block that was broken off");
+      throw new ConnectionError(ErrorCode.protocolError, "expected CONTINUATION to complete the header block");
     }
     switch (type) {
       case FrameType.data:
@@ -207,9 +207,9 @@ export function createRequests(options: RequestsOptions): Requests {
         control.goaway(streamId, bytes, start, length);
         break;
       case FrameType.pushPromise:
-        throw new ConnectionError(ErrorCode.protocolError, "a PUSH_PROMISE from a client");
+        throw new ConnectionError(ErrorCode.protocolError, "unexpected PUSH_PROMISE from a client");
       default:
-        // §5.5, §5.3.2: of no interest.
+        // §5.5, §5.3.2: unknown and PRIORITY frames are ignored.
         guard();
     }
   }
@@ -223,7 +223,7 @@ export function createRequests(options: RequestsOptions): Requests {
         if (!(error instanceof StreamError)) {
           throw error;
         }
-        // §5.4.2: what is wrong with one stream ends that one.
+        // §5.4.2: a stream error ends only that stream.
         const stream = outgoing.open.get(streamId);
         if (stream) {
           options.onReset(stream, error.code);
@@ -235,7 +235,7 @@ export function createRequests(options: RequestsOptions): Requests {
   };
 }
 
-/** §8.3.1: one that is well-formed has a method and a path before its other fields. Throws {@link StreamError}. */
+/** §8.3.1: `:method` and `:path` are required, and precede the regular headers. Throws {@link StreamError}. */
 function checkRequest(fields: HeaderFields): void {
   let missing = 2;
   let at = 0;
@@ -243,7 +243,7 @@ function checkRequest(fields: HeaderFields): void {
     missing -= fields[at] === ":method" || fields[at] === ":path" ? 1 : 0;
   }
   if (missing !== 0) {
-    throw new StreamError(ErrorCode.protocolError, "a request without a method or a path");
+    throw new StreamError(ErrorCode.protocolError, "request is missing the :method or :path pseudo-header");
   }
   checkFields(fields, at);
 }

@@ -3,16 +3,16 @@ import type { Http2StreamListener } from "../../transport/http2/stream.ts";
 import { type Exchange, headerOf } from "./exchange.ts";
 import type { ServerStream } from "./requests.ts";
 
-/** What an exchange needs of its connection. */
+/** The connection operations that an exchange needs. */
 export interface ExchangeConnection {
   sendFields(stream: ServerStream, fields: HeaderFields, end: boolean): void;
-  /** Sends what the stream has, as far as the client takes it. */
+  /** Sends the stream's queued data, as far as flow control allows. */
   pump(stream: ServerStream): void;
   reset(stream: ServerStream): void;
   cut(): void;
 }
 
-/** A class, because there is one for each message. */
+/** A class instead of closures, because one instance is allocated per message. */
 export class StreamExchange implements Exchange, Http2StreamListener {
   readonly path: string;
   readonly fields: HeaderFields;
@@ -68,7 +68,7 @@ export class StreamExchange implements Exchange, Http2StreamListener {
     this.#connection.cut();
   }
 
-  // What the connection tells.
+  // Callbacks from the connection.
 
   onDrain(): void {
     if (this.#trailers) {
@@ -82,7 +82,7 @@ export class StreamExchange implements Exchange, Http2StreamListener {
     this.onGone();
   }
 
-  /** Requests come as a whole. */
+  /** Unused, because the request is complete before the exchange is created. */
   onHeaders(): void {}
   onData(): void {}
 }

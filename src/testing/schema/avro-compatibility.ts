@@ -9,8 +9,8 @@ const promotions = ["int long", "float double", "long double", "int double", "by
 const parts: Record<string, string> = { array: "items", map: "values" };
 
 /**
- * Whether brokers think that `reader` reads what `writer` wrote. They take any union for compatible with anything, and
- * of a record's fields look only at those that are new: types of fields are not compared.
+ * Whether real brokers consider `reader` able to read data written with `writer`. They treat a union as compatible with
+ * anything. For records they check only added fields, and do not compare field types.
  */
 export function reads(reader: Json, writer: Json): boolean {
   const kind = kindOf(reader);
@@ -33,12 +33,12 @@ export function reads(reader: Json, writer: Json): boolean {
   return part !== undefined && reads(reader[part] as Json, writer[part] as Json);
 }
 
-/** Of a union, the default does not count, but whether null is in it. */
+/** A union field is optional if it includes null, regardless of its default. */
 function isOptional({ type, default: fallback }: JsonObject): boolean {
   return Array.isArray(type) ? type.some((variant) => kindOf(variant) === "null") : fallback !== undefined;
 }
 
-/** What makes schemas the same to brokers, which compare the types of a record's fields but not their names. */
+/** An equality key that mirrors real brokers, which compare the types of a record's fields but not their names. */
 function shape(schema: Json): string {
   if (Array.isArray(schema)) {
     return JSON.stringify(schema.map(shape));
@@ -49,7 +49,7 @@ function shape(schema: Json): string {
   return JSON.stringify([kindOf(schema), nameOf(own), inner, symbols, size, precision, scale]);
 }
 
-/** The logical type or the type; `union`; or the name of a type that is explained elsewhere. */
+/** Returns the logical type, the type, `union`, or the name of a type defined elsewhere. */
 function kindOf(schema: Json): string {
   if (Array.isArray(schema)) {
     return "union";

@@ -5,18 +5,18 @@ import { type AvroLibrary, avroContainers } from "../../schema/avro/container.ts
 import { forAvsc, otherDefaults } from "../../schema/avro/definition.ts";
 import { canonical, type Json } from "./json.ts";
 
-/** In a `try` itself, by which bundlers pass over it where it is not installed. */
+/** The import must be directly inside a `try`, so that bundlers tolerate a missing package. */
 export async function loadAvroLibrary(): Promise<AvroLibrary> {
   try {
     return (await import("avsc")).default;
   } catch (cause) {
-    throw new Error("avsc is not there", { cause });
+    throw new Error("cannot load the avsc package", { cause });
   }
 }
 
-/** What reads schemas. */
+/** Creates a schema parser. */
 function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
-  // avsc's own refuses what a JavaScript number cannot hold exactly; here the digits do not matter.
+  // avsc's default long rejects values that a JavaScript number cannot represent exactly. Precision is irrelevant here.
   const long = library.types.LongType.__with({
     fromBuffer: (bytes: Buffer) => Number(bytes.readBigInt64LE()),
     isValid: Number.isInteger,
@@ -33,16 +33,16 @@ function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
   return (schema) => {
     const definition = forAvsc(schema, false);
     const options = { noAnonymousTypes: true, registry: { long } };
-    // Throws for defaults that are none.
+    // Throws for invalid defaults.
     otherDefaults(library.Type.forSchema(definition.plain, { ...options, wrapUnions: true }), definition);
     return library.Type.forSchema(definition.plain, { ...options, registry: { long } });
   };
 }
 
 /**
- * Reads an Avro schema, and gives what throws for payloads that brokers would refuse: they take object container files
- * alone, and of these read the first record, by the schema in the file. Its value has to be one of this schema; names
- * of records do not count.
+ * Parses an Avro schema and returns a validator that throws for payloads that real brokers reject. They accept only
+ * object container files, and decode the first record with the file's schema. The value must be valid against this
+ * schema, ignoring record names.
  */
 export function avroCheck(library: AvroLibrary, schema: Json): (payload: Uint8Array) => void {
   const typeOf = reading(library);

@@ -18,7 +18,7 @@ export function modeOf(word: string): CompatibilityMode | undefined {
 
 export const modeName = (mode: CompatibilityMode): string => modes[mode];
 
-/** What speaks against `next` after `old`, in the broker's words; nothing when they are compatible. */
+/** Returns the real broker's error messages for evolving `old` to `next`. Empty if the schemas are compatible. */
 export function incompatibilities(old: ParsedSchema, next: ParsedSchema, mode: CompatibilityMode): string[] {
   if (mode === "none") {
     return [];
@@ -43,7 +43,7 @@ const avro = {
 };
 const json = { backward: jsonBackward, forward: jsonForward };
 
-// Of JSON schemas, brokers compare what the top level says of its properties.
+// For JSON schemas, real brokers compare only the top-level properties.
 
 function jsonBackward(old: Json, next: Json): string[] {
   const oldProperties = properties(old);

@@ -8,15 +8,14 @@ import { jsonSchemaCheck } from "./json-schema.ts";
 
 type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
 
-/** A schema that was read. */
 export interface ParsedSchema {
   readonly type: StoredSchemaType;
   readonly fingerprint: string;
-  /** What GetSchema answers with: the broker's own record around the schema. */
+  /** The definition that GetSchema returns: the schema wrapped in the broker's internal record. */
   readonly definition: Json;
-  /** What compatibility looks at: none of the types that are always compatible. */
+  /** The input for compatibility checks. Absent for types that are always compatible. */
   readonly json?: Json;
-  /** Throws an Error in the broker's words for a payload that does not fit. Made here, because publishing does not wait. */
+  /** Throws the real broker's error for an invalid payload. Built in advance, because it must be synchronous. */
   check(payload: Uint8Array): void;
 }
 
@@ -35,7 +34,7 @@ const types: Record<string, StoredSchemaType> = {
   proto: "protobuf",
 };
 
-/** Reads a schema; what is wrong with it is thrown as an Error in the broker's words. */
+/** Parses a schema. Rejects with the real broker's error if the schema is invalid. */
 export async function parseSchema(typeName: string, bytes: Uint8Array): Promise<ParsedSchema> {
   const word = typeName.toLowerCase();
   const type = Object.hasOwn(types, word) ? types[word] : undefined;
@@ -71,7 +70,7 @@ async function avroSchema(raw_schema: string): Promise<ParsedSchema> {
 
 async function jsonSchema(raw_schema: string): Promise<ParsedSchema> {
   const json = telling("Invalid JSON in schema", () => JSON.parse(raw_schema) as Json);
-  // What json() registers without a schema takes everything, and so needs no package.
+  // json() without a schema registers `{}`, which accepts everything and so needs no validator package.
   const library = raw_schema === "{}" ? undefined : await needs("@cfworker/json-schema", loadJsonSchemaLibrary);
   const check = library ? telling("Invalid JSON Schema", () => jsonSchemaCheck(library, json)) : () => {};
   const fingerprint = sha256(fingerprinted("json_schema", raw_schema));
@@ -99,7 +98,7 @@ function checkNumber({ length }: Uint8Array): void {
   }
 }
 
-/** A package that only programs need which register such a schema. */
+/** Loads an optional package that is needed only to register this type of schema. */
 async function needs<T>(name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();

@@ -2,11 +2,11 @@ import { readable } from "../../schema/json/patterns.ts";
 import type { JsonSchemaLibrary } from "../../schema/json/validator.ts";
 import { canonical, isObject, type Json, type JsonObject } from "./json.ts";
 
-// What the library does not check: whether a schema is one. This much of the meta-schemas.
+// The validator library does not check that a schema is itself valid, so this implements a subset of the meta-schemas.
 
 const types: readonly Json[] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 
-/** What the values of keywords have to be. */
+/** Constraints on keyword values. */
 const rules: [keywords: string, rule: (value: Json, draft: string) => boolean][] = [
   ["$id $ref $schema $comment title description format", (value) => typeof value === "string"],
   ["uniqueItems readOnly writeOnly deprecated", (value) => typeof value === "boolean"],
@@ -30,7 +30,7 @@ function isCount(value: Json): boolean {
   return Number.isInteger(value) && Number(value) >= 0;
 }
 
-/** In draft 4 the exclusive ones say whether the limit itself is out. */
+/** In draft 4, `exclusiveMinimum` and `exclusiveMaximum` are booleans. */
 function isLimit(value: Json, draft: string): boolean {
   return typeof value === "number" || (typeof value === "boolean" && draft.includes("draft-04"));
 }
@@ -49,7 +49,7 @@ function isPattern(value: Json): boolean {
   }
 }
 
-/** What is wrong with a schema. */
+/** Describes the first error in a schema, or returns `undefined` if the schema is valid. */
 export function schemaFault(library: JsonSchemaLibrary, schema: Json, draft: string): string | undefined {
   if (!isObject(schema)) {
     return typeof schema === "boolean" ? undefined : `${canonical(schema)} is no schema`;

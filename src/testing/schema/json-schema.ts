@@ -5,7 +5,7 @@ import { schemaFault } from "./json-schema-faults.ts";
 
 const drafts = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(2019-09|2020-12))\/schema#?$/;
 
-/** Reads a JSON schema, and gives what throws for values that do not fit. */
+/** Compiles a JSON schema and returns a validator that throws for invalid values. */
 export function jsonSchemaCheck(library: JsonSchemaLibrary, schema: Json): (value: Json) => void {
   const named = isObject(schema) ? schema["$schema"] : undefined;
   const draft = typeof named === "string" ? named : "https://json-schema.org/draft/2020-12/schema";

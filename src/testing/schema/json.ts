@@ -9,7 +9,7 @@ export function isObject(value: Json | undefined): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** A text that is the same for equal values: no spaces, keys in order. */
+/** Serializes a value canonically, with sorted keys and no whitespace. */
 export function canonical(value: Json): string {
   if (Array.isArray(value)) {
     return `[${value.map(canonical).join(",")}]`;
@@ -31,7 +31,7 @@ export function fromUtf8(bytes: Uint8Array): string {
   return utf8.decode(bytes);
 }
 
-/** What `work` gives. What it throws is told as brokers do, after what went wrong. */
+/** Runs `work`, and prefixes the message of any error with `what`, as real brokers do. */
 export function telling<T>(what: string, work: () => T): T {
   try {
     return work();

@@ -13,7 +13,7 @@ interface SchemaServiceOptions {
   around: Around;
 }
 
-/** The schema registry of one broker. All brokers answer for the schemas; a topic's settings are told by its owner. */
+/** Registers a broker's schema registry. Any broker serves schemas, but only a topic's owner serves its settings. */
 export function registerSchemaService(router: ConnectRouter, { broker, shared, around }: SchemaServiceOptions): void {
   const { schemas } = shared.metadata;
 
@@ -73,14 +73,14 @@ export function registerSchemaService(router: ConnectRouter, { broker, shared, a
           const schema = await parseSchema(request.schemaType, request.newSchemaDefinition);
           const { mode } = schemas.subject(request.subject);
           const newest = schemas.latest(request.subject).schema;
-          // Brokers take a mode that they do not know for none.
+          // Real brokers ignore an unknown mode.
           const errors = incompatibilities(newest, schema, modeOf(request.compatibilityMode ?? "") ?? mode);
           return { isCompatible: errors.length === 0, errors };
         }),
       ),
     deleteSchemaVersion: ({ subject, version }, context) =>
       around("DeleteSchemaVersion", context, () => {
-        // Answered in the same way when there is nothing to delete.
+        // Succeeds even if the version does not exist.
         schemas.deleteVersion(subject, version);
         return { success: true, message: `Deleted version ${version} for subject ${subject}` };
       }),
@@ -113,7 +113,7 @@ export function registerSchemaService(router: ConnectRouter, { broker, shared, a
         const { topicName, enablePayloadValidation: checksPayload } = request;
         const policy = policyOf(request.validationPolicy);
         const { schema } = topicHere(topicName);
-        // It holds from here on, also when the answer is an error.
+        // The policy takes effect even if the call then fails.
         schema.setPolicy(policy, checksPayload);
         const { subject } = schema;
         if (subject === undefined) {
@@ -129,7 +129,7 @@ export function registerSchemaService(router: ConnectRouter, { broker, shared, a
     getTopicSchemaConfig: ({ topicName }, context) =>
       around("GetTopicSchemaConfig", context, () => {
         const { subject = "", policy, checksPayload } = topicHere(topicName).schema;
-        // The id is always 0: brokers look for it in a field that their records do not have.
+        // The ID is always 0: real brokers read it from a field that their records do not have.
         return {
           schemaSubject: subject,
           validationPolicy: policy,
@@ -185,17 +185,17 @@ function onOff(on: boolean): string {
   return on ? "enabled" : "disabled";
 }
 
-/** What `work` gives, or this status and the reason. */
+/** Runs `work`, and converts an error to the given status, prefixed with `what`. */
 async function or<T>(what: string, code: Code, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    // Not the broker's own words: a package that is missing here.
+    // A ConnectError reports a missing package. It is not a broker error, so it is not wrapped.
     throw error instanceof ConnectError ? error : new ConnectError(`${what}: ${(error as Error).message}`, code);
   }
 }
 
-/** What `find` gives, or NOT_FOUND without the reason. */
+/** Runs `find`, and replaces any error with NOT_FOUND and `message`. */
 function found<T>(message: string, find: () => T): T {
   try {
     return find();

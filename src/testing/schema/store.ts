@@ -11,7 +11,7 @@ export interface StoredVersion {
   readonly tags: string[];
 }
 
-/** A subject's own record, which has all versions once more: what is deleted elsewhere stays here. */
+/** A subject's record. It holds a second copy of every version, which deleting a version does not affect. */
 export interface Subject {
   readonly id: bigint;
   readonly name: string;
@@ -19,19 +19,19 @@ export interface Subject {
   readonly mode: CompatibilityMode;
 }
 
-/** What is told with a schema that is registered. */
+/** The metadata supplied when a schema is registered. */
 type SchemaNotes = Pick<StoredVersion, "createdBy" | "description" | "tags">;
 
 export type StoredValidationPolicy = "none" | "warn" | "enforce";
 
-/** What ConfigureTopicSchema keeps of a topic, wherever it is served. */
+/** The settings that ConfigureTopicSchema stores for a topic, independent of its broker. */
 interface StoredTopicConfig {
   readonly subject: string;
   readonly policy: StoredValidationPolicy;
   readonly checksPayload: boolean;
 }
 
-/** The schemas of a cluster. What cannot be done is thrown as an Error in the broker's words. */
+/** The schemas of a cluster. Failed operations throw the real broker's error messages. */
 export interface SchemaStore {
   register(name: string, schema: ParsedSchema, notes: SchemaNotes): { id: bigint; version: number; isNew: boolean };
   subject(name: string): Subject;
@@ -43,14 +43,14 @@ export interface SchemaStore {
   deleteVersion(name: string, version: number): void;
   setMode(name: string, mode: CompatibilityMode): void;
   subjects(): Subject[];
-  /** What topics were configured with. It stays when a topic is deleted, for the next one of its name. */
+  /** Settings by topic name. They survive a topic's deletion and apply to the next topic with that name. */
   readonly topicConfigs: Map<string, StoredTopicConfig>;
-  /** Topics ask in a way of their own, which does not find names that begin or end with a slash, nor the empty one. */
+  /** Topics use a separate lookup, which does not find empty names or names that start or end with a slash. */
   isKnownToTopics(name: string): boolean;
 }
 
 export function createSchemaStore(): SchemaStore {
-  // Under the paths that brokers give them: some names share a path, and versions are found by its beginning.
+  // Keyed by the real broker's paths: some names share a path, and versions are found by path prefix.
   const subjects = new Map<string, Subject>();
   const versions = new Map<string, StoredVersion>();
   const names = new Map<bigint, string>();
@@ -118,7 +118,7 @@ export function createSchemaStore(): SchemaStore {
     },
     setMode: (name, mode) => void keep({ ...subject(name), mode }),
     subjects() {
-      // A name with a slash in it is taken for what comes before it.
+      // Real brokers truncate a name at its first slash.
       const first = new Set([...subjects.keys()].map((key) => key.split("/")[2] as string));
       return [...first].flatMap((name) => {
         const found = subjects.get(path(name, "metadata"));
@@ -129,7 +129,7 @@ export function createSchemaStore(): SchemaStore {
   };
 }
 
-/** How brokers join paths: slashes at the end of a part are dropped, one at its beginning takes the place of theirs. */
+/** Joins paths as real brokers do: trailing slashes are dropped, and a leading slash replaces the separator. */
 function path(...parts: string[]): string {
   let joined = "/schemas";
   for (const part of parts.map((part) => part.replace(/\/+$/, ""))) {

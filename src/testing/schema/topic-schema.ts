@@ -2,15 +2,15 @@ import type { StreamMessage } from "../../../gen/danube/danube_api_pb.ts";
 import { isPanic } from "../panic.ts";
 import type { SchemaStore, StoredValidationPolicy } from "./store.ts";
 
-/** A loaded topic's schema. It goes with the topic's instance; only what was configured comes back. */
+/** A loaded topic's schema settings. Only explicitly configured settings survive an unload. */
 export interface StoredTopicSchema {
   readonly subject: string | undefined;
   readonly policy: StoredValidationPolicy;
   readonly checksPayload: boolean;
-  /** Throws an Error in the broker's words when the subject is not registered. */
+  /** Throws the real broker's error if the subject is not registered. */
   assign(subject: string): void;
   setPolicy(policy: StoredValidationPolicy, checksPayload: boolean): void;
-  /** Why a message is refused, in the broker's words. */
+  /** Returns the real broker's reason for rejecting the message, or `undefined` if it is accepted. */
   refuses(message: StreamMessage): string | undefined;
 }
 
@@ -19,7 +19,7 @@ export function createTopicSchema(topic: string, schemas: SchemaStore): StoredTo
   let subject = config?.subject;
   let policy: StoredValidationPolicy = config?.policy ?? "warn";
   let checksPayload = config?.checksPayload ?? false;
-  // By id, with the version of the first message that had it: all others are checked against that version.
+  // The version of the first message seen with each schema ID. Later messages are validated against that version.
   const seen = new Map<bigint, { subject: string; version: number }>();
 
   function payloadFault({ schemaId, payload }: StreamMessage): string | undefined {
@@ -70,7 +70,7 @@ export function createTopicSchema(topic: string, schemas: SchemaStore): StoredTo
       if (schemaId === undefined) {
         return enforced ? `Message missing schema_id for topic ${topic} (expected subject: ${subject})` : undefined;
       }
-      // Also where a mismatch would only be a warning, an unknown id and a payload that does not fit are refused.
+      // An unknown ID or an invalid payload is rejected even under the "warn" policy.
       const known = seen.get(schemaId)?.subject ?? schemas.nameOf(schemaId);
       if (known === undefined) {
         return `Schema ID ${schemaId} not found in registry`;

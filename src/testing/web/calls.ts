@@ -19,7 +19,7 @@ import { file_danube_schema_schema_registry } from "../../../gen/danube_schema/s
 import { mostBodyBytes } from "../http2/exchange.ts";
 import { forwardCall, type Upstream } from "./forwarded-call.ts";
 
-/** Finds the running broker with the given advertised URL, or without one any running broker. */
+/** Finds the running broker with the given advertised URL, or any running broker if the URL is `undefined`. */
 export type Route = (brokerUrl: string | undefined) => Upstream | undefined;
 
 const methods = [file_danube_danube_api, file_danube_schema_schema_registry, file_danube_admin_danube_admin]
@@ -98,7 +98,7 @@ function registerMethods(router: ConnectRouter, route: Route): void {
   }
 }
 
-/** Does for the gateway's clients what `--connect-url` does for all: other clients still connect directly. */
+/** Emulates `--connect-url` for the gateway's clients only. Other clients still connect directly. */
 function advertiseGateway(lookupResponse: Uint8Array, gatewayUrl: string): Uint8Array {
   const found = fromBinary(TopicLookupResponseSchema, lookupResponse);
   return toBinary(TopicLookupResponseSchema, { ...found, connectUrl: gatewayUrl, proxy: true });

@@ -3,10 +3,10 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 const localHost = /^(localhost|.+\.localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 
 /**
- * Sets the CORS headers. Answers preflight requests, and rejects requests of other origins.
+ * Sets the CORS headers, responds to preflight requests, and rejects requests from disallowed origins.
  *
- * @param origins The allowed origins. `undefined` allows those of this machine.
- * @returns Whether the request is still to be answered.
+ * @param origins The allowed origins. `undefined` allows localhost and loopback addresses.
+ * @returns Whether the request still needs a response.
  */
 export function applyCors(
   { method, headers }: IncomingMessage,

@@ -49,7 +49,7 @@ function brokerUnavailable(): ConnectError {
   return new ConnectError(brokerUnreachable, Code.Unavailable);
 }
 
-/** Collects what a broker's handler writes, for `messages()`. */
+/** Buffers the output of a broker's handler for `messages()`. */
 class ForwardedExchange implements Exchange {
   readonly path: string;
   readonly fields: HeaderFields;
@@ -100,7 +100,7 @@ class ForwardedExchange implements Exchange {
     }
   }
 
-  /** Always asks the broker to wait for `onSent`, so that a slow client applies backpressure. */
+  /** Always makes the broker wait for `onSent`, so that a slow client applies backpressure. */
   write(bytes: Uint8Array): boolean {
     if (!this.isOver()) {
       this.#splitter.push(bytes);

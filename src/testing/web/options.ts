@@ -10,7 +10,7 @@ export function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undef
   }
   // Older versions of Bun cannot send response headers ahead of the body, so subscribe() would hang.
   if (isRuntimeBefore("Bun", "1.2.23")) {
-    throw optionError("web", `requires Bun 1.2.23 or later, and this is Bun ${runtimeVersion.Bun}`);
+    throw optionError("web", `requires Bun 1.2.23 or later; the current version is ${runtimeVersion.Bun}`);
   }
   if (web === true) {
     return {};
@@ -18,7 +18,7 @@ export function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undef
   checkOptions('the "web" option', web, ["port", "origins"]);
   checkInteger("web.port", web.port ?? 0, 0, 65_535);
   if (web.origins !== undefined && !Array.isArray(web.origins)) {
-    throw optionError("web.origins", `must be an array, not ${describe(web.origins)}`);
+    throw optionError("web.origins", `must be an array; received ${describe(web.origins)}`);
   }
   return { port: web.port, origins: web.origins?.map(normalizeOrigin) };
 }
@@ -27,7 +27,10 @@ export function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undef
 function normalizeOrigin(given: string): string {
   const url = URL.canParse(given) ? new URL(given) : undefined;
   if (!url || url.href !== `${url.origin}/` || url.hostname.includes("*")) {
-    throw optionError("web.origins", `must contain origins such as "https://app.example.com", not ${describe(given)}`);
+    throw optionError(
+      "web.origins",
+      `must contain origins such as "https://app.example.com"; received ${describe(given)}`,
+    );
   }
   return url.origin;
 }

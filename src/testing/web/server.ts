@@ -24,7 +24,7 @@ export async function startWebServer({ host, port = 0, origins, tls, route }: We
 
   function serve(request: IncomingMessage, response: ServerResponse): void {
     if (applyCors(request, response, origins)) {
-      // Errors of a call are sent as its status. What remains is a client that has disconnected, or a malformed request.
+      // RPC errors are sent as a status, so a rejection means a disconnected client or a malformed request.
       serveCall(request, response).catch(() => response.destroy());
     }
   }
