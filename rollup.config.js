@@ -1,5 +1,5 @@
-// Joins the modules that tsc has written into few files, since loading hundreds is most of a short program's start. Each module is in one
-// file only, so that classes and state exist once, whichever entries a program imports.
+// Bundles tsc's output into a few files, because loading hundreds of modules dominates startup time. Each module is in
+// exactly one file, so that classes and state are not duplicated across entry points.
 import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
 
@@ -9,10 +9,10 @@ const nameOf = (file) =>
   relative("dist", file)
     .replaceAll("\\", "/")
     .replace(/^modules\/|\.js$/g, "");
-/** The one module that is imported for what it does. It stays a file, which `sideEffects` names. */
+/** The only module imported for its side effects. It stays a separate file so that `sideEffects` can list it. */
 const versionCheck = "src/lib/node-version";
 
-/** Names a file, for stack traces, after its one module, or the folder that most of its modules are from. */
+/** Names a chunk after its only module, or after the folder of most of its modules, for readable stack traces. */
 function folderOf(ids) {
   const folders = ids.map((id) =>
     nameOf(id)
@@ -35,12 +35,12 @@ function importsOf(entry, { getModuleInfo }, { onDemand = false } = {}) {
   return ids;
 }
 
-/** By chunk name. A module belongs to the first chunk that lists it, so that no entry point needs a later one than its own. */
+/** Modules by chunk name. A module belongs to the first chunk that lists it, so no entry point loads a later chunk. */
 let startupChunks;
 
 /**
- * Groups the modules that the main entry point loads into four chunks. Node spends over a millisecond on every file, and
- * Rollup alone would make one for each combination of entry points.
+ * Groups the modules that the main entry point loads into four chunks. Node spends over a millisecond on every file,
+ * and by default Rollup would create one for each combination of entry points.
  */
 function startupChunkOf(id, graph) {
   startupChunks ??= {
@@ -57,14 +57,14 @@ export default {
   input: Object.fromEntries([...entries.map(nameOf), versionCheck].map((name) => [name, `dist/modules/${name}.js`])),
   external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith("."),
   treeshake: { moduleSideEffects: (id) => nameOf(id) === versionCheck },
-  // The helpers of tsc look at `this`.
+  // tsc's helpers reference the top-level `this`.
   context: "globalThis",
   onwarn({ message }) {
     throw new Error(message);
   },
   output: {
     dir: "dist",
-    // As deep as src/cli/, which finds data/ from where it is.
+    // Must be at the same depth as src/cli/, which locates data/ by a relative path.
     chunkFileNames: ({ name, moduleIds }) => `src/chunks/${name in startupChunks ? name : folderOf(moduleIds)}.js`,
     manualChunks: startupChunkOf,
     onlyExplicitManualChunks: true,

@@ -1,5 +1,6 @@
-// Makes dist/, what npm publishes: ES modules, compiled by tsc and joined by Rollup, and their declarations. npm runs this as `prepare`, also where the
-// package is installed from git. Plain JavaScript, since Node strips no types below node_modules, where Bun has it run, and older ones strip none.
+// Builds dist/ for npm: ES modules compiled by tsc and bundled by Rollup, and their declarations. npm runs this as
+// `prepare`, including for installs from git. It is plain JavaScript because Bun runs it under node_modules, where Node
+// does not strip types, and because older Node versions cannot strip types at all.
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
@@ -11,7 +12,7 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const { name, exports, devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 
 rmSync("dist", { recursive: true, force: true });
-// Types are checked by `npm run types`; declarations are written without, since every export has its type beside it.
+// `npm run types` does the type checking. Declarations do not need it, because every export has an explicit type.
 run("typescript", "bin/tsc", ["-p", "tsconfig.build.json", "--noCheck"]);
 run("rollup", "dist/bin/rollup", ["--config", "--silent"]);
 rmSync("dist/modules", { recursive: true });
@@ -23,32 +24,32 @@ for (const [path, { types, bun, require, default: built }] of Object.entries(exp
     const globals = relative(dirname(types.default), "dist/src/globals.d.ts");
     writeFileSync(types.default, `/// <reference path="${globals}" />\n${readFileSync(types.default, "utf8")}`);
   }
-  // What Bun loads. Where nothing was built, as after its own installation from git (it runs no scripts of packages that it was not told to
-  // trust), it finds the .ts beside the missing .js.
+  // The entry file for Bun. Bun does not run the scripts of untrusted packages, so an install from git is not built.
+  // In that case, Bun falls back to the .ts file next to the missing .js file.
   if (bun !== undefined) {
     const up = "../".repeat(bun.split("/").length - 2);
     writeFileSync(bun, `export * from "${up}${built.slice(2)}";\n`);
   }
-  // What require() loads, to say what is wrong where Node loads no ES modules by it, and its types.
+  // The entry file for require(), and its types. It explains the failure on Node versions without require(esm).
   if (require !== undefined) {
     writeFileSync(require, requiring(join(name, path), basename(built)));
     writeFileSync(types.require, `export * from "./${basename(built)}";\n`);
   }
 }
 
-/** Runs the program of a development dependency. @param {string} from @param {string} file @param {string[]} options */
+/** Runs the executable of a dev dependency. @param {string} from @param {string} file @param {string[]} options */
 function run(from, file, options) {
   const installed = join("node_modules", from, file);
-  // Of npm, where Bun itself was started by a script of npm's.
+  // This points to npm if Bun was itself started by an npm script.
   const runner = process.env["npm_execpath"] ?? "";
   const bun = basename(runner).startsWith("bun") ? runner : "bun";
-  // Bun installs no development dependencies of a package from git.
+  // Bun does not install the dev dependencies of a package from git.
   const [command, ...args] = existsSync(installed)
     ? [process.execPath, installed]
     : [bun, "x", "--package", `${from}@${devDependencies[from]}`, basename(file)];
   const { status, error } = spawnSync(command, [...args, ...options], { stdio: "inherit" });
   if (status !== 0) {
-    throw new Error(`${basename(file)} ended with ${status}`, { cause: error });
+    throw new Error(`${basename(file)} exited with code ${status}`, { cause: error });
   }
 }
 
@@ -63,7 +64,7 @@ try {
   if (able || error.code !== "ERR_REQUIRE_ESM") {
     throw error;
   }
-  throw new Error(\`require("${entry}") needs Node 20.19, 22.12 or later, and this is Node \${process.versions.node}\`);
+  throw new Error(\`require("${entry}") needs Node 20.19, 22.12 or later; found Node \${process.versions.node}\`);
 }
 `;
 }

@@ -2,12 +2,12 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { type Condition, optionsFor } from "../test/bundle.ts";
 
-/** A program as a user writes it, and how large it may become. */
+/** A typical application and its bundle size limit. */
 export interface Bundle {
   name: string;
   condition: Condition;
   program: string;
-  /** KiB of the bundle, minified and gzipped. */
+  /** Maximum size in KiB, minified and gzipped. */
   limit: number;
 }
 
@@ -20,7 +20,7 @@ const subscribing = (entry: string) => `import { connect } from "@danube-messagi
 
 export const bundles: readonly Bundle[] = [
   {
-    name: "a page that publishes bytes",
+    name: "a browser client that publishes bytes",
     condition: "browser",
     program: `import { connect } from "@danube-messaging/client";
       const danube = connect({ brokers: "https://danube.example.com" });
@@ -41,15 +41,15 @@ export const bundles: readonly Bundle[] = [
       };`,
     limit: 60,
   },
-  { name: "a page that subscribes", condition: "browser", program: subscribing("web/full"), limit: 150 },
+  { name: "a browser client that subscribes", condition: "browser", program: subscribing("web/full"), limit: 150 },
   { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 150 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
-  return `${name}: at most ${limit} KiB, bundled, minified and gzipped`;
+  return `${name} bundles to at most ${limit} KiB, minified and gzipped`;
 }
 
-/** Bundles it as esbuild does by default, into one file. Throws where it is too large, and prints how large it is. */
+/** Bundles the application into one file with esbuild and prints its size. Throws if it exceeds the limit. */
 export async function checkSize({ name, condition, program, limit }: Bundle): Promise<void> {
   const { outputFiles, metafile } = await build({
     ...optionsFor(condition),
@@ -66,7 +66,9 @@ export async function checkSize({ name, condition, program, limit }: Bundle): Pr
       .sort(([, a], [, b]) => b.bytesInOutput - a.bytesInOutput)
       .slice(0, 20)
       .map(([file, { bytesInOutput }]) => `${kib(bytesInOutput)} ${file}`);
-    throw new Error(`${kib(size)} KiB, and at most ${limit} are allowed; the largest files:\n${largest.join("\n")}`);
+    throw new Error(
+      `bundle size ${kib(size)} KiB exceeds the limit of ${limit} KiB; largest files:\n${largest.join("\n")}`,
+    );
   }
 }
 

@@ -46,5 +46,5 @@ export async function startBrokerProcess(options: BrokerProcessOptions = {}): Pr
       },
     };
   }
-  throw new Error(`the embedded broker exited with code ${(await exited)[0]} before it listened`);
+  throw new Error(`the embedded broker exited with code ${(await exited)[0]} before it started listening`);
 }

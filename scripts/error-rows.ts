@@ -1,18 +1,19 @@
-// The rows of test/errors against real brokers, and the tables of them.
+// Runs the error cases (rows) of test/errors against brokers, and prints the results as tables.
 //
-//   npm run error-rows -- run SETUP    runs the rows of a setup and writes test/errors/results/SETUP.json
-//   npm run error-rows -- run SETUP ROW...   only the rows whose ids begin so; the others keep their results
-//   npm run error-rows -- table        prints the tables; fails when a row has no result
+//   npm run error-rows -- run SETUP          runs a setup's rows and writes test/errors/results/SETUP.json
+//   npm run error-rows -- run SETUP ROW...   runs only the rows with these ID prefixes, and keeps the other results
+//   npm run error-rows -- table              prints the tables; fails if a row has no result
 //
-// SETUP is "embedded", which needs nothing, or says how the brokers at DANUBE_TEST_URL (comma-separated) were started:
-// the setups of test/errors/row.ts. They are started, and made to be so, by hand. From the environment:
+// SETUP is "embedded", which needs no preparation, or one of the setups in test/errors/row.ts. For those, start and
+// configure the brokers manually, and set these environment variables:
 //
-//   DANUBE_TEST_URL         the brokers
-//   DANUBE_TEST_ADMIN       the danube-admin command, which finds its broker by DANUBE_ADMIN_ENDPOINT (standalone, cluster,
-//                      secure, no-jwt)
-//   DANUBE_TEST_CA          a file with the brokers' authority, PEM (secure, no-jwt)
-//   DANUBE_TEST_JWT_SECRET  the secret_key that tokens are made with; "admin" must be a super admin (secure, no-jwt)
-//   DANUBE_TEST_TOPIC, DANUBE_TEST_SUBJECT  what there was before the quorum was lost (no-quorum)
+//   DANUBE_TEST_URL         comma-separated broker URLs
+//   DANUBE_TEST_ADMIN       the danube-admin command, which reads its endpoint from DANUBE_ADMIN_ENDPOINT
+//                           (standalone, cluster, secure, no-jwt)
+//   DANUBE_TEST_CA          PEM file with the brokers' CA certificate (secure, no-jwt)
+//   DANUBE_TEST_JWT_SECRET  the secret_key that signs tokens; "admin" must be a super admin (secure, no-jwt)
+//   DANUBE_TEST_TOPIC, DANUBE_TEST_SUBJECT
+//                           a topic and a subject created before quorum was lost (no-quorum)
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { runEmbedded } from "../test/errors/embedded.ts";
 import { realWorld } from "../test/errors/real.ts";
@@ -30,7 +31,9 @@ if (command === "run" && setup !== undefined && (setup === "embedded" || setup i
 } else if (command === "table" && setup === undefined) {
   process.exitCode = table();
 } else {
-  console.error(`usage: error-rows.ts run ${["embedded", ...Object.keys(setups)].join("|")} [ROW...], or table`);
+  console.error(
+    `usage: error-rows.ts run ${["embedded", ...Object.keys(setups)].join("|")} [ROW...]\n       error-rows.ts table`,
+  );
   process.exit(2);
 }
 
@@ -56,7 +59,7 @@ async function run(what: Setup | "embedded", only: readonly string[]): Promise<n
   await runCommand("biome", ["format", "--write", file]);
   const all = Object.values(results);
   const different = all.filter(({ differs }) => differs !== undefined).length;
-  console.log(`${all.length} rows, ${different} differ`);
+  console.log(`ran ${all.length} rows, ${different} with unexpected results`);
   return different > 0 || all.length === 0 ? 1 : 0;
 }
 

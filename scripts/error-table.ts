@@ -2,20 +2,20 @@ import { allRpcs, type ErrorRow, type Setup } from "../test/errors/row.ts";
 import { statusName } from "../test/errors/wire.ts";
 import { markdown } from "./written-table.ts";
 
-/** What came of a row, on the brokers of one setup or on the embedded one. */
+/** The result of running a row against one broker setup or the embedded broker. */
 export interface RowResult {
-  /** Different calls may be told in different words. */
+  /** The status messages, which may differ between RPCs. */
   words: string[];
   results: string[];
   differs?: string;
-  /** Of the embedded broker. */
+  /** Whether the embedded broker produced the error natively or through fault injection. */
   how?: "by itself" | "on demand";
 }
 
-/** By the rows' ids. */
+/** Results by row ID. */
 export type Results = Record<string, RowResult>;
 
-/** The tables, each with the calls that it is about. A row is in the first that fits. */
+/** Row filters by table title. A row belongs to the first table that matches. */
 const tables: Readonly<Record<string, (row: ErrorRow) => boolean>> = {
   "Any call": ({ rpcs }) => missingFrom(rpcs).length <= 2,
   "Lookup and health": ({ rpcs }) => rpcs.some((rpc) => /^Topic(Lookup|Partitions)$|^HealthCheck$/.test(rpc)),
@@ -28,13 +28,13 @@ const tables: Readonly<Record<string, (row: ErrorRow) => boolean>> = {
 
 const legend = `| Column | |
 | --- | --- |
-| Answer | From a real broker if one gave it, else from its source. \`…\` stands for names and numbers. The client ignores case and the text around the words. |
-| DanubeError | What the caller gets if the answer stays the same. With a message, also the \`outcome\`. The caller is not told of a refused Ack: the message comes again. |
-| Retried | "6 times" is the same call, within about 1.5 s. "Until the time is over" (\`sendTimeoutMs\`, \`createTimeoutMs\`) ends with \`TIMEOUT\`, which has this error as \`cause\`; \`subscribe\` ends with \`TOPIC_NOT_FOUND\` itself. |
-| Seen on a real broker | The setups (\`test/errors/row.ts\`) in which Danube 0.15.1 gave the answer, or why none did. |
-| Embedded broker | Whether it gives the answer by itself, or only on demand (\`broker.fault\`), and why. |`;
+| Response | Observed on a real broker if possible, otherwise taken from its source code. \`…\` stands for names and numbers. The client matches substrings and ignores case. |
+| DanubeError | The error that the caller receives if the response persists, with the \`outcome\` for sends. A rejected Ack is not reported to the caller; the message is redelivered. |
+| Retried | "6 times" repeats the same call within about 1.5 s. "Until the timeout" (\`sendTimeoutMs\`, \`createTimeoutMs\`) fails with \`TIMEOUT\`, with this error as its \`cause\`; \`subscribe\` fails with \`TOPIC_NOT_FOUND\` directly. |
+| Seen on a real broker | The setups (\`test/errors/row.ts\`) in which Danube 0.15.1 returned the response, or why it could not be reproduced. |
+| Embedded broker | Whether the embedded broker returns the response natively or requires fault injection (\`broker.fault\`), and why. |`;
 
-/** The rows as tables in Markdown. Throws for a row without a result, and for one that is not as it says. */
+/** Renders the rows as Markdown tables. Throws if a row has no result or an unexpected result. */
 export function markdownTables(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedded: Results): string {
   const groups = Object.groupBy(rows, (row) => Object.entries(tables).find(([, fits]) => fits(row))?.[0] as string);
   return Object.keys(tables)
@@ -44,7 +44,7 @@ export function markdownTables(rows: readonly ErrorRow[], real: Record<Setup, Re
 }
 
 function tableOf(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedded: Results): string {
-  // Where all are about one call, the title names it.
+  // If all rows concern the same RPC, the title identifies it and the column is omitted.
   const calls = new Set(rows.map(callsOf));
   const lines = rows.map((row) => {
     const seen = realSetups(row).map((setup) => ({ setup, ...found(row, real[setup], setup) }));
@@ -56,10 +56,10 @@ function tableOf(rows: readonly ErrorRow[], real: Record<Setup, Results>, embedd
       `${statusName(row.status)} ${quoted(seen.length > 0 ? first.words : [row.words])}`.trim(),
       ...errorOf(row),
       seen.length > 0 ? seen.map(({ setup }) => setup).join(", ") : `no: ${row.unreal}`,
-      own.how === "on demand" ? `on demand: ${row.onDemand}` : "yes",
+      own.how === "on demand" ? `injected: ${row.onDemand}` : "yes",
     ].map((cell) => cell.replaceAll("|", "\\|"));
   });
-  const header = ["When", "Answer", "DanubeError", "Retried", "Seen on a real broker", "Embedded broker"];
+  const header = ["When", "Response", "DanubeError", "Retried", "Seen on a real broker", "Embedded broker"];
   return markdown(calls.size > 1 ? ["Call", ...header] : header, lines);
 }
 
@@ -70,10 +70,10 @@ function realSetups({ provoke, setups = ["standalone", "cluster"] }: ErrorRow): 
 function found({ id }: ErrorRow, results: Results | undefined, where: string): RowResult {
   const result = results?.[id];
   if (!result) {
-    throw new Error(`${id} has no result: npm run error-rows -- run ${where}`);
+    throw new Error(`no result found for row ${id}; run npm run error-rows -- run ${where}`);
   }
   if (result.differs !== undefined) {
-    throw new Error(`${id} is not as its row says (${where}): ${result.differs}`);
+    throw new Error(`unexpected result for row ${id} in setup ${where}: ${result.differs}`);
   }
   return result;
 }
@@ -84,12 +84,12 @@ function missingFrom(rpcs: ErrorRow["rpcs"]): readonly string[] {
 
 function callsOf({ rpcs }: ErrorRow): string {
   const missing = missingFrom(rpcs);
-  return missing.length > 2 ? rpcs.join(", ") : ["any", ...missing.map((rpc) => `but ${rpc}`)].join(" ");
+  return missing.length > 2 ? rpcs.join(", ") : ["any", ...missing.map((rpc) => `except ${rpc}`)].join(" ");
 }
 
 const maxWords = 160;
 
-/** The words of the first call; others differ in names only. */
+/** Formats the status message of the first RPC. The other messages differ only in names. */
 function quoted([words = ""]: string[]): string {
   if (words === "" || words === "…") {
     return "";
@@ -98,9 +98,9 @@ function quoted([words = ""]: string[]): string {
   return short.includes("`") ? `\`\` ${short} \`\`` : `\`${short}\``;
 }
 
-/** What the caller gets, and how often the client tries before. */
+/** Describes the error that the caller receives and the retries that precede it. */
 function errorOf({ error, recovery }: ErrorRow): [error: string, retried: string] {
   const outcome = error?.outcome === undefined ? "" : `, "${error.outcome}"`;
-  const retried = { none: "no", few: "6 times", time: "until the time is over" }[recovery];
+  const retried = { none: "no", few: "6 times", time: "until the timeout" }[recovery];
   return error ? [`\`${error.code}\`${outcome}`, retried] : ["none", ""];
 }

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
-/** Programs that npm does not bring, and the commands that they may be. */
+/** External tools that npm does not install, and their possible command names. */
 const programs = {
   Envoy: ["envoy"],
   nghttpx: ["nghttpx"],
@@ -11,7 +11,7 @@ const programs = {
 } as const;
 export type Program = keyof typeof programs;
 
-/** Where a program is, if it is there. */
+/** Finds a tool on the PATH. */
 export function pathOf(program: Program): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   return programs[program]

@@ -4,21 +4,21 @@ import process from "node:process";
 import { normalizeSpawnCommand } from "tinyexec";
 
 export interface RunOptions {
-  /** Variables to add, or with `undefined` to remove. */
+  /** Environment variables to set. `undefined` removes a variable. */
   env?: Record<string, string | undefined>;
   timeoutMs?: number;
-  /** Default: the project's. */
+  /** Defaults to the current working directory. */
   cwd?: string;
 }
 
 export interface Finished {
-  /** The exit code; 124 when the time was over. */
+  /** The exit code, or 124 on timeout. */
   code: number;
-  /** What it printed, both streams. */
+  /** Combined stdout and stderr. */
   output: string;
 }
 
-/** Runs a command of the project (its npm packages' come first) to its end. */
+/** Runs a command to completion. Executables in `node_modules/.bin` take precedence. */
 export function run(
   command: string,
   args: string[],
@@ -45,12 +45,15 @@ export function run(
     });
     child.on("close", (code) => {
       clearTimeout(timer);
-      resolve({ code: late ? 124 : (code ?? 1), output: late ? `${output}\n(ended after ${timeoutMs} ms)` : output });
+      resolve({
+        code: late ? 124 : (code ?? 1),
+        output: late ? `${output}\n(timed out after ${timeoutMs} ms)` : output,
+      });
     });
   });
 }
 
-/** Throws where a command does not print `text`, or ends with another `code` than 0. */
+/** Throws unless the command prints `text` and exits with `code` (default 0). */
 export async function printing(
   text: string,
   name: string,
@@ -60,12 +63,12 @@ export async function printing(
   const { code, output } = await run(name, args, options);
   if (code !== (options.code ?? 0) || !output.includes(text)) {
     throw new Error(
-      `${name} ${args.join(" ")} ended with ${code}, and was to print ${JSON.stringify(text)}:\n${output}`,
+      `${name} ${args.join(" ")} exited with code ${code}; expected code ${options.code ?? 0} and output containing ${JSON.stringify(text)}:\n${output}`,
     );
   }
 }
 
-/** Throws where a command fails. */
+/** Throws if the command fails. */
 export async function must(name: string, args: string[], options?: RunOptions): Promise<void> {
   await printing("", name, args, options);
 }
@@ -74,7 +77,7 @@ export async function must(name: string, args: string[], options?: RunOptions): 
 export function environment(): Record<string, string> {
   const bin = resolvePath("node_modules/.bin");
   const others = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== bin);
-  // Windows calls it `Path`, and would be left with two.
+  // Windows spells it `Path`, which would result in two variables.
   const inherited = Object.entries(process.env).filter(([name]) => name.toUpperCase() !== "PATH");
   return {
     ...(Object.fromEntries(inherited) as Record<string, string>),

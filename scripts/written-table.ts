@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 
-/** A part of a page that a script writes: between a comment that names the script, and the next one that ends it. */
+/** A generated section of a Markdown page, between a comment that names the script and the next end marker. */
 export interface WrittenTable {
   read(): string;
   write(table: string): void;
@@ -16,7 +16,7 @@ export function writtenTable(page: string, script: string): WrittenTable {
     const from = text.indexOf(begin) + begin.length;
     const to = text.indexOf(end, from);
     if (from < begin.length || to < 0) {
-      throw new Error(`${page} has no place for the table: ${begin} … ${end}`);
+      throw new Error(`table markers not found in ${page}: expected ${begin} … ${end}`);
     }
     return [text.slice(0, from), text.slice(from, to).trim(), text.slice(to)];
   }
@@ -30,7 +30,7 @@ export function writtenTable(page: string, script: string): WrittenTable {
   };
 }
 
-/** A table in Markdown. */
+/** Renders a Markdown table. */
 export function markdown(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |`;
   return [header, header.map(() => "---"), ...rows].map(line).join("\n");

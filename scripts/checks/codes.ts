@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** docs/errors.md has a row for each code of an error or a warning, and for no other. */
+/** Checks that docs/errors.md has exactly one row for each error and warning code. */
 export function codesAreDocumented(): void {
   const page = readFileSync("docs/errors.md", "utf8");
   const documented = [...page.matchAll(/^\| \[?`([A-Z_]+)`/gm)].map(([, code]) => code);
@@ -13,18 +13,20 @@ export function codesAreDocumented(): void {
   const foreign = documented.filter((code) => !known.includes(code));
   const twice = documented.filter((code, i) => documented.indexOf(code) !== i);
   if (missing.length > 0 || foreign.length > 0 || twice.length > 0) {
-    throw new Error(`docs/errors.md: no row for [${missing}]; no such code: [${foreign}]; twice: [${twice}]`);
+    throw new Error(
+      `docs/errors.md does not match the error codes: missing [${missing}], unknown [${foreign}], duplicate [${twice}]`,
+    );
   }
 }
 
-/** The members of a union of codes, which begins after `begin`. */
+/** Extracts the members of the union type that follows `begin`. */
 function codesIn(file: string, begin: string): (string | undefined)[] {
   const [, declaration = ""] = readFileSync(file, "utf8").split(begin);
   const codes = [...declaration.slice(0, declaration.indexOf('";')).matchAll(/^ +\| "([A-Z_]+)/gm)].map(
     ([, code]) => code,
   );
   if (codes.length === 0) {
-    throw new Error(`${file} has no codes after "${begin}"`);
+    throw new Error(`no codes found after "${begin}" in ${file}`);
   }
   return codes;
 }

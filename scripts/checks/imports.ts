@@ -5,14 +5,14 @@ import { manifest } from "./manifests.ts";
 import { filesMatching, same } from "./support.ts";
 
 interface Import {
-  /** Whether nothing is loaded for it. */
+  /** Whether the import is type-only. */
   types: boolean;
   specifier: string;
-  /** The file, where it is one of ours. */
+  /** The imported file, for relative imports. */
   target: string | undefined;
 }
 
-/** What a file imports, or exports from elsewhere, but by `import()`. */
+/** Returns a file's static imports and re-exports. */
 function importsOf(file: string): Import[] {
   const statements = readFileSync(file, "utf8").matchAll(/^(?:import|export) (type )?(?:[^;"]*?from )?"([^"]+)";/gm);
   return [...statements].map(([, types, specifier = ""]) => ({
@@ -22,7 +22,7 @@ function importsOf(file: string): Import[] {
   }));
 }
 
-/** The files of ours that a file loads with `import()`. */
+/** Returns a file's relative dynamic imports. */
 function lazyImportsOf(file: string): Import[] {
   const calls = readFileSync(file, "utf8").matchAll(/\bimport\("(\.[^"]+)"\)/g);
   return [...calls].map(([, specifier = ""]) => ({ types: false, specifier, target: join(file, "..", specifier) }));
@@ -55,22 +55,28 @@ const layerOrder = [
 const layerOf = (file: string) => layerOrder.indexOf(file.split("/")[1] ?? "");
 
 const forbidden: [from: RegExp, to: RegExp, why: string][] = [
-  [/^src\/transport\/(?!tables\/)/, /^src\/transport\/tables\//, "the tables select the transports"],
-  [/^src\/transport\/(?!socket\/|tables\/)/, /^src\/transport\/socket\//, "transports are independent"],
-  [/^src\/transport\/(?!node\/|tables\/)/, /^src\/transport\/node\//, "transports are independent"],
-  [/^src\/transport\/(?!fetch\/|tables\/)/, /^src\/transport\/fetch\//, "transports are independent"],
+  [
+    /^src\/transport\/(?!tables\/)/,
+    /^src\/transport\/tables\//,
+    "transports must not depend on the tables that select them",
+  ],
+  [/^src\/transport\/(?!socket\/|tables\/)/, /^src\/transport\/socket\//, "transports must be independent"],
+  [/^src\/transport\/(?!node\/|tables\/)/, /^src\/transport\/node\//, "transports must be independent"],
+  [/^src\/transport\/(?!fetch\/|tables\/)/, /^src\/transport\/fetch\//, "transports must be independent"],
   [
     /^src\/(?!protocol\/|testing\/|client\/builds\/)/,
     /^src\/protocol\/(v0-|features)/,
-    "only protocol/ knows broker versions",
+    "only protocol/ may depend on broker versions",
   ],
 ];
 
-/** Imports between the folders of src/ run one way, and few folders import a runtime's own modules. */
+/** Checks that imports in src/ follow the layer order, and that only certain folders import `node:` modules. */
 export function layers(): void {
   for (const file of filesMatching("src/**/*.ts")) {
     if (layerOf(file) === -1) {
-      throw new Error(`${file} is in no layer; add its folder to scripts/checks/imports.ts and architecture.md`);
+      throw new Error(
+        `${file} does not belong to a layer; add its folder to scripts/checks/imports.ts and architecture.md`,
+      );
     }
     for (const { specifier, target = "" } of [...importsOf(file), ...lazyImportsOf(file)]) {
       if (specifier.startsWith("node:") && !/^src\/(transport|testing|cli)\//.test(file)) {
@@ -108,11 +114,11 @@ export function noCircles(): void {
     visit(file, []);
   }
   if (circles.length > 0 || done.size === 0) {
-    throw new Error(`circles of imports:\n${circles.join("\n")}`);
+    throw new Error(`import cycles found:\n${circles.join("\n")}`);
   }
 }
 
-/** What an entry loads at once: the files that it imports, and the packages that those do. */
+/** Returns the files and packages that an entry point loads eagerly. */
 function loadedBy(entry: string): { files: Set<string>; packages: Set<string> } {
   const files = new Set<string>();
   const packages = new Set<string>();
@@ -141,11 +147,13 @@ export function weight(): void {
     ...["src/schema/avro/avro.ts", "src/schema/protobuf/protobuf.ts"].filter((file) => files.has(file)),
   ];
   if (heavy.length > 0 || !files.has("src/schema/json/json.ts")) {
-    throw new Error(`src/entries/main.ts loads ${heavy.join(", ")} (of ${files.size} files)`);
+    throw new Error(
+      `unexpected eager imports among the ${files.size} files of src/entries/main.ts: ${heavy.join(", ")}`,
+    );
   }
 }
 
-/** The entries beside the main one, and the modules of a runtime that each may load. */
+/** The other entry points, and the runtime modules that each may load. */
 const otherEntries: Record<string, readonly string[]> = {
   edge: ["cloudflare:sockets"],
   web: [],
@@ -158,18 +166,18 @@ export async function entries(): Promise<void> {
   for (const name of names) {
     const { files, packages } = loadedBy(`src/entries/${name}.ts`);
     const own = [...packages].filter((specifier) => specifier.includes(":"));
-    same(`the modules of a runtime that src/entries/${name}.ts loads`, own, otherEntries[name]);
+    same(`the runtime modules loaded by src/entries/${name}.ts`, own, otherEntries[name]);
     const globals = [...files].filter((file) =>
       /\b(Buffer|process|setImmediate|require)\b[.(]/.test(
         readFileSync(file, "utf8").replace(/^ *(\/\/|\/?\*).*$/gm, ""),
       ),
     );
     const connect = [...packages].filter((specifier) => /^@(connectrpc|bufbuild)\//.test(specifier));
-    // The full ones load Connect by the first call that needs it.
+    // The full entry points load Connect on the first call that needs it.
     const right = connect.length === 0 && files.has("src/transport/tables/with-connect.ts") === name.endsWith("-full");
     if (!right || globals.length > 0 || !files.has("src/client/create-client.ts")) {
       throw new Error(
-        `src/entries/${name}.ts loads ${[...packages].join(", ")}; Node's own words are in ${globals.join(", ")}`,
+        `unexpected imports or Node globals in src/entries/${name}.ts: it loads [${[...packages].join(", ")}]; files using Node globals: [${globals.join(", ")}]`,
       );
     }
   }
@@ -186,6 +194,6 @@ export async function entries(): Promise<void> {
     same(`the exports of src/entries/main.ts and ${sources[i + 1]}`, main, other);
   }
   if (!main?.includes("connect")) {
-    throw new Error(`deno doc does not find connect in src/entries/main.ts: ${main}`);
+    throw new Error(`export connect not found in the deno doc output for src/entries/main.ts: ${main}`);
   }
 }

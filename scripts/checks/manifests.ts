@@ -35,17 +35,25 @@ export const jsrManifest = () => JSON.parse(readFileSync("deno.json", "utf8")) a
 export function manifests(): void {
   const npm = manifest();
   const jsr = jsrManifest();
-  same("name, version and license", [npm.name, npm.version, npm.license], [jsr.name, jsr.version, jsr.license]);
+  same(
+    "the name, version and license in package.json and deno.json",
+    [npm.name, npm.version, npm.license],
+    [jsr.name, jsr.version, jsr.license],
+  );
   const entries = Object.entries(npm.exports).filter(([path]) => path !== "./package.json");
   same(
-    "exports",
+    "the exports in package.json and deno.json",
     entries.map(([path]) => path),
     Object.keys(jsr.exports),
   );
-  same("what Deno loads from npm, and the default", targetOf(npm, ".", "deno"), targetOf(npm, ".", "default"));
-  same("what Workers load, and /edge/full", targetOf(npm, ".", "workerd"), targetOf(npm, "./edge/full", "default"));
+  same("the deno and default export targets", targetOf(npm, ".", "deno"), targetOf(npm, ".", "default"));
+  same(
+    "the workerd and /edge/full export targets",
+    targetOf(npm, ".", "workerd"),
+    targetOf(npm, "./edge/full", "default"),
+  );
   for (const condition of ["edge-light", "browser"]) {
-    same(`what ${condition} loads, and /web`, targetOf(npm, ".", condition), targetOf(npm, "./web", "default"));
+    same(`the ${condition} and /web export targets`, targetOf(npm, ".", condition), targetOf(npm, "./web", "default"));
   }
   for (const [path, target] of entries) {
     const source = jsr.exports[path] as string;
@@ -54,17 +62,17 @@ export function manifests(): void {
     const { types, bun, require, default: main } = target as Target;
     same(`the targets of ${path}`, [bun, require, main], [beside, `${built}.cjs`, `${built}.js`]);
     same(`the types of ${path}`, [types.require, types.default], [`${built}.d.cts`, `${built}.d.ts`]);
-    // The first condition that fits is taken, and TypeScript may be told of "bun".
+    // The first matching condition wins, and TypeScript may be configured with the "bun" condition.
     same(`the first condition of ${path}`, Object.keys(target)[0], "types");
-    // Where TypeScript reads no exports.
+    // For module resolution modes that ignore `exports`.
     const older = path === "." ? npm.types : npm.typesVersions["*"]?.[path.slice(2)]?.[0];
     same(`the types of ${path} for "moduleResolution": "node10"`, older, types.default);
     if (!existsSync(source)) {
-      throw new Error(`${path} leads to ${source}, which is not there`);
+      throw new Error(`source file ${source} not found for export ${path}`);
     }
   }
   same(
-    "peers and optional ones",
+    "the peer dependencies and those marked optional",
     Object.keys(npm.peerDependencies),
     Object.keys(npm.peerDependenciesMeta).filter((name) => npm.peerDependenciesMeta[name]?.optional),
   );
@@ -73,7 +81,7 @@ export function manifests(): void {
     `npm:${name}@${range}`,
   ]);
   const imports = Object.entries(jsr.imports).filter(([name]) => !name.startsWith(npm.name));
-  same("dependencies", wanted, imports);
+  same("the dependencies in package.json and deno.json", wanted, imports);
 }
 
 function targetOf({ exports }: PackageManifest, path: string, condition: string): unknown {

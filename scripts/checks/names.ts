@@ -13,7 +13,7 @@ function refuse(findings: readonly string[]): void {
   }
 }
 
-/** `{@link Name.member}`: a file declares the name, and has the member. */
+/** Checks that for each `{@link Name.member}`, some file declares the name and has the member. */
 export function linksLeadSomewhere(): void {
   const files = sources();
   const codes = files.map(([, text]) => text.replace(/^\s*(\/\/|\/?\*).*$/gm, ""));
@@ -24,12 +24,12 @@ export function linksLeadSomewhere(): void {
   };
   refuse(
     files.flatMap(([file, text]) =>
-      all(text, /\{@link ([\w.]+)/g).flatMap((link) => (exists(link) ? [] : `${file}: ${link}`)),
+      all(text, /\{@link ([\w.]+)/g).flatMap((link) => (exists(link) ? [] : `${file}: link target ${link} not found`)),
     ),
   );
 }
 
-/** The library, the embedded broker and the command are three programs: in each, an exported type has its name alone. */
+/** Checks that exported type names are unique within each of the library, the embedded broker and the CLI. */
 export function typesHaveOwnNames(): void {
   const types = sources().flatMap(([file, text]) =>
     all(text, /^export (?:abstract )?(?:interface|type|class) (\w+)/gm).map((name) => ({ file, name })),
@@ -41,7 +41,7 @@ export function typesHaveOwnNames(): void {
   refuse([...groups].flatMap(([name, same]) => (same.length > 1 ? `${name} in ${same.map(({ file }) => file)}` : [])));
 }
 
-/** Files that stand alone so that an entry, a bundler or a maintainer can leave them out. */
+/** Files that are kept separate so that an entry point, a bundler or a maintainer can omit them. */
 const apart = /\/(rules\/|entries\/|tables\/|open-reader|index\.ts|version\.ts)/;
 const fewLines = 15;
 

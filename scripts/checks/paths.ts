@@ -1,11 +1,11 @@
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 
 const folders = ["src", "test", "scripts", "docs", "examples", "bench", "proto", "gen", "data"];
-/** Pages for contributors name files of src/ without it. */
+/** The contributor docs refer to source files without the src/ prefix. */
 const withinSrc = readdirSync("src", { withFileTypes: true }).flatMap((one) => (one.isDirectory() ? one.name : []));
 const exclude = (path: string) => /(^|[\\/])(node_modules|dist|gen|site|coverage|\.[^\\/]+)$/.test(path);
 
-/** The docs name files that exist, in code, and the other files name pages that do. Links are looked at by the suite of the docs. */
+/** Checks that paths in the docs' code spans, and docs pages mentioned in code, exist. The docs suite checks links. */
 export function pathsExist(): void {
   const inPages = named("**/*.md", new RegExp(`\`((?:${folders.join("|")})/[^\`\\s]*)\``, "g"));
   const inSrc = named("docs/contributing/*.md", new RegExp(`\`((?:${withinSrc.join("|")})/[^\`\\s]*)\``, "g"));
@@ -14,7 +14,7 @@ export function pathsExist(): void {
     .filter(({ path }) => !exists(path))
     .map(({ file, path }) => `${file}: ${path}`);
   if (wrong.length > 0 || inPages.length === 0 || inSrc.length === 0 || inFiles.length === 0) {
-    throw new Error(`files that are not there:\n${wrong.join("\n")}`);
+    throw new Error(`referenced files not found:\n${wrong.join("\n")}`);
   }
 }
 
@@ -24,7 +24,7 @@ function named(files: string, pattern: RegExp): { file: string; path: string }[]
   );
 }
 
-/** Some are named with wildcards, and those that the build puts beside the sources may not be there yet. */
+/** Paths may contain wildcards, and the .js files that the build writes next to the sources may not exist yet. */
 function exists(path: string): boolean {
   const source = path.replace(/^(src\/.*)\.js$/, "$1.ts");
   return existsSync(source) || globSync(source).length > 0;

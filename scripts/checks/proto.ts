@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { command, same } from "./support.ts";
 
-/** Each generation is a module of its own, because all have the same names: those that buf.gen.yaml generates from. */
+/** Lints the modules in buf.gen.yaml. Each protocol version is a separate module, because their names collide. */
 export async function protoFiles(): Promise<void> {
   const modules = [...readFileSync("buf.gen.yaml", "utf8").matchAll(/^ +- directory: (\S+)$/gm)].map(
     ([, path]) => path,
@@ -24,7 +24,7 @@ export async function generated(): Promise<void> {
     same("the files of gen/", made, committed);
     for (const file of made) {
       if (readFileSync(join(fresh, "gen", file), "utf8") !== readFileSync(join("gen", file), "utf8")) {
-        throw new Error(`gen/${file} is not what proto/ says; run npm run generate`);
+        throw new Error(`gen/${file} is out of date; run npm run generate`);
       }
     }
   } finally {

@@ -7,7 +7,7 @@ import { filesMatching } from "./support.ts";
 const folder = "src/consumer/partition/rules";
 const read = (...files: string[]) => files.map((file) => readFileSync(file, "utf8")).join("\n");
 
-/** Each rule is named after a fault of the embedded broker, says which releases have it, and can be deleted by itself. */
+/** Checks that each workaround is named after an emulated bug, states the affected releases, and is self-contained. */
 export function rulesHaveOneName(): void {
   const names = readdirSync(folder)
     .map((file) => basename(file, ".ts"))
@@ -19,14 +19,14 @@ export function rulesHaveOneName(): void {
     const range = faultRanges[name as BrokerFault];
     const releases = range?.to ? `up to ${range.to}` : "all releases";
     return [
-      !range && "is no fault of the embedded broker",
-      !read(`${folder}/${name}.ts`).includes(releases) && `does not say "${releases}"`,
-      !tests.includes(`"${name}`) && "has no test of its name",
+      !range && "is not a fault of the embedded broker",
+      !read(`${folder}/${name}.ts`).includes(releases) && `does not mention "${releases}"`,
+      !tests.includes(`"${name}`) && "has no test named after it",
       !page.includes(`| \`${name}\` | ${releases} |`) && "has no row in the docs",
-      sources.includes(`/${name}.ts"`) && "is imported by another file than index.ts",
+      sources.includes(`/${name}.ts"`) && "is imported by a file other than index.ts",
     ].flatMap((words) => (words ? `${name} ${words}` : []));
   });
   if (wrong.length > 0 || names.length === 0) {
-    throw new Error(`of ${names.length} rules:\n${wrong.join("\n")}`);
+    throw new Error(`found ${wrong.length} problems in ${names.length} workarounds:\n${wrong.join("\n")}`);
   }
 }

@@ -7,17 +7,17 @@ export function filesMatching(pattern: string): string[] {
   return globSync(pattern).map((file) => file.replaceAll(sep, "/"));
 }
 
-/** Runs a command of the project. Throws what it printed where it fails. */
+/** Runs a command. If it fails, throws an error that includes its output. */
 export async function command(name: string, args: string[]): Promise<void> {
   const { code, output } = await run(name, args);
   if (code !== 0) {
-    throw new Error(`${name} ${args.join(" ")} ended with ${code}:\n${output}`);
+    throw new Error(`${name} ${args.join(" ")} exited with code ${code}:\n${output}`);
   }
 }
 
-/** Throws where the two are not the same, as JSON. */
+/** Throws if the two values differ when serialized as JSON. */
 export function same(what: string, a: unknown, b: unknown): void {
   if (JSON.stringify(a) !== JSON.stringify(b)) {
-    throw new Error(`${what} differ: ${JSON.stringify(a)} and ${JSON.stringify(b)}`);
+    throw new Error(`mismatch in ${what}: ${JSON.stringify(a)} vs. ${JSON.stringify(b)}`);
   }
 }
