@@ -1,10 +1,10 @@
-/** How long things took. Kept by how often, so that memory does not grow with their number; exact to half a percent. */
+/** A latency histogram, accurate to 0.5%. Its memory use does not grow with the number of samples. */
 export interface Latencies {
   add(ms: number): void;
   readonly count: number;
-  /** `percent` of all took so long or less, in milliseconds; 100 is the longest. */
+  /** The latency at a percentile, in milliseconds. 100 returns the maximum. */
   percentile(percent: number): number;
-  /** How many took less than each of `borders`, and not less than the one before. */
+  /** Number of samples in each bucket. `borders` are the exclusive upper bounds, in ascending order. */
   between(borders: readonly number[]): number[];
 }
 

@@ -5,34 +5,34 @@ import { now } from "../../lib/time.ts";
 import type { Producer } from "../../producer/producer.ts";
 import { createLatencies, type Latencies } from "./latencies.ts";
 
-/** What messages are sent by, and how. */
+/** The producer and settings for a measurement. */
 export interface Load {
   producer: Producer<Uint8Array | string>;
-  /** Of a message, in bytes. */
+  /** Payload size in bytes. */
   size: number;
   forMs: number;
   signal: AbortSignal;
 }
 
-/** What was done, and in what time. */
+/** Number of messages completed, and the elapsed time. */
 export interface Rate {
   messages: number;
   ms: number;
 }
 
-/** What a consumer sees of the messages, each of which has a number. */
+/** Tracks the numbered messages that the consumer receives. */
 export interface Arrivals {
-  /** Resolves when the message has come, or nothing more will. */
+  /** Resolves when the message arrives or the subscription ends. */
   of(number: number): Promise<void>;
-  /** Called for each, until it is replaced. */
+  /** Called for each message. Can be reassigned. */
   onMessage: (number: number) => void;
-  /** Resolves when nothing comes any more. */
+  /** Resolves when the subscription ends. */
   readonly ended: Promise<void>;
 }
 
-/** The number of a message. */
+/** The minimum payload size: four bytes for the message number. */
 export const smallestSize = 4;
-/** What has not come so long after the last was sent is lost. */
+/** A message counts as lost if it has not arrived this long after the last send. */
 const patienceMs = 5_000;
 
 function payloadOf(number: number, size: number): Uint8Array {
@@ -75,7 +75,7 @@ export function watchArrivals(subscription: Subscription): Arrivals {
   return arrivals;
 }
 
-/** As fast as it goes, `atOnce` messages at a time. With `arrivals`, the next one is sent when one has come. */
+/** Sends at full speed with `atOnce` messages in flight. With `arrivals`, a message is in flight until consumed. */
 export async function flood(
   { producer, size, forMs, signal }: Load,
   atOnce: number,
@@ -99,7 +99,7 @@ export async function flood(
   return { messages, ms: now() - startedAt };
 }
 
-/** How long messages took that were sent at planned times. */
+/** The results of a fixed-rate measurement. */
 export interface Timed {
   acknowledged: Latencies;
   received: Latencies;
@@ -108,11 +108,11 @@ export interface Timed {
   ms: number;
 }
 
-/** Timers are late by so much, in milliseconds. That is no fault of the broker's. */
+/** Timer jitter in milliseconds, which is not counted as broker latency. */
 const timerMs = 2;
 /**
- * `rate` messages a second, each at its time, whatever became of those before: while a broker stands still, messages go on becoming
- * late, and who waited for it would not count them.
+ * Sends `rate` messages per second on a fixed schedule, without waiting for earlier ones. This avoids coordinated
+ * omission: a sender that waited for a stalled broker would not measure the messages that the stall delays.
  */
 export async function onSchedule(
   { producer, size, forMs, signal }: Load,

@@ -2,7 +2,7 @@ import { count } from "../progress.ts";
 import type { Latencies } from "./latencies.ts";
 import type { Rate, Timed } from "./loads.ts";
 
-/** All that was measured. What is left out was not asked for. */
+/** The benchmark results. Measurements that were skipped are `undefined`. */
 export interface Report {
   topic: string;
   dispatch: string;
@@ -51,20 +51,20 @@ export function asText(report: Report): string {
     const row = (what: string, one: Rate) => {
       const each = perSecond(one);
       const megabytes = ((each * size) / 1e6).toFixed(1);
-      return `  ${what.padEnd(24)}${number(each).padStart(10)} messages a second, ${megabytes} MB`;
+      return `  ${what.padEnd(24)}${number(each).padStart(10)} messages/s, ${megabytes} MB/s`;
     };
     lines.push(
-      `As fast as it goes, ${atOnce} at once:`,
+      `Maximum throughput with ${count(atOnce, "message")} in flight:`,
       row("published", published),
       row("published and consumed", consumed),
       "",
     );
   }
-  const heads = percents.map((percent) => (percent === 100 ? "longest" : `${percent} %`));
+  const heads = percents.map((percent) => (percent === 100 ? "max" : `p${percent}`));
   const row = (what: string, latencies: Latencies) =>
     `  ${what.padEnd(14)}${percents.map((percent) => millis(latencies.percentile(percent)).padStart(11)).join("")}`;
   lines.push(
-    `At ${number(rate)} messages a second, each sent at its time, after how long it was`,
+    `Latency at a fixed rate of ${number(rate)} messages/s:`,
     `${" ".repeat(16)}${heads.map((head) => head.padStart(11)).join("")}`,
     row("acknowledged", acknowledged),
     row("received", received),
@@ -81,7 +81,7 @@ export function asText(report: Report): string {
   if (lost > 0) {
     lines.push(
       "",
-      `${count(lost, "message")} of ${number(planned)} did not arrive: brokers drop what consumers are behind with`,
+      `${count(lost, "message")} of ${number(planned)} did not arrive: brokers drop messages when a consumer falls behind`,
     );
   }
   return lines.join("\n");
@@ -89,7 +89,7 @@ export function asText(report: Report): string {
 
 const barWidth = 40;
 
-/** How many messages took how long. */
+/** Renders the latency distribution as a bar chart. */
 function histogram(latencies: Latencies): string[] {
   const longest = latencies.percentile(100);
   const borders = [0.1, 1, 10, 100, 1_000, 10_000].flatMap((scale) => [scale, 2 * scale, 5 * scale]);

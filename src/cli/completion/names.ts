@@ -3,7 +3,10 @@ import type { Command, CommandGroup } from "../command.ts";
 import { withContext } from "../contexts.ts";
 import { inOwnWords } from "../other-command.ts";
 
-/** The topics or subscriptions that the last word of a command line may become, for the scripts of shells. None where brokers do not tell at once. */
+/**
+ * Returns the topic or subscription names that can complete the last word of a command line. Returns none if the
+ * brokers do not respond within a second.
+ */
 export async function namesAfter(danube: CommandGroup, line: string): Promise<string[]> {
   const args = inOwnWords(line.trimStart().split(/\s+/).slice(1, -1));
   let place: Command | CommandGroup | undefined = danube;
@@ -30,7 +33,7 @@ export async function namesAfter(danube: CommandGroup, line: string): Promise<st
         return all.flat().map(({ topic }) => topic.replace(/-part-\d+$/, ""));
       },
     );
-    // Any client can name a subscription, and bash would run what stands in $( ).
+    // Any client can choose a subscription name, and bash would execute a $( ) in it.
     return [...new Set(names)].filter((name) => /^[\w./-]+$/.test(name));
   } catch {
     return [];

@@ -1,21 +1,21 @@
 import type { CommandGroup, Listed } from "../command.ts";
 import type { Option, Options } from "../options.ts";
 
-/** What a shell completes behind some words. */
+/** The completions for one command or command group. */
 export interface Place {
-  /** The words after `danube`; none for itself. */
+  /** The words after `danube`. Empty for the root. */
   path: readonly string[];
   summary: string;
-  /** What may follow. */
+  /** The subcommands. */
   commands: readonly Place[];
   options: Options;
-  /** Whether it reads files. */
+  /** Whether the command accepts file arguments. */
   takesFiles: boolean;
-  /** Whether it takes topics or subscriptions, which `danube __complete` asks the brokers for. */
+  /** Whether the command accepts topic or subscription names, which `danube __complete` fetches from the brokers. */
   takesNames?: boolean;
 }
 
-/** All places, from that of `danube` itself on. */
+/** Flattens the command tree, starting with `danube` itself. */
 export async function placesOf(danube: CommandGroup): Promise<Place[]> {
   return allOf(await groupAt([], "", danube));
 }
@@ -46,9 +46,9 @@ function allOf(place: Place): Place[] {
   return [place, ...place.commands.flatMap(allOf)];
 }
 
-/** The values of an option that are known, as far as they are words. */
+/** The literal values that an option accepts. */
 export function valuesOf({ choices, forms = {} }: Option): readonly string[] {
-  // What is only shown, such as SUBJECT, is for the user to write.
+  // Placeholders such as SUBJECT are left for the user to type.
   return choices ?? Object.keys(forms).flatMap((form) => form.match(/^[\w-]+(?::(?=[A-Z]))?/) ?? []);
 }
 

@@ -13,8 +13,10 @@ const utf8 = new TextDecoder("utf-8", { fatal: true });
 type Decode = (data: Uint8Array) => unknown;
 
 /**
- * Avro as JSON. Loaded only when it is needed: who reads no Avro need not have `avsc`. Nothing tells how a message is encoded, and it shows: containers
- * begin with `Obj`, and no record in Avro's binary encoding is JSON by chance.
+ * Decodes Avro to JSON text. This module is loaded on demand, so that `avsc` is required only for Avro.
+ *
+ * Messages do not declare their encoding, so it is detected: containers start with `Obj`, and a binary Avro record is
+ * in practice never valid JSON.
  */
 export function avroText(subject: string, definition: string): PayloadDecoder<string> {
   const as = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding });
@@ -41,7 +43,7 @@ export function avroText(subject: string, definition: string): PayloadDecoder<st
   };
 }
 
-/** A number alone is none: every byte from `0` to `9` is also a `long`. */
+/** A bare number does not count as JSON, because each byte from `0` to `9` is also a binary `long`. */
 function isJson(data: Uint8Array): boolean {
   try {
     return /^[{["]/.test(utf8.decode(data)) && JSON.parse(utf8.decode(data)) !== undefined;
@@ -51,12 +53,12 @@ function isJson(data: Uint8Array): boolean {
 }
 
 /**
- * What JSON has no word for, as `danube produce --schema avro:…` reads it: longs by their digits, and bytes as Avro has them in JSON. Decimals are
- * such bytes, too, except where those could be mistaken for text.
+ * Serializes a value in the form that `danube produce --schema avro:…` reads: longs with all their digits, and bytes
+ * as in Avro's JSON encoding. Decimals are also written as bytes, unless those could be mistaken for a decimal string.
  */
 function toJson(value: unknown, type: avsc.Type | undefined): string {
   if (type instanceof WrappedUnionType) {
-    // Where avsc tells branches by their names only, the value is an object with that name, and a method `unwrap`.
+    // If branches differ only by name, avsc wraps the value in an object with that name and an `unwrap` method.
     const [[name, inner] = [""]] = typeof Object(value).unwrap === "function" ? Object.entries(Object(value)) : [];
     const named = type.types.find(({ branchName }) => branchName === name);
     return named ? `{${JSON.stringify(name)}:${toJson(inner, named)}}` : toJson(value, branchOf(type, value));
@@ -94,7 +96,7 @@ function memberOf(type: avsc.Type | undefined, name: string): avsc.Type | undefi
       : undefined;
 }
 
-/** The only branch that can have the value, as far as it has decimals. */
+/** Finds the union branch of an unwrapped value, among the branches that can contain decimals. */
 function branchOf({ types }: avsc.types.WrappedUnionType, value: unknown): avsc.Type | undefined {
   return types.find((type) =>
     isBytes(value)

@@ -4,21 +4,21 @@ import type { Message } from "../../consumer/message.ts";
 import { UsageError } from "../usage.ts";
 import { isText, type Payload } from "./payload.ts";
 
-/** What is written of a message. */
+/** Formats a message for output. */
 type OutputFormat = (message: Message<Payload>) => Uint8Array;
 
-/** The fields of `--format`: those of kcat, as far as Danube has them. */
+/** The fields of `--format`. They follow kcat where Danube has an equivalent. */
 export const fields: Readonly<Record<string, readonly [meaning: string, of: (message: Message<Payload>) => Payload]>> =
   {
-    "%s": ["the payload", ({ payload }) => payload],
-    "%k": ["the key", ({ key = "" }) => key],
-    "%h": ["the attributes, as name=value,name=value", ({ attributes }) => pairs(attributes)],
-    "%o": ["the offset", ({ offset = "" }) => String(offset)],
-    "%t": ["the topic", ({ topic }) => topic],
-    "%p": ["the partition", ({ partition = "" }) => String(partition)],
-    "%T": ["when it was sent, in milliseconds since 1970", ({ publishedAt }) => String(publishedAt.getTime())],
-    "%P": ["the name of its producer", ({ producer }) => producer],
-    "%S": ["the size of the payload as it was sent, in bytes", ({ bytes }) => String(bytes.length)],
+    "%s": ["message payload", ({ payload }) => payload],
+    "%k": ["routing key", ({ key = "" }) => key],
+    "%h": ["attributes, as name=value,name=value", ({ attributes }) => pairs(attributes)],
+    "%o": ["message offset", ({ offset = "" }) => String(offset)],
+    "%t": ["topic name", ({ topic }) => topic],
+    "%p": ["partition number", ({ partition = "" }) => String(partition)],
+    "%T": ["publish time, in milliseconds since the Unix epoch", ({ publishedAt }) => String(publishedAt.getTime())],
+    "%P": ["producer name", ({ producer }) => producer],
+    "%S": ["payload size before decoding, in bytes", ({ bytes }) => String(bytes.length)],
   };
 
 function pairs(attributes: Readonly<Record<string, string>>): string {
@@ -27,7 +27,10 @@ function pairs(attributes: Readonly<Record<string, string>>): string {
     .join(",");
 }
 
-/** The payload alone, or what `template` says, and `delimiter` after it. By default that is a line end, unless `template` has one, as kcat wants it. */
+/**
+ * Formats each message with `template`, followed by a delimiter. The delimiter defaults to a newline, unless the
+ * template already ends with one, as kcat templates do.
+ */
 export function formatOf(template: string = "%s", given?: string): OutputFormat {
   const delimiter = given ?? (unescaped(template).endsWith("\n") ? "" : "\n");
   const parts = (template.match(/%\{[^}]*\}|%.?|[^%]+/gs) ?? []).map(partOf);
@@ -45,9 +48,7 @@ function partOf(text: string): (message: Message<Payload>) => Payload {
     return ({ attributes }) => attributes[attribute] ?? "";
   }
   if (text.startsWith("%") && text !== "%%") {
-    throw new UsageError(
-      `--format has no field ${text}: there are ${Object.keys(fields).join(", ")}, %{ATTRIBUTE} and %%`,
-    );
+    throw new UsageError(`unknown --format field ${text}; use ${Object.keys(fields).join(", ")}, %{ATTRIBUTE} or %%`);
   }
   const plain = text === "%%" ? "%" : unescaped(text);
   return () => plain;
@@ -55,14 +56,14 @@ function partOf(text: string): (message: Message<Payload>) => Payload {
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "0": "\0", "\\": "\\" };
 
-/** `\n` and its like, which shells leave as they are. */
+/** Expands backslash escapes such as `\n`, which shells pass through. */
 function unescaped(text: string): string {
   return text.replace(/\\(?:x([\da-f]{2})|(.))/gis, (all, hex: string | undefined, letter: string) =>
     hex === undefined ? (escapes[letter] ?? all) : String.fromCharCode(Number.parseInt(hex, 16)),
   );
 }
 
-/** All of a message, as a line of JSON. `decoded`: the payload is JSON already. */
+/** Formats a whole message as one line of JSON. `decoded` is true if the payload is already JSON. */
 export function jsonLine(decoded: boolean): (message: Message<Payload>, schema?: object) => Uint8Array {
   return (message, schema) => {
     const { topic, partition, offset, publishedAt, producer, key, attributes, payload } = message;
@@ -76,7 +77,7 @@ export function jsonLine(decoded: boolean): (message: Message<Payload>, schema?:
   };
 }
 
-/** With the fields of `-o jsonl` of Danube's own command. */
+/** Formats a message with the same fields as `-o jsonl` of the official Danube CLI. */
 export function officialLine({
   id,
   topic,
@@ -102,7 +103,7 @@ export function officialLine({
   );
 }
 
-/** For terminals, which messages could otherwise tell to do something: control characters, and what is no text, as `\x1b`. */
+/** Escapes control characters and invalid UTF-8 in the form `\x1b`, so that messages cannot control the terminal. */
 export function visible(data: Uint8Array): Uint8Array {
   const hex = (code: number) => `\\x${code.toString(16).padStart(2, "0")}`;
   const text =

@@ -4,14 +4,14 @@ import type { Compatibility, RegisteredSchema, Schemas } from "../../registry/sc
 import { describeError } from "../describe.ts";
 import { printError } from "../output.ts";
 
-/** A version of a subject. Its number means nothing in another cluster. */
+/** A schema version, identified by fingerprint because version numbers differ between clusters. */
 type VersionOfLine = Pick<RegisteredSchema, "fingerprint" | "definition">;
 
-/** The schema of a message in a line of `--json`. Only the first line of each version has the optional members. */
+/** The schema of a message in `--json` output. Only the first line of each version has the optional members. */
 export interface SchemaOfLine extends Pick<RegisteredSchema, "subject" | "type" | "fingerprint"> {
   definition?: string;
   compatibility?: Compatibility;
-  /** The subject's versions before this one, oldest first, so that a copy can register them in their order. */
+  /** The earlier versions of the subject, oldest first, so that they can be registered in order in another cluster. */
   earlier?: VersionOfLine[];
 }
 
@@ -32,7 +32,7 @@ export function lineSchemas(schemas: Registry): (message: Message<unknown>) => P
       const earlier = await versionsBefore(schemas, found).catch(() => undefined);
       return { subject, type, fingerprint, definition, compatibility, ...(earlier && { earlier }) };
     } catch (error) {
-      printError(`danube: messages of schema ${key} are written without it: ${describeError(error)}`);
+      printError(`danube: cannot fetch schema ${key}; writing its messages without a schema: ${describeError(error)}`);
       known.set(key, undefined);
       return undefined;
     }

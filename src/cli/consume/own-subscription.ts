@@ -7,16 +7,17 @@ import { describeError } from "../describe.ts";
 import { withNearAdmin } from "../near-admin.ts";
 import { printError } from "../output.ts";
 
-// A subscription without a given name gets all messages and takes none from other consumers. Brokers never forget one by themselves, so it is deleted.
+// Without --subscription, the CLI uses a temporary subscription, which receives all messages and takes none from other
+// consumers. Brokers never remove subscriptions themselves, so the CLI deletes it on exit.
 
 export function newName(): string {
   return `danube-consume-${crypto.randomUUID().slice(0, 8)}`;
 }
 
-/** Brokers need a moment to see that a consumer has gone: two seconds, in all. */
+/** Brokers take a moment to notice that a consumer has disconnected, so deletion is retried for two seconds. */
 const attempts = 20;
 
-/** Deletes it by the administration, or tells that it stays. */
+/** Deletes the subscription via the admin API. Prints a warning if that fails. */
 export async function forget(
   { topic, subscription }: Subscription<unknown>,
   values: ConnectionValues & { admin?: string | undefined },
@@ -26,7 +27,7 @@ export async function forget(
       for (let attempt = 1; ; attempt++) {
         try {
           if (!(await subscriptions.unsubscribe(topic, subscription))) {
-            throw new Error("the administration does not know it");
+            throw new Error("subscription not found by the admin API");
           }
           return;
         } catch (error) {
@@ -38,7 +39,7 @@ export async function forget(
       }
     });
   } catch (error) {
-    const remedy = `\`${self} subscriptions unsubscribe ${topic} ${subscription} --admin URL\` deletes it`;
-    printError(`danube: a subscription is left behind: ${describeError(error)}\n${remedy}`);
+    const remedy = `run \`${self} subscriptions unsubscribe ${topic} ${subscription} --admin URL\` to delete it`;
+    printError(`danube: cannot delete the temporary subscription: ${describeError(error)}\n${remedy}`);
   }
 }

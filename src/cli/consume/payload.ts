@@ -9,28 +9,28 @@ import { withPackage } from "../optional-package.ts";
 import { lineKindNamed } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";
 
-/** What is written of a payload: its bytes, or what a schema makes of them. */
+/** A payload ready for output: the raw bytes, or the text that a schema decoded from them. */
 export type Payload = string | Uint8Array;
 
 export interface Decoding {
   schema: PayloadDecoder<Payload> | undefined;
-  /** Whether what it gives is JSON. */
+  /** Whether the decoded payload is JSON. */
   isJson: boolean;
 }
 
 /** The values of `--schema`. */
 export const schemaForms: Readonly<Record<string, string>> = {
-  topic: "the schema that the topic has in the registry",
-  "avro:SUBJECT": "Avro, by the newest definition of a subject in the registry; as JSON",
-  "protobuf:SUBJECT": "the same for Protobuf",
-  json: "JSON, each on a line",
-  int64: "a number of 8 bytes, as danube produce --schema int64:… sends it",
-  double: "the same for double",
+  topic: "use the topic's schema from the registry",
+  "avro:SUBJECT": "decode Avro to JSON, using the latest registered version of SUBJECT",
+  "protobuf:SUBJECT": "decode Protobuf to JSON, using the latest registered version of SUBJECT",
+  json: "print each JSON payload on one line",
+  int64: "decode an 8-byte integer, as sent by danube produce --schema int64:…",
+  double: "decode an 8-byte floating-point number, as sent by danube produce --schema double:…",
 };
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The text that bytes are, if they are some. */
+/** Returns the payload as a string, or `undefined` if it is not valid UTF-8. */
 export function isText(data: Payload): string | undefined {
   try {
     return typeof data === "string" ? data : utf8.decode(data);
@@ -39,13 +39,13 @@ export function isText(data: Payload): string | undefined {
   }
 }
 
-/** What is asked for by options. */
+/** The options that control decoding. */
 export interface Asked {
   schema?: string | undefined;
   "protobuf-message"?: string | undefined;
 }
 
-/** What `--schema` makes of payloads. Without it they stay as they are. */
+/** Returns the decoder that `--schema` selects. Without that option, payloads are not decoded. */
 export async function decodingOf(
   { schema: given, "protobuf-message": message }: Asked,
   topic: string,
@@ -62,10 +62,7 @@ export async function decodingOf(
   if ((kind === "avro" || kind === "protobuf") && subject !== "") {
     const found = await danube.schemas.latest(subject);
     if (found.type !== kind) {
-      throw new DanubeError(
-        "SCHEMA_MISMATCH",
-        `${subject} is of the type ${found.type} in the registry, and not ${kind}`,
-      );
+      throw new DanubeError("SCHEMA_MISMATCH", `subject ${subject} is registered as ${found.type}, expected ${kind}`);
     }
     return byDefinition[kind](found, message);
   }
@@ -79,7 +76,7 @@ function wrong(given: string): never {
 async function ofTopic(topic: string, danube: Danube, message: string | undefined): Promise<Decoding> {
   const schema = await danube.schemas.ofTopic(topic);
   if (!schema) {
-    throw new DanubeError("SCHEMA_NOT_FOUND", `${topic} has no schema; \`${self} schema attach\` gives it one`);
+    throw new DanubeError("SCHEMA_NOT_FOUND", `${topic} has no schema; run \`${self} schema attach\` to attach one`);
   }
   const { type, subject } = schema;
   switch (type) {
@@ -90,7 +87,7 @@ async function ofTopic(topic: string, danube: Danube, message: string | undefine
       return plainly("json") as Decoding;
     case "number":
       throw new Error(
-        `the schema of ${topic}, ${subject}, has the type number: give --schema int64 or --schema double`,
+        `schema ${subject} of ${topic} has the ambiguous type number; pass --schema int64 or --schema double`,
       );
     default:
       return asItIs;
@@ -99,9 +96,9 @@ async function ofTopic(topic: string, danube: Danube, message: string | undefine
 
 const asItIs: Decoding = { schema: undefined, isJson: false };
 
-/** What needs no definition. */
+/** Returns the decoder for a schema kind that needs no definition. */
 function plainly(kind: string): Decoding | undefined {
-  // The subject is for those who send.
+  // The subject is a placeholder: only producers use it.
   const numbers: Record<string, Schema<never, unknown>> = { int64: int64("any"), double: double("any") };
   const number = Object.hasOwn(numbers, kind) ? numbers[kind] : undefined;
   if (number) {
@@ -113,11 +110,11 @@ function plainly(kind: string): Decoding | undefined {
   return kind === "json" ? { schema: { decode: jsonText }, isJson: true } : undefined;
 }
 
-/** As it was written: JavaScript would lose digits. */
+/** Validates the JSON but keeps its text, because re-serializing would round large numbers. */
 function jsonText(data: Uint8Array): string {
   const text = utf8.decode(data);
   parseJson(text);
-  // Strings have no line ends in them.
+  // JSON strings cannot contain raw newlines, so this changes only whitespace.
   return text.trim().replace(/[\r\n]+/g, " ");
 }
 

@@ -4,14 +4,14 @@ import process from "node:process";
 import { setImmediate } from "node:timers";
 import { sleep } from "../../lib/sleep.ts";
 
-// What is written to a pipe lies there until its reader takes it, and stays there when the reader goes. Node tells neither. But on Linux
-// a program can open its pipe again, and see; and /proc shows which programs read it.
+// Data written to a pipe stays buffered until the reader consumes it, and is never read if the reader exits. Node
+// reports neither. On Linux, a process can reopen its pipe to check for unread data, and /proc lists the readers.
 
 /** The pipe that standard output goes to. */
 export interface Pipe extends Disposable {
-  /** Aborts when its reader has gone. */
+  /** Aborts when the reader exits. */
   readonly gone: AbortSignal;
-  /** Resolves with whether the reader has taken all that was written: when it has or is gone, or with `signal`. */
+  /** Waits until the pipe is drained, the reader exits or `signal` aborts. Resolves with whether all data was read. */
   taken(signal: AbortSignal): Promise<boolean>;
 }
 
@@ -19,9 +19,9 @@ const itself = "/proc/self/fd/1";
 const longestWaitMs = 20;
 const watchMs = 100;
 
-/** Nothing where standard output is no pipe, or one that does not show what becomes of it. */
+/** Returns `undefined` if standard output is not a pipe, or if the pipe cannot be inspected. */
 export function outputPipe(): Pipe | undefined {
-  // Others than Node have its functions, but not this behaviour of them.
+  // Deno and Bun provide the same APIs, but not the behavior that `isEmpty` relies on.
   const isNode = !(process.versions["deno"] || process.versions["bun"]);
   if (!isNode || process.platform !== "linux" || !fstatSync(1).isFIFO() || !mayOpen()) {
     return undefined;
@@ -29,7 +29,8 @@ export function outputPipe(): Pipe | undefined {
   const gone = new AbortController();
   const pipe = readlinkSync(itself);
   let readers = readersOf(pipe);
-  // The reader may be another user's, or outside of a container. Then only the next message tells that it is gone, and none may wait for it.
+  // A reader that belongs to another user, or runs outside this container, is invisible. Only the next write then
+  // reveals that it has exited, so messages must not wait for the pipe to drain.
   const isWatched = readers.length > 0;
   const watch = setInterval(() => {
     readers = readers.filter((end) => isReader(end, pipe) ?? isRunning(end));
@@ -47,10 +48,10 @@ export function outputPipe(): Pipe | undefined {
   return {
     gone: gone.signal,
     async taken(signal) {
-      // Most readers are quicker than any timer.
+      // Poll without sleeping at first, because most readers are faster than the shortest timer.
       for (let waitMs = 0.1; !(await isEmpty()); waitMs = Math.min(2 * waitMs, longestWaitMs)) {
         if (gone.signal.aborted) {
-          // It may have read the rest before it went.
+          // The reader may have drained the pipe before it exited.
           return isEmpty();
         }
         if (signal.aborted || !isWatched) {
@@ -66,7 +67,7 @@ export function outputPipe(): Pipe | undefined {
   };
 }
 
-/** Where other programs have the pipe open to read it: `/proc/PID/fd/N`. */
+/** The `/proc/PID/fd/N` paths through which other processes read the pipe. */
 function readersOf(pipe: string): string[] {
   const others = readdirSync("/proc").filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
   return others.flatMap((pid) => {
@@ -74,13 +75,13 @@ function readersOf(pipe: string): string[] {
       const ends = readdirSync(`/proc/${pid}/fd`).map((number) => `/proc/${pid}/fd/${number}`);
       return ends.filter((end) => isReader(end, pipe));
     } catch {
-      // Another user's, or it has ended.
+      // The process belongs to another user, or has exited.
       return [];
     }
   });
 }
 
-/** `undefined` where that is not to be seen: a program may have become another user's, as sudo does. */
+/** Returns `undefined` if access is denied: the process may have switched users, as sudo does. */
 function isReader(end: string, pipe: string): boolean | undefined {
   try {
     return readlinkSync(end) === pipe && (lstatSync(end).mode & 0o400) !== 0;
@@ -89,7 +90,7 @@ function isReader(end: string, pipe: string): boolean | undefined {
   }
 }
 
-/** Whether a program goes on: one that has ended is there until the one that started it looks. */
+/** Whether a process is still running. One that has exited stays in /proc as a zombie until its parent reaps it. */
 function isRunning(end: string): boolean {
   try {
     return !/\) [ZX] /.test(readFileSync(end.replace(/fd.*/, "stat"), "latin1"));
@@ -98,7 +99,7 @@ function isRunning(end: string): boolean {
   }
 }
 
-/** Not if it belongs to another user, or if there is no /proc. */
+/** False if the pipe belongs to another user, or if there is no /proc. */
 function mayOpen(): boolean {
   try {
     closeSync(reopened());
@@ -110,7 +111,7 @@ function mayOpen(): boolean {
 
 const reopened = () => openSync(itself, constants.O_RDONLY | constants.O_NONBLOCK);
 
-/** Takes nothing out of the pipe: with no room to read into, Node says ENOBUFS as soon as there is something. */
+/** Checks without consuming data: with a zero-length read buffer, Node reports ENOBUFS as soon as data is available. */
 function isEmpty(): Promise<boolean> {
   return new Promise((resolve) => {
     const onread = { buffer: new Uint8Array(0), callback: () => false };
@@ -120,7 +121,7 @@ function isEmpty(): Promise<boolean> {
       resolve(is);
     };
     socket.on("error", () => end(false));
-    // The first may come before the loop has looked at the pipe.
+    // The first callback may run before the event loop has polled the pipe.
     setImmediate(() => setImmediate(() => end(true)));
   });
 }

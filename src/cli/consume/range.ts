@@ -11,11 +11,11 @@ export const rangeOptions = {
   from: {
     type: "string",
     value: "WHERE",
-    help: "where a new subscription begins: beginning, a time (2026-12-01T10:00Z), so long ago (10m), or an offset",
-    heading: "Stored messages, from Danube 0.17 on",
+    help: "start position of a new subscription: beginning, a timestamp (2026-12-01T10:00Z), an age (10m), or an offset",
+    heading: "Stored messages (Danube 0.17 or later)",
   },
-  last: { type: "string", value: "N", help: "begin with the last N messages of each partition" },
-  "until-end": { type: "boolean", help: "end after the messages that the topic has now" },
+  last: { type: "string", value: "N", help: "start with the last N messages of each partition" },
+  "until-end": { type: "boolean", help: "exit after reaching the current end of the topic" },
 } as const;
 
 export interface MessageRange {
@@ -27,10 +27,12 @@ export interface MessageRange {
 export function rangeOf(values: Values<typeof rangeOptions>, isOwn: boolean): MessageRange {
   const { from, last, "until-end": untilEnd = false } = values;
   if (last !== undefined && (from !== undefined || !isOwn)) {
-    throw new UsageError("--last excludes --from and --subscription");
+    throw new UsageError("--last cannot be used with --from or --subscription");
   }
   if (untilEnd && isOwn && (from ?? last) === undefined) {
-    throw new UsageError("--until-end needs --from, --last or --subscription: a new subscription begins at the end");
+    throw new UsageError(
+      "--until-end requires --from, --last or --subscription: a new subscription starts at the end of the topic",
+    );
   }
   return { from: from === undefined ? undefined : positionOf(from), last: wholeNumber("last", last, 1), untilEnd };
 }
@@ -46,17 +48,17 @@ function positionOf(text: string): Position {
   }
   if (!/^\d{4}-\d\d-\d\d/.test(text) || Number.isNaN(Date.parse(text))) {
     throw new UsageError(
-      `--from must be beginning, a time as 2026-12-01T10:00Z or 10m, or an offset, not ${JSON.stringify(text)}`,
+      `--from must be beginning, a timestamp (2026-12-01T10:00Z), an age (10m) or an offset, not ${JSON.stringify(text)}`,
     );
   }
   return new Date(text);
 }
 
-/** Where `--until-end` ends. */
+/** Detects the end of the range for `--until-end`. */
 export interface RangeEnd {
-  /** Told of each message. Gives whether it was the last one. */
+  /** Called for each message. Returns whether it is the last one in the range. */
   isLast(message: Message<unknown>): boolean;
-  /** The last one may never come: it has expired, or another consumer has it. */
+  /** Queries the broker, because the last message may have expired or been delivered to another consumer. */
   isCaughtUp(quietMs: number): Promise<boolean>;
 }
 
@@ -66,7 +68,7 @@ const staleAfterMs = 10_000;
 type WithAdmin = <T>(work: (admin: Admin) => Promise<T>) => Promise<T>;
 type Wanted = { topic: string; subscription: string; partitions: number[] | undefined };
 
-/** Does what `--last` and `--until-end` need before the subscription is opened. */
+/** Seeks for `--last` and records the end offsets for `--until-end`. Call it before opening the subscription. */
 export async function prepareRange(
   withAdmin: WithAdmin,
   { topic, subscription, partitions }: Wanted,
@@ -85,7 +87,8 @@ export async function prepareRange(
         }
       }
     }).catch((cause) => {
-      const words = "--last and --until-end need Danube 0.17 or later; --idle 5s ends when nothing comes";
+      const words =
+        "--last and --until-end require Danube 0.17 or later; use --idle 5s to exit when no more messages arrive";
       throw isDanubeError(cause) && cause.code === "UNSUPPORTED"
         ? new DanubeError(cause.code, words, { cause })
         : cause;
@@ -104,7 +107,9 @@ export async function prepareRange(
       const open = all.filter((one) => one.status !== "caught_up" && ends.has(one.topic));
       if (open.length > 0 && quietMs >= staleAfterMs) {
         const names = open.map((one) => one.topic).join(", ");
-        printError(`danube: no message for ${staleAfterMs / 1_000} s; the broker does not confirm the end of ${names}`);
+        printError(
+          `danube: no message for ${staleAfterMs / 1_000} s; exiting, although the broker has not confirmed the end of ${names}`,
+        );
       }
       return open.length === 0 || quietMs >= staleAfterMs;
     },

@@ -12,16 +12,16 @@ import type { RangeEnd } from "./range.ts";
 export interface Writing {
   format(message: Message<Payload>): Uint8Array | Promise<Uint8Array>;
   wants(message: Message<Payload>): boolean;
-  /** Resolves with whether there still is a reader. */
+  /** Resolves with whether the output still has a reader. */
   write(data: Uint8Array): Promise<boolean>;
-  /** Resolves with whether the reader has taken what was written, where that can be known. */
+  /** Resolves with whether the reader has consumed all output. Undefined if that cannot be detected. */
   taken: ((signal: AbortSignal) => Promise<boolean>) | undefined;
   limit: number | undefined;
   end: RangeEnd | undefined;
-  /** How long it waits for a message. */
+  /** Stop after this many milliseconds without a message. */
   idleMs: number | undefined;
   signal: AbortSignal;
-  /** Whether to go on after a message that cannot be decoded. */
+  /** Whether to continue after a message that cannot be decoded. */
   keepGoing: boolean;
 }
 
@@ -31,7 +31,7 @@ export interface Written {
   hasReader: boolean;
 }
 
-/** Writes messages until something says that it is enough. Each is acknowledged once it is written. */
+/** Writes messages until a stop condition is met. Each message is acknowledged after it is written. */
 export async function writeAll(
   subscription: Subscription<Payload>,
   { format, wants, write, taken, limit, end, idleMs, signal, keepGoing }: Writing,
@@ -67,7 +67,10 @@ export async function writeAll(
 const lookMs = 50;
 const askMs = 1_000;
 
-/** The messages, up to the end or a pause. The time that a slow reader takes is no pause, and neither is that without a broker. */
+/**
+ * Yields messages until the end of the range or the idle timeout. Time spent waiting for a slow reader or an
+ * unavailable broker does not count as idle.
+ */
 async function* until(
   { messages, stop, status }: Subscription<Payload>,
   { end, idleMs, signal }: Pick<Writing, "end" | "idleMs" | "signal">,

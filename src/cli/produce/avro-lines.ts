@@ -2,18 +2,18 @@ import { type AvroOptions, avro } from "../../schema/avro/avro.ts";
 import { type JsonOrigin, JsonValue } from "../../schema/avro/values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
-/** Avro, from what JSON says. */
+/** An Avro schema that encodes JSON input. */
 export interface AvroOfJson {
   schema: Schema<unknown>;
-  /** What the schema encodes, of a JSON text. What does not fit is left for it to complain about. */
+  /** Converts JSON text to a value for `schema` to encode. Validation is left to `schema`. */
   fromJson(text: string, origin: JsonOrigin): unknown;
 }
 
 /**
- * Loaded only when it is needed: who sends no Avro need not have `avsc`.
+ * This module is loaded on demand, so that `avsc` is required only for Avro.
  *
- * Reads both Avro's JSON encoding, in which a union's value names its branch (`{"string": "x"}`), and the JSON that
- * other programs write, in which it does not. Bytes are strings of the characters 0 to 255, as Avro has them.
+ * Accepts both Avro's JSON encoding, which wraps a union value in its branch name (`{"string": "x"}`), and plain JSON,
+ * which does not. Bytes are strings of the code points 0 to 255, as in Avro's JSON encoding.
  */
 export function avroOfJson(subject: string, options: AvroOptions & { schema: string }): AvroOfJson {
   return { schema: avro(subject, options), fromJson: (text, origin) => new JsonValue(text, origin) };

@@ -1,9 +1,9 @@
-// Numbers as spreadsheets and databases export them.
+// Parses numbers in the formats that spreadsheets and databases export.
 
-/** The decimal separator of a file. The other one separates thousands. */
+/** The decimal separator of a file. The other character is the thousands separator. */
 export type Convention = "point" | "comma";
 
-/** What a file has shown so far. `isAssumed`: only by a number like 1.250, which was read as a decimal. */
+/** The convention detected so far. `isAssumed` means that it was guessed from an ambiguous number such as 1.250. */
 export interface NumberState {
   convention?: Convention | undefined;
   isAssumed?: boolean;
@@ -33,7 +33,7 @@ function parse(text: string, convention: Convention): Numeral | undefined {
   return { sign: sign && sign !== "+" ? "-" : "", whole: digits, fraction, exponent };
 }
 
-/** The convention that a cell proves, if it is a number in only one of them. */
+/** Returns the convention of a cell, if the cell is a valid number in exactly one convention. */
 export function conventionOf(text: string): Convention | undefined {
   if (!text.includes(".") && !text.includes(",")) {
     return undefined;
@@ -42,11 +42,11 @@ export function conventionOf(text: string): Convention | undefined {
   return point && !comma ? "point" : comma && !point ? "comma" : undefined;
 }
 
-/** Notes the convention that a cell proves. Throws if the file has used the other one. */
+/** Records the convention of a cell. Throws if it conflicts with earlier cells. */
 export function learnConvention(state: NumberState, text: string): void {
   const shown = conventionOf(text);
   if (shown && state.convention && shown !== state.convention) {
-    const why = state.isAssumed ? "earlier numbers such as 1.250 were read with" : "the file has shown";
+    const why = state.isAssumed ? "earlier numbers such as 1.250 were read with" : "earlier numbers have";
     throw new Error(`the number has a decimal ${shown}, but ${why} a decimal ${state.convention}; use one convention`);
   }
   if (shown) {
@@ -56,8 +56,8 @@ export function learnConvention(state: NumberState, text: string): void {
 }
 
 /**
- * A cell as a JSON number; `undefined` if it is not a number. Throws if it is ambiguous, or if it `mustBeExact` and has been
- * rounded. Call {@link learnConvention} first.
+ * Converts a cell to a JSON number, or returns `undefined` if it is not a number. Throws if the number is ambiguous,
+ * or if it was rounded and `mustBeExact` is set. Call {@link learnConvention} first.
  */
 export function numberOf(state: NumberState, text: string, mustBeExact: boolean): string | undefined {
   const numeral = parse(text, state.convention ?? "point");
@@ -72,9 +72,7 @@ export function numberOf(state: NumberState, text: string, mustBeExact: boolean)
     state.isAssumed = true;
   }
   if (mustBeExact && isRounded(numeral)) {
-    throw new Error(
-      "the number is in scientific notation, and was rounded when it was exported; export all its digits",
-    );
+    throw new Error("the number is in scientific notation and was rounded on export; export it with all digits");
   }
   const { sign, whole, fraction, exponent } = numeral;
   return `${sign}${whole}${fraction && `.${fraction}`}${exponent === undefined ? "" : `e${exponent}`}`;

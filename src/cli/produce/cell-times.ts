@@ -1,6 +1,6 @@
-// Dates and times as spreadsheets and databases export them.
+// Parses dates and times in the formats that spreadsheets and databases export.
 
-/** ISO 8601, also with a space for its T, and with the zones of PostgreSQL (+02), Oracle (+0200) and BigQuery (UTC). */
+/** ISO 8601. Also accepts a space for the T, and the zones of PostgreSQL (+02), Oracle (+0200) and BigQuery (UTC). */
 const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d{1,9}))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
 /** Whether a column type is a date or a timestamp. */
@@ -8,7 +8,7 @@ export function isTimeType(type: string): boolean {
   return type === "date" || type.includes("timestamp");
 }
 
-/** A cell as JSON for a field of a time type. Throws if it is not one, or is ambiguous. */
+/** Converts a cell to JSON for a date or timestamp field. Throws if the cell is invalid or ambiguous. */
 export function timeOf(text: string, type: string): string {
   const isLocal = type.startsWith("local");
   const example = type === "date" ? "2026-07-01" : `2026-07-01T10:00:00${isLocal ? "" : "Z"}`;
@@ -16,7 +16,7 @@ export function timeOf(text: string, type: string): string {
   const perSecond = unitsPerSecond[type.replace(/^.*-/, "")];
   if (perSecond !== undefined && /^-?\d{1,19}$/.test(text)) {
     if (looksLikeOtherUnit(Number(text), perSecond)) {
-      throw rejected(`as ${type} the number is a time in 1970, so it is probably in another unit`);
+      throw rejected(`the number probably uses the wrong unit: read as ${type}, it is a time in 1970`);
     }
     return String(BigInt(text));
   }
@@ -26,7 +26,7 @@ export function timeOf(text: string, type: string): string {
     throw rejected(whyNoTime(text));
   }
   if (new Date(day).toJSON()?.startsWith(day) !== true) {
-    throw rejected("there is no such day");
+    throw rejected("the date does not exist");
   }
   if (type === "date") {
     if (zone !== undefined || /[1-9]/.test(`${minutes}${seconds}${fraction}`)) {
@@ -35,7 +35,7 @@ export function timeOf(text: string, type: string): string {
     return `"${day}"`;
   }
   if (isLocal === (zone !== undefined)) {
-    throw rejected(isLocal ? "the time zone would be lost" : "the time has no time zone");
+    throw rejected(isLocal ? "the time zone would be lost" : "missing time zone");
   }
   return `"${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${isoZone(zone)}"`;
 }
@@ -53,7 +53,7 @@ function whyNoTime(text: string): string {
     return "the order of day and month is ambiguous";
   }
   // Spreadsheets count days from 1900, and Avro from 1970.
-  return /^[\d.,]+$/.test(text) ? "a number is ambiguous as a time" : "not a date or time";
+  return /^[\d.,]+$/.test(text) ? "a plain number is ambiguous as a date or time" : "invalid date or time";
 }
 
 function isoZone(zone: string | undefined): string {

@@ -3,12 +3,12 @@ import { listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
 /**
- * What a field accepts: the names of JSON's types, `"decimal"`, `"date"`, `"timestamp"` or an Avro timestamp type, and
- * `"symbol"` for text that the schema itself checks. None for a name that the schema does not have.
+ * Returns the types that a field accepts: JSON type names, `"decimal"`, `"date"`, `"timestamp"` or an Avro timestamp
+ * type, and `"symbol"` for strings that the schema validates itself. Empty if the schema has no such field.
  */
 export type ColumnTypes = (name: string) => readonly string[];
 
-/** `message`: which of a Protobuf definition. */
+/** `message` selects the message type in a Protobuf definition. */
 export async function columnTypes(
   { type, definition }: Pick<Schema<never, unknown>, "type" | "definition">,
   message: string | undefined,

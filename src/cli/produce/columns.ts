@@ -1,64 +1,66 @@
 import { UsageError } from "../usage.ts";
 import type { Convention } from "./cell-numbers.ts";
 
-/** What the lines of a table have in common. It is found out when the first ones are read. */
+/** The layout of a table. Filled in from the options and from the first lines of the input. */
 export interface Table {
-  /** What stands between columns. */
+  /** The column separator. */
   separator?: string | undefined;
-  /** What does by the name of the file, if it is in there. */
+  /** The separator implied by the file extension. Used if it occurs in the first records. */
   likely?: string | undefined;
-  /** Whether `\"` is a quotation mark within quotes, as Spark, Hadoop and MySQL write it, besides `""`. */
+  /** Whether `\"` escapes a quote in a quoted cell in addition to `""`, as in Spark, Hadoop and MySQL exports. */
   hasEscapes?: boolean | undefined;
-  /** Whether its first record names the columns. */
+  /** Whether the first record contains the column names. */
   hasHeader?: boolean | undefined;
-  /** Whether keys are in columns that may have quotes, and line ends in them. */
+  /** Whether the key is read from a CSV column, which may be quoted and contain newlines. */
   isCsv?: boolean | undefined;
-  /** The name of the column that is looked for, in the header. */
+  /** The name of the key column, to look up in the header. */
   wanted?: string | undefined;
-  /** Whether all names are needed, and what the header has of them. */
+  /** Whether all column names are needed. They are then read from the header into `names`. */
   wantsNames?: boolean | undefined;
   names?: readonly string[] | undefined;
-  /** The place of `wanted`, from 1. */
+  /** The 1-based position of `wanted`. */
   place?: number | undefined;
-  /** By column: the number convention in the records before `--from-line`. */
+  /** The number convention of each column in the records before `--from-line`. */
   skippedConventions?: (Convention | undefined)[] | undefined;
 }
 
-/** A column in the text of a line. */
+/** One cell of a record. */
 export interface Cell {
-  /** Without its quotes. */
+  /** The unquoted value. */
   readonly value: string;
-  /** Where it stands, with its quotes. */
+  /** The range of the cell in the record, including its quotes. */
   readonly from: number;
   readonly to: number;
 }
 
-/** A line has not what is looked for in it. */
+/** Throws for a line that lacks the requested part. Usable in expressions. */
 export function missing(why: string): never {
   throw new Error(why);
 }
 
-/** How many columns a line has, when that is too few. */
+/** The error message for a line with too few columns. */
 export function only(columns: number): string {
-  return columns === 1 ? "there is 1 column" : `there are ${columns} columns`;
+  return `too few columns: found ${columns}`;
 }
 
-/** Reads `N` or `N,SEPARATOR`. */
+/** Parses `N` or `N,SEPARATOR`. */
 export function columnOf(kind: string, rest: string): { column: number; separator: string | undefined } {
   const [, column, , separator] = /^([1-9]\d{0,5})(,(.*))?$/su.exec(rest) ?? [];
   if (column === undefined || separator === "") {
-    throw new UsageError(`--key-from ${kind}: wants N or N,SEPARATOR, with N from 1, not ${JSON.stringify(rest)}`);
+    throw new UsageError(
+      `--key-from ${kind}: expected N or N,SEPARATOR with N of at least 1, received ${JSON.stringify(rest)}`,
+    );
   }
   return { column: Number(column), separator: separator?.replaceAll("\\t", "\t") };
 }
 
-/** How cells are told from each other. */
+/** How cells are separated and quoted. */
 export interface Dialect {
   readonly separator: string;
   readonly hasEscapes?: boolean | undefined;
 }
 
-/** A column as RFC 4180 has it, within one record. Blanks around quotes, which some programs write, are no part of it. */
+/** Reads one cell of a record according to RFC 4180. Ignores spaces around quotes, which some exporters write. */
 export function quotedCell(text: string, column: number, dialect: Dialect): Cell {
   let from = 0;
   for (let n = 1; ; n++) {
@@ -73,7 +75,7 @@ export function quotedCell(text: string, column: number, dialect: Dialect): Cell
   }
 }
 
-/** All columns of a record. */
+/** Reads all cells of a record. */
 export function quotedCells(text: string, dialect: Dialect): string[] {
   const values: string[] = [];
   for (let from = 0; ; ) {
@@ -86,7 +88,7 @@ export function quotedCells(text: string, dialect: Dialect): string[] {
   }
 }
 
-/** The place of a column in a header, from 1, or 0. */
+/** The 1-based position of a column in a header, or 0 if it is not found. */
 export function placeOf(names: readonly string[], wanted: string): number {
   const plain = (text: string) => text.trim().toLowerCase();
   return names.indexOf(wanted) + 1 || names.map(plain).indexOf(plain(wanted)) + 1;
@@ -104,12 +106,14 @@ function cellAt(text: string, from: number, { separator, hasEscapes }: Dialect, 
     const end = endOf(text, from, separator);
     return { value: text.slice(from, end), from, to: end };
   }
-  return missing(close === undefined ? "its quotes do not end" : `column ${n} goes on after its quotes`);
+  return missing(
+    close === undefined ? "unterminated quoted field" : `unexpected text after the closing quote in column ${n}`,
+  );
 }
 
 /**
- * Whether a cell in quotes is open at the end of a line, that was or was not `open` at its beginning. `"broken"`: one
- * goes on after its quotes, as none does in CSV.
+ * Returns `"open"` if the line ends inside a quoted cell, and `"broken"` if text follows a closing quote, which is
+ * invalid CSV. `open` indicates whether the line starts inside a quoted cell.
  */
 export function shapeOf(line: string, { separator, hasEscapes }: Dialect, open: boolean): "whole" | "open" | "broken" {
   const mayBeLone = mayHaveLoneQuotes(separator);
@@ -138,14 +142,14 @@ export function shapeOf(line: string, { separator, hasEscapes }: Dialect, open: 
 }
 
 /**
- * Tables with tabs and bars are often written without any thought of quotes, so that a quotation mark may be text. It is where
- * what would be in quotes has both separators and line ends, or does not end with the cell.
+ * Tab- and pipe-separated files are often written without quoting, so a quote may be literal text. It is treated as
+ * literal if the quoted text would contain both separators and newlines, or would end before the cell does.
  */
 export function mayHaveLoneQuotes(separator: string): boolean {
   return separator === "\t" || separator === "|";
 }
 
-/** Where the quotes of a column open, if it has any. */
+/** The index of a cell's opening quote, if it has one. */
 function quoteAt(text: string, from: number): number | undefined {
   let at = from;
   while (text[at] === " ") {
@@ -159,7 +163,7 @@ function endOf(text: string, from: number, separator: string): number {
   return end < 0 ? text.length : end;
 }
 
-/** Where quotes that are open at `from` close, if they do. */
+/** The index of the closing quote for quoted text that starts at `from`, if there is one. */
 export function closing(text: string, from: number, hasEscapes: boolean | undefined): number | undefined {
   let at = text.indexOf('"', from);
   while (at >= 0) {
@@ -174,7 +178,7 @@ export function closing(text: string, from: number, hasEscapes: boolean | undefi
   return undefined;
 }
 
-/** Whether an odd number of backslashes is before a place. */
+/** Whether an odd number of backslashes precedes the index `at`. */
 function isEscaped(text: string, from: number, at: number): boolean {
   let before = at;
   while (before > from && text[before - 1] === "\\") {
@@ -183,7 +187,7 @@ function isEscaped(text: string, from: number, at: number): boolean {
   return (at - before) % 2 === 1;
 }
 
-/** The end of a cell whose quotes close at a place, with the blanks behind them; nothing if the cell goes on. */
+/** The end of a quoted cell, including spaces after the closing quote. `undefined` if other text follows the quote. */
 function afterQuotes(text: string, close: number, separator: string): number | undefined {
   let to = close + 1;
   while (text[to] === " " && !text.startsWith(separator, to)) {
@@ -192,7 +196,7 @@ function afterQuotes(text: string, close: number, separator: string): number | u
   return to === text.length || text.startsWith(separator, to) ? to : undefined;
 }
 
-/** Of a line whose quotes do not end: none that can be told. */
+/** The number of columns in a line, or 0 if its quoting is malformed. */
 export function columnsIn(text: string, dialect: Dialect): number {
   try {
     return quotedCells(text, dialect).length;

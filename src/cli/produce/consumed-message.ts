@@ -10,7 +10,7 @@ interface Consumed extends Pick<Line, "schema" | "time"> {
   readonly payloadBase64?: unknown;
 }
 
-/** The message that `danube consume --json` made a line of. */
+/** Parses a line of `danube consume --json` output back into a message. */
 export function consumedMessage(line: Line): Line {
   if (line.problem) {
     return line;
@@ -20,13 +20,13 @@ export function consumedMessage(line: Line): Line {
     const message = Object(parseJson(text)) as Consumed;
     const { key, attributes = {}, schema, time } = message;
     if ("msg_id" in message) {
-      throw new Error("-o jsonl wrote it, which leaves binary payloads out");
+      throw new Error("the line is -o jsonl output, which omits binary payloads");
     }
     if (key !== undefined && typeof key !== "string") {
-      throw new Error("its key is no text");
+      throw new Error("the key must be a string");
     }
     if (!Object.values(Object(attributes)).every((value) => typeof value === "string")) {
-      throw new Error("its attributes are not all text");
+      throw new Error("all attribute values must be strings");
     }
     return {
       ...line,
@@ -37,23 +37,23 @@ export function consumedMessage(line: Line): Line {
       attributes: attributes as Record<string, string>,
     };
   } catch (cause) {
-    const problem = new Error(`it is no message of danube consume --json: ${(cause as Error).message}`, { cause });
+    const problem = new Error(`expected danube consume --json output: ${(cause as Error).message}`, { cause });
     return { ...line, problem };
   }
 }
 
-/** With `--schema`, the command writes JSON as a part of the line, whose numbers may have more digits than JavaScript's. */
+/** `consume --schema` embeds the payload as JSON. It is copied as text, because parsing could round large numbers. */
 function payloadOf({ payload, payloadBase64 }: Consumed, text: string): Uint8Array {
   if (typeof payloadBase64 === "string") {
     return Buffer.from(payloadBase64, "base64");
   }
   if (payload === undefined) {
-    throw new Error("it has no payload");
+    throw new Error("missing payload");
   }
   return Buffer.from(typeof payload === "string" ? payload : memberText(text, ["payload"]));
 }
 
-/** Whether a line of JSON looks as if that command had written it. */
+/** Whether a line looks like `danube consume --json` output. */
 export function isConsumed(line: string): boolean {
   const parts = ['"producer":', '"attributes":{', '"payload'];
   return line.startsWith('{"topic":"/') && parts.every((part) => line.includes(part));

@@ -3,7 +3,10 @@ import type { Registration, Schemas } from "../../registry/schemas.ts";
 import { self } from "../called.ts";
 import type { SchemaOfLine } from "../consume/line-schemas.ts";
 
-/** The version that a schema of `consume --json` has in this cluster. Registers it if it is missing, after its earlier versions. */
+/**
+ * Returns this cluster's version number for a schema from `consume --json` output. If the version is missing,
+ * registers its earlier versions and then the version itself.
+ */
 export async function copyVersion(
   schemas: Schemas,
   schema: SchemaOfLine,
@@ -22,7 +25,7 @@ export async function copyVersion(
     return known;
   }
   if (definition === undefined) {
-    const message = `${subject} lacks the version of this message; the first line that has it has the definition`;
+    const message = `the schema version of this message was not found in subject ${subject}; include the first line that uses this version, which contains the definition`;
     throw new DanubeError("SCHEMA_NOT_FOUND", message);
   }
 
@@ -32,7 +35,9 @@ export async function copyVersion(
   let registered = await register(schemas, schema, definitions[0] as string);
   if (existing.length === 0 && compatibility !== undefined && compatibility !== "backward") {
     await schemas.setCompatibility(subject, compatibility).catch(() => {
-      say(`cannot set the compatibility mode of ${subject}: ${self} schema compatibility ${subject} ${compatibility}`);
+      say(
+        `cannot set the compatibility mode of ${subject}; run ${self} schema compatibility ${subject} ${compatibility}`,
+      );
     });
   }
   for (const next of definitions.slice(1)) {
@@ -42,7 +47,7 @@ export async function copyVersion(
   const latest = existing.reduce((last, one) => (last && last.version > one.version ? last : one), existing[0]);
   if (latest && registered.isNewVersion && !history.some((one) => one.fingerprint === latest.fingerprint)) {
     say(
-      `version ${registered.version} is now the latest of ${subject}, but may be older than version ${latest.version}; check with ${self} schema versions ${subject}`,
+      `version ${registered.version} is now the latest version of ${subject}, but may predate version ${latest.version}; check with ${self} schema versions ${subject}`,
     );
   }
   return registered.version;
@@ -57,8 +62,8 @@ function register(
     if (!isDanubeError(cause) || cause.code !== "SCHEMA_INCOMPATIBLE") {
       throw cause;
     }
-    const source = compatibility ? `the source's mode is ${compatibility}; ` : "";
-    const fix = `${source}\`${self} schema compatibility ${subject} none\` accepts every version`;
+    const source = compatibility ? `the compatibility mode in the source cluster is ${compatibility}; ` : "";
+    const fix = `${source}run \`${self} schema compatibility ${subject} none\` to accept any version`;
     throw new DanubeError(cause.code, `${cause.message}; ${fix}`, { cause });
   });
 }

@@ -4,7 +4,7 @@ import { columnsIn, type Dialect, mayHaveLoneQuotes, shapeOf, type Table } from 
 import { separatorOf } from "./csv-separator.ts";
 import { type Line, latin1 } from "./lines.ts";
 
-/** Excel's own first line, which says what does. */
+/** Excel's optional first line, which declares the separator. */
 const declaration = /^"?sep=(.)"?$/i;
 
 export interface CsvOptions {
@@ -15,14 +15,14 @@ export interface CsvOptions {
 }
 
 /**
- * The records of CSV: lines, of which those that stand in quotes are one (RFC 4180), as they are written. Finds out
- * what separates the columns and how quotation marks are written in quotes, unless `table` says so.
+ * Groups lines into CSV records (RFC 4180): lines that a quoted cell spans are joined, otherwise unchanged. Detects
+ * the separator, unless `table` specifies it, and the quote escaping style.
  */
 export async function* csvRecords(
   groups: AsyncIterable<Line[]>,
   { name, table, maxBytes, say }: CsvOptions,
 ): AsyncGenerator<Line[]> {
-  // Lines of a record that has not ended. Copies: the groups that they came in are gone when it does.
+  // The lines of an incomplete record. They are copied because the buffer behind each group is reused.
   let held: Line[] = [];
   let size = 0;
   let hasBegun = false;
@@ -30,12 +30,12 @@ export async function* csvRecords(
   let columns = 0;
 
   const refused = (why: string): Line => {
-    const problem = new Error(`a cell begins with a quotation mark ${why}; --format lines takes each line for itself`);
+    const problem = new Error(`${why}; use --format lines to send each line without parsing it`);
     return { ...(held[0] as Line), data: new Uint8Array(), problem };
   };
-  const unended = () => refused("that nothing closes");
+  const unended = () => refused("unterminated quoted field");
 
-  /** Adds what a line ends to `records`. */
+  /** Appends the records that this line completes to `records`. */
   const read = (line: Line, records: Line[]): void => {
     if (held.length === 0 && !line.data.includes(0x22)) {
       records.push(line);
@@ -46,7 +46,7 @@ export async function* csvRecords(
       table.hasEscapes = true;
       dialect = { ...dialect, hasEscapes: true };
       say(
-        `line ${line.number} of ${name} has \\" for a quotation mark in quotes, as Spark and MySQL write it, and is read so from there on`,
+        `line ${line.number} of ${name} escapes a quote as \\" (Spark and MySQL style); reading backslash escapes from this line onward`,
       );
     }
     const shape = shapeOf(text, dialect, held.length > 0);
@@ -71,7 +71,7 @@ export async function* csvRecords(
     if (size > maxBytes || line.problem) {
       records.push(unended());
     } else if (shape === "broken") {
-      records.push(refused(`that closes in the middle of one, in line ${line.number}`));
+      records.push(refused(`unexpected text after the closing quote on line ${line.number}`));
     } else {
       const pieces = held.flatMap(({ data, end }) => [data, Buffer.from(end, "latin1")]);
       records.push({ ...(held[0] as Line), data: concat(pieces.slice(0, -1)), end: line.end });
@@ -101,7 +101,7 @@ export async function* csvRecords(
   }
 }
 
-/** Whether a line is only right if a backslash in it makes a quotation mark one of the text. `columns`: of the first record. */
+/** Whether a line is only valid if `\"` is read as an escaped quote. `columns` is the width of the first record. */
 function escapes(text: string, dialect: Dialect, columns: number): boolean {
   const escaped = { ...dialect, hasEscapes: true };
   const plainly = shapeOf(text, dialect, false);

@@ -2,10 +2,10 @@ import { Buffer } from "node:buffer";
 import { closing, columnsIn, placeOf, quotedCells, type Table } from "./columns.ts";
 import { type Line, latin1 } from "./lines.ts";
 
-/** What separates columns, the likeliest first. */
+/** Candidate separators, most common first. */
 const separators = [",", ";", "\t", "|"];
 const sampleRecords = 20;
-/** More than these records have. */
+/** An upper bound on the number of quoted cells in the sampled records. */
 const maxQuotedCells = 20_000;
 
 interface Detection {
@@ -14,7 +14,7 @@ interface Detection {
   say(text: string): void;
 }
 
-/** What gives the most lines the same number of columns. */
+/** Detects the separator that splits the most lines into the same number of columns. */
 export function separatorOf(lines: readonly Line[], { name, table, say }: Detection): string {
   const { likely, wanted, isCsv } = table;
   const sample = withoutQuotedText(lines.map(({ data }) => latin1(data)).join("\n")).split("\n", sampleRecords);
@@ -35,7 +35,7 @@ export function separatorOf(lines: readonly Line[], { name, table, say }: Detect
   if (named.length > 0) {
     best = named;
   }
-  // Commas may be those of numbers, and are then in cells of the other separator.
+  // Prefer another separator if the commas look like decimal commas inside its cells.
   const others = best.filter(
     ({ separator }) => separator !== "," && sample.some((text) => hasDecimals(text, separator)),
   );
@@ -44,7 +44,7 @@ export function separatorOf(lines: readonly Line[], { name, table, say }: Detect
   const other = [...rest, ...best].find((one) => one.separator !== separator)?.separator;
   if (isCsv && other !== undefined) {
     say(
-      `the columns of ${name} may be separated by ${shown(separator)} or ${shown(other)}: ${shown(separator)} it is, unless --separator says otherwise`,
+      `ambiguous column separator in ${name}: ${shown(separator)} or ${shown(other)}; using ${shown(separator)}, pass --separator to override`,
     );
   }
   return separator;
@@ -64,7 +64,7 @@ function hasDecimals(text: string, separator: string): boolean {
   return text.split(separator).some((cell) => /^[-+]?\d[\d.]*,\d+$/.test(cell.trim()));
 }
 
-/** Empties the cells in quotes, whichever separator is around them: their text says nothing about the file. */
+/** Empties quoted cells, for any candidate separator, so that their contents do not affect detection. */
 function withoutQuotedText(text: string): string {
   const opening = /(?:^|[\n,;\t|]) *"/g;
   let result = "";

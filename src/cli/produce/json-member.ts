@@ -3,30 +3,30 @@ import { endOfString } from "../../lib/json.ts";
 const blanks = /\s*/y;
 const scalar = /[^\s,\]}]+/y;
 
-/** A member of an object or an element of an array, in a text. */
+/** The position of an object member or array element in JSON text. */
 interface Member {
   readonly name: string;
   readonly from: number;
-  /** Where its value begins and ends. */
+  /** The start and end of the value. */
   readonly value: number;
   readonly to: number;
 }
 
-/** The member that `path` leads to, among its siblings. The text must be valid JSON, and have that member. */
+/** Finds the member at `path` and its siblings. The text must be valid JSON and contain that member. */
 function locate(text: string, path: readonly string[]): { members: Member[]; index: number } {
   let at = skip(text, 0, blanks);
   let members: Member[] = [];
   let index = -1;
   for (const step of path) {
     members = membersAt(text, at);
-    // Of several of one name the last one counts, as for JSON.parse.
+    // With duplicate names the last one wins, as in JSON.parse.
     index = members.findLastIndex(({ name }) => name === step);
     at = (members[index] as Member).value;
   }
   return { members, index };
 }
 
-/** A text of JSON without the member that a path leads to, and otherwise as it is written. */
+/** Removes the member at `path` from JSON text, leaving the rest unchanged. */
 export function withoutMember(text: string, path: readonly string[]): string {
   const { members, index } = locate(text, path);
   const { from, to } = members[index] as Member;
@@ -35,7 +35,7 @@ export function withoutMember(text: string, path: readonly string[]): string {
   return next ? text.slice(0, from) + text.slice(next.from) : text.slice(0, before?.to ?? from) + text.slice(to);
 }
 
-/** The member that a path leads to, as it is written. */
+/** The source text of the value at `path`. */
 export function memberText(text: string, path: readonly string[]): string {
   const { members, index } = locate(text, path);
   const { value, to } = members[index] as Member;
@@ -52,7 +52,7 @@ function membersAt(text: string, begin: number): Member[] {
     if (isObject) {
       const end = endOfString(text, from);
       name = JSON.parse(text.slice(from, end)) as string;
-      // Behind the colon.
+      // Skip the colon.
       at = skip(text, skip(text, end, blanks) + 1, blanks);
     }
     const to = endOf(text, at);
@@ -81,7 +81,7 @@ function endOf(text: string, begin: number): number {
   return at;
 }
 
-/** Where what a pattern matches at a place ends. */
+/** The index after the match of `pattern` at `at`, or `at` if it does not match. */
 function skip(text: string, at: number, pattern: RegExp): number {
   pattern.lastIndex = at;
   return pattern.test(text) ? pattern.lastIndex : at;

@@ -16,19 +16,19 @@ const isBlank = (byte: number) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d
 const strict = new TextDecoder("utf-8", { fatal: true });
 
 /**
- * The values of a text of JSON, whatever lines it has: each element of an array at the top, and each value that is
- * none. They are as they are written, but for blanks and line ends between their parts. Their numbers count values.
+ * Splits JSON text into values, regardless of line breaks: each element of a top-level array, and each other top-level
+ * value. Values are unchanged except that whitespace between tokens is removed. `number` counts values, not lines.
  */
 export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Line[]> {
   let value = Buffer.alloc(4_096);
   let size = 0;
   let count = 0;
-  // Brackets that are open, and how many of them are not the value's own: the array at the top.
+  // The bracket depth, and how much of it belongs to the top-level array instead of the current value.
   let depth = 0;
   let outside = 0;
   let inString = false;
   let isEscaped = false;
-  // Whether the value is too long, and told so.
+  // Whether the current value was reported as too long and is being skipped.
   let passing = false;
   let found: Line[] = [];
   let hasFailed = false;
@@ -47,7 +47,7 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
         fail(tooLong(maxBytes));
       }
       passing = true;
-      // As if it had just begun.
+      // Discard the bytes, but keep the value non-empty.
       size = 1;
     }
   };
@@ -73,7 +73,7 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
       depth = 0;
       outside = 0;
     } else {
-      fail(new Error("it is no JSON: a bracket closes that was not open"));
+      fail(new Error("invalid JSON: unmatched closing bracket"));
     }
   };
   const read = (byte: number) => {
@@ -114,7 +114,7 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
     found = [];
   }
   if (depth > 0 || inString) {
-    fail(new Error("the JSON ends before its last bracket or quotation mark is closed"));
+    fail(new Error("unexpected end of JSON: unclosed bracket or string"));
   } else {
     finish();
   }
@@ -130,7 +130,10 @@ function complaint(data: Uint8Array): Error | undefined {
   }
 }
 
-/** Whether a line is JSON that the next ones go on with, as in an indented file, or several values of it, as AWS Firehose writes them. */
+/**
+ * Detects a line whose JSON continues on the next line, as in an indented file, or that contains several JSON values,
+ * as in AWS Firehose output.
+ */
 export function jsonOfOtherLines(line: string): "goes on" | "several" | undefined {
   const bare = /^\s*[[{]/.test(line) ? withEmptyStrings(line)?.trim() : undefined;
   if (bare === undefined || bare.replace(/""|true|false|null|[-+\d.eE\s[\]{}:,]+/g, "") !== "") {
@@ -149,7 +152,7 @@ export function jsonOfOtherLines(line: string): "goes on" | "several" | undefine
   return "goes on";
 }
 
-/** `undefined` if a string does not end. */
+/** Empties all JSON strings in a line. Returns `undefined` if a string is unterminated. */
 function withEmptyStrings(line: string): string | undefined {
   let bare = "";
   let at = 0;

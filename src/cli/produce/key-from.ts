@@ -4,16 +4,16 @@ import { columnOf, missing, only, quotedCell, type Table } from "./columns.ts";
 import { memberText, withoutMember } from "./json-member.ts";
 import { latin1 } from "./lines.ts";
 
-/** The place of a key in the text of a line. */
+/** A key found in a line. */
 interface Found {
   readonly key: string;
-  /** Why what is there is no key, if it is none. */
+  /** The reason why the value is not a usable key, if any. */
   readonly problem?: string | undefined;
-  /** The text without it, and without what separated it from the rest. */
+  /** Returns the line without the key and its separator. */
   rest(): string;
 }
 
-/** Finds the key in the text of a line, or throws why there is none. */
+/** Finds the key in a line. Throws if there is none. */
 type Find = (text: string) => Found;
 
 const readers: Record<string, (rest: string, table: Table) => Find> = {
@@ -32,7 +32,7 @@ const readers: Record<string, (rest: string, table: Table) => Find> = {
         separator: between,
         hasEscapes,
       });
-      // Who names columns has a table made by people, who write blanks for their eyes.
+      // Tables with a header are often written by hand and padded with spaces.
       return { key: table.hasHeader ? value.trim() : value, rest: () => without(text, from, to, between) };
     };
   },
@@ -46,12 +46,12 @@ const readers: Record<string, (rest: string, table: Table) => Find> = {
   match(source) {
     const pattern = patternOf(source);
     return (text) => {
-      const found = pattern.exec(text) ?? missing("it does not match");
-      // A group that took no part is none, however much the rest matches.
+      const found = pattern.exec(text) ?? missing("the line does not match");
+      // If the first group did not participate in the match, there is no key.
       const key = found.length > 1 ? found[1] : found[0];
       return {
         key: key ?? "",
-        problem: key === undefined ? "its group does not match" : undefined,
+        problem: key === undefined ? "the first capture group did not match" : undefined,
         rest: () => text.slice(0, found.index) + text.slice(found.index + found[0].length),
       };
     };
@@ -60,13 +60,13 @@ const readers: Record<string, (rest: string, table: Table) => Find> = {
 
 function named(name: string, table: Table): { column: undefined; separator: undefined } {
   if (name === "") {
-    throw new UsageError("--key-from csv: wants the number or the name of a column");
+    throw new UsageError("--key-from csv: expected a column number or name");
   }
   table.wanted = name;
   return { column: undefined, separator: undefined };
 }
 
-/** What stands between blanks. */
+/** Reads a whitespace-separated column. */
 function word(text: string, column: number): Found {
   const words = [...text.matchAll(/\S+/gu)];
   const found = words[column - 1] ?? missing(only(words.length));
@@ -74,7 +74,7 @@ function word(text: string, column: number): Found {
   return { key: found[0], rest: () => (text.slice(0, found.index) + text.slice(to)).trimEnd() };
 }
 
-/** What stands between separators, as it is. */
+/** Reads a column without interpreting quotes. */
 function field(text: string, column: number, separator: string): Found {
   const fields = text.split(separator);
   return {
@@ -89,15 +89,15 @@ function without(text: string, from: number, to: number, separator: string): str
     : text.slice(0, Math.max(0, from - separator.length));
 }
 
-/** What a line is without its key, where that is taken out, and the key, if it has one. */
+/** The key of a line, if it has one, and the payload, from which the key may have been removed. */
 export interface Keyed {
   readonly key: string | undefined;
   readonly data: Uint8Array;
 }
 
 /**
- * Reads `--key-from`. Gives what finds the routing key of a line, and throws an Error that says why there is none,
- * unless it `isOptional`; an empty key is none. `takesOut`: the line is given back without it, also if it is empty.
+ * Parses `--key-from` into a function that extracts the routing key of a line. That function throws if the key is
+ * missing or empty, unless `isOptional` is set. `takesOut` removes the key from the line, even if the key is empty.
  */
 export function parseKeyFrom(
   spec: string,
@@ -120,7 +120,7 @@ export function parseKeyFrom(
       if (isOptional) {
         return { key: undefined, data: line };
       }
-      throw new Error(`no key by ${spec}: ${(error as Error).message}`, { cause: error });
+      throw new Error(`cannot extract key with ${spec}: ${(error as Error).message}`, { cause: error });
     }
   };
 }
@@ -136,14 +136,18 @@ function keyIn(line: Uint8Array, find: Find, takesOut: boolean, isOptional: bool
   try {
     text = strict.decode(line);
   } catch {
-    // Logs have such bytes in places that are no concern of the key's.
+    // Logs may contain invalid UTF-8 outside of the key.
     text = lenient.decode(line);
     broken = true;
   }
   const found = find(text);
   const problem =
     found.problem ??
-    (found.key === "" ? "it is empty" : broken && found.key.includes(replacement) ? "it is no UTF-8" : undefined);
+    (found.key === ""
+      ? "the key is empty"
+      : broken && found.key.includes(replacement)
+        ? "the key is not valid UTF-8"
+        : undefined);
   if (problem !== undefined && !isOptional) {
     missing(problem);
   }
@@ -151,24 +155,24 @@ function keyIn(line: Uint8Array, find: Find, takesOut: boolean, isOptional: bool
   if (!takesOut) {
     return { key, data: line };
   }
-  // A character a byte, so that what is no UTF-8 stays as it is.
+  // Latin-1 maps each byte to one character, which preserves invalid UTF-8.
   return { key, data: broken ? Buffer.from(find(latin1(line)).rest(), "latin1") : encoder.encode(found.rest()) };
 }
 
 function patternOf(source: string): RegExp {
   try {
-    return new RegExp(source === "" ? missing("it is empty") : source, "u");
+    return new RegExp(source === "" ? missing("the regular expression is empty") : source, "u");
   } catch (error) {
     throw new UsageError(`--key-from match: ${(error as Error).message}`);
   }
 }
 
-/** The names on the way: `user.id`, or a JSON Pointer (RFC 6901). */
+/** Splits a dotted path such as `user.id`, or a JSON Pointer (RFC 6901), into member names. */
 function stepsOf(path: string): string[] {
   const pointer = path.startsWith("/");
   const steps = pointer ? path.slice(1).split("/").map(unescaped) : path.split(".");
   if (!pointer && steps.includes("")) {
-    throw new UsageError(`--key-from json: wants a path such as user.id, not ${JSON.stringify(path)}`);
+    throw new UsageError(`--key-from json: expected a path such as user.id, received ${JSON.stringify(path)}`);
   }
   return steps;
 }
@@ -179,7 +183,7 @@ function inJson(text: string, path: string, steps: string[]): Omit<Found, "rest"
   let value = parseJson(text);
   for (const step of steps) {
     if (typeof value !== "object" || value === null || !Object.keys(value).includes(step)) {
-      missing(`there is no ${path}`);
+      missing(`${path} not found`);
     }
     value = (value as Record<string, unknown>)[step];
   }
@@ -189,7 +193,7 @@ function inJson(text: string, path: string, steps: string[]): Omit<Found, "rest"
   if (typeof value === "object") {
     missing(`${path} is ${Array.isArray(value) ? "an array" : "an object"}`);
   }
-  // As it is written: an ID of 64 bits has more digits than a number holds.
+  // Use the source text, because a JavaScript number cannot represent every 64-bit ID.
   return { key: typeof value === "number" ? memberText(text, steps) : String(value) };
 }
 
@@ -197,6 +201,6 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return missing("it is no JSON");
+    return missing("invalid JSON");
   }
 }

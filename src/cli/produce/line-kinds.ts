@@ -13,7 +13,7 @@ import { asRegistered } from "./registered.ts";
 interface Wanted {
   subject: string;
   options: { version: SchemaVersion | undefined; register: Register | undefined };
-  /** The text of `--schema-file`. */
+  /** The contents of `--schema-file`. */
   definition: string | undefined;
   encoding: AvroEncoding | undefined;
   strict: boolean | undefined;
@@ -21,14 +21,14 @@ interface Wanted {
   isDump: boolean;
   /** The name of a Protobuf message. */
   message: string | undefined;
-  /** What the registry has of the subject. */
+  /** The registered version of the subject, if any. */
   found: RegisteredSchema | undefined;
   say(text: string): void;
 }
 
 type LineSchema = Schema<Uint8Array>;
 
-/** The schemas that lines can have, by what a line is. */
+/** Creates the line schema for each KIND of `--schema KIND:SUBJECT`. */
 export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<LineSchema>> = {
   text: ({ subject, options }) => ofLines(text(subject, options), textIn),
   bytes: ({ subject, options }) => ofLines(bytes(subject, options), (line) => line),
@@ -39,11 +39,13 @@ export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<
       return asWritten(json(subject, { ...options, schema: definition }));
     }
     const unchecked = (why: string) => {
-      say(`lines are not validated, only checked to be JSON: ${why}`);
+      say(`lines are checked for JSON syntax only, not validated against a schema: ${why}`);
       return asWritten(json(subject, options));
     };
     if (found?.type !== "json_schema" || /^\s*(\{\s*\}|true)\s*$/.test(found.definition)) {
-      return unchecked(`the registry has no schema for ${subject} that says more; --schema-file FILE gives one`);
+      return unchecked(
+        `subject ${subject} has no JSON Schema with constraints; pass --schema-file FILE to provide one`,
+      );
     }
     try {
       const schema = asWritten(json(subject, asRegistered(found, "json_schema")));
@@ -75,7 +77,7 @@ export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<
   },
 };
 
-/** JSON as it is written, and not as JavaScript would write it: that has no numbers of 64 bits. */
+/** Validates the line but sends its original text, because re-serializing would round 64-bit integers. */
 function asWritten(schema: Schema<unknown>): LineSchema {
   const checked = ofLines(schema, jsonIn);
   return {
@@ -88,5 +90,7 @@ function asWritten(schema: Schema<unknown>): LineSchema {
 }
 
 function unknown(kind: string, subject: string): never {
-  throw new UsageError(`the registry has no ${subject}, so --schema ${kind}:${subject} needs --schema-file`);
+  throw new UsageError(
+    `subject ${subject} not found in the registry; --schema ${kind}:${subject} requires --schema-file`,
+  );
 }

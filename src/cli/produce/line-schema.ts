@@ -9,74 +9,74 @@ import { oneOf, UsageError, wholeNumber } from "../usage.ts";
 import { lineKinds } from "./line-kinds.ts";
 import { registered } from "./registered.ts";
 
-/** The options that say what the lines are. */
+/** The options that select the schema of the input lines. */
 export const schemaOptions = {
   schema: {
     type: "string",
     value: "KIND:SUBJECT",
-    help: "what the lines are, and the subject in the registry that the messages are marked with; a line that is something else fails. KIND is one of",
+    help: "input type and registry subject for the messages; invalid lines fail. KIND is one of",
     forms: {
-      "json:": "JSON, sent as it is written",
-      "avro:": "JSON, Avro's own or any other, sent as Avro",
-      "protobuf:": "JSON, sent as Protobuf",
-      "text:": "UTF-8",
-      "bytes:": "anything",
-      "int64:": "a whole number, sent as 8 bytes, the highest first (before 0.6: digits)",
-      "double:": "a number, sent in the same way",
+      "json:": "JSON, sent unchanged",
+      "avro:": "Avro JSON or plain JSON, encoded as Avro",
+      "protobuf:": "JSON, encoded as Protobuf",
+      "text:": "UTF-8 text",
+      "bytes:": "arbitrary bytes",
+      "int64:": "integer, encoded as 8 big-endian bytes (as digits before Danube 0.6)",
+      "double:": "floating-point number, encoded as 8 big-endian bytes",
     },
     heading: "Schemas",
   },
   "schema-file": {
     type: "string",
     value: "FILE",
-    help: "the definition by which lines are validated and encoded (default: what the registry has)",
+    help: "schema definition used to validate and encode lines (default: the registered definition)",
   },
   include: includeOption as typeof includeOption,
   "avro-encoding": {
     type: "string",
     value: "ENCODING",
-    help: "what avro is sent as",
+    help: "encoding of Avro payloads",
     forms: {
-      container: "with its schema, so that everybody can read it, and brokers can validate it (default)",
-      datum: "smaller; readers need the same schema",
-      json: "Avro's own JSON",
+      container: "embeds the schema, so any consumer can decode it and brokers can validate it (default)",
+      datum: "compact binary; consumers need the writer's schema",
+      json: "Avro JSON encoding",
       "plain-json": "JSON without union wrappers",
     },
   },
   strict: {
     type: "boolean",
-    help: "refuse a line with a field that the Avro schema has not (default: leave the field out)",
+    help: "reject lines with fields that are not in the Avro schema (default: drop those fields)",
   },
   "protobuf-message": protobufMessageOption as typeof protobufMessageOption,
   "schema-version": {
     type: "string",
     value: "V",
-    help: "latest, a number, or min:N for the latest, which must be N or newer (default: the newest with the definition of --schema-file, or the latest)",
+    help: "schema version: latest, a number, or min:N for the latest version if it is at least N (default: the newest version that matches --schema-file, otherwise latest)",
   },
   register: {
     type: "string",
     value: "WHEN",
-    help: "what may be registered",
+    help: "when to register the schema",
     forms: {
-      "if-missing": "a subject that is new (default)",
-      evolve: "also a new version of one",
-      none: "nothing",
+      "if-missing": "register new subjects only (default)",
+      evolve: "register new subjects and new versions",
+      none: "never register a schema",
     },
   },
 } as const;
 
 type SchemaValues = Values<typeof schemaOptions>;
 
-/** What the schema of lines needs to know of the world. */
+/** The dependencies of {@link lineSchema}. */
 export interface SchemaContext {
   schemas: Pick<Schemas, "latest" | "get" | "subjects">;
-  /** Tells people something. */
+  /** Prints a notice for the user. */
   say(text: string): void;
   /** Whether the lines were written by `danube consume --json`. */
   isDump?: boolean;
 }
 
-/** Of lines, as the options want it; `undefined` where they want none. */
+/** Creates the schema for input lines from the options. Returns `undefined` without `--schema`. */
 export async function lineSchema(
   given: SchemaValues,
   { schemas, say, isDump = false }: SchemaContext,
@@ -106,19 +106,19 @@ export async function lineSchema(
     });
     if (existing === "new") {
       const meant = similar(subject, await subjectsOf(schemas));
-      const doubt = meant === undefined ? "" : `; is ${meant} meant?`;
-      say(`the registry has no subject ${subject} yet, so it is registered (--register none refuses new ones)${doubt}`);
+      const doubt = meant === undefined ? "" : `; did you mean ${meant}?`;
+      say(`subject ${subject} not found; registering it (pass --register none to prevent this)${doubt}`);
     }
     return schema;
   } catch (error) {
-    // Everything but the definition is checked by now.
+    // Everything else has been validated, so a TypeError means that the definition is invalid.
     throw error instanceof TypeError
       ? new Error(`${file ?? `the definition of ${subject}`}: ${error.message}`, { cause: error })
       : error;
   }
 }
 
-/** The names that there are, as far as they may be seen. */
+/** The names of all subjects, or none if they cannot be listed. */
 async function subjectsOf(schemas: Pick<Schemas, "subjects">): Promise<string[]> {
   const all = await schemas.subjects().catch(() => []);
   return all.map(({ subject }) => subject);
@@ -140,7 +140,7 @@ function kindOf(spec: string): { kind: string; subject: string } {
   return { kind, subject };
 }
 
-/** What only some schemas have. */
+/** The options that apply to some schema kinds only. */
 const fitting: Readonly<Record<string, readonly string[]>> = {
   "schema-file": ["json", "avro", "protobuf"],
   "avro-encoding": ["avro"],
@@ -148,12 +148,12 @@ const fitting: Readonly<Record<string, readonly string[]>> = {
   "protobuf-message": ["protobuf"],
 };
 
-/** An option that has nothing to do with the rest would be left out in silence. */
+/** Rejects options that do not apply to the schema kind, instead of silently ignoring them. */
 function checkTogether(given: SchemaValues, kind: string): void {
   for (const option of Object.keys(schemaOptions) as (keyof SchemaValues)[]) {
     const known = fitting[option] ?? Object.keys(lineKinds);
     if (option !== "schema" && given[option] !== undefined && !known.includes(kind)) {
-      throw new UsageError(`--${option} needs --schema ${known.map((name) => `${name}:SUBJECT`).join(" or ")}`);
+      throw new UsageError(`--${option} requires --schema ${known.map((name) => `${name}:SUBJECT`).join(" or ")}`);
     }
   }
 }
@@ -174,7 +174,7 @@ function registerOf(given: string | undefined): Register | undefined {
 
 async function read(file: string): Promise<string> {
   if (file === "-") {
-    throw new UsageError("--schema-file must be a file: standard input has the lines");
+    throw new UsageError("--schema-file must be a file: standard input is reserved for messages");
   }
   try {
     return await readDefinitionText(file);

@@ -1,13 +1,13 @@
 import { parseJson } from "../../lib/json.ts";
 import type { Schema } from "../../schema/schema.ts";
 
-// What a line of text says. Where it says nothing of the kind, an Error tells why, without naming the line.
+// Parsers for the value of a line. Their errors do not include the line number, which the caller adds.
 
-// A text begins with whatever it begins with; JSON does not begin with a byte order mark, though files do.
+// Text keeps a leading byte order mark. JSON and numbers cannot contain one, although files may start with it.
 const exactly = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const unmarked = new TextDecoder("utf-8", { fatal: true });
 
-/** A schema of lines, from one of what lines say. */
+/** Adapts a schema of values to input lines, using `read` to parse each line. */
 export function ofLines<T>(
   { encode, decode: _, beforeRegistry, ...schema }: Schema<T, unknown>,
   read: (line: Uint8Array) => T,
@@ -16,7 +16,7 @@ export function ofLines<T>(
     try {
       return of(read(line));
     } catch (error) {
-      // What would be a mistake in a program is one in the input here, and told as that: SCHEMA_REJECTED.
+      // A TypeError would signal a programming error. Here the input is at fault, which is reported as SCHEMA_REJECTED.
       throw error instanceof TypeError ? new Error(error.message, { cause: error }) : error;
     }
   };
@@ -33,7 +33,7 @@ export function textIn(line: Uint8Array): string {
   return decoded(exactly, line);
 }
 
-/** A number of any size. */
+/** Parses an integer of any size. */
 export function wholeNumberIn(line: Uint8Array): bigint {
   const text = decoded(unmarked, line).trim();
   if (!/^[+-]?\d+$/.test(text)) {
@@ -42,7 +42,7 @@ export function wholeNumberIn(line: Uint8Array): bigint {
   return BigInt(text);
 }
 
-/** A decimal number, as near as 64 bits come; also `NaN`, `inf` and `Infinity`. */
+/** Parses a decimal number to the nearest double. Also accepts `NaN`, `inf` and `Infinity`. */
 export function numberIn(line: Uint8Array): number {
   const text = decoded(unmarked, line).trim();
   if (/^nan$/i.test(text)) {
@@ -72,7 +72,7 @@ export function jsonIn(line: Uint8Array, parse: (text: string) => unknown = pars
 }
 
 export function notJson(cause: unknown): Error {
-  return new Error(`it is no JSON: ${(cause as Error).message}`, { cause });
+  return new Error(`invalid JSON: ${(cause as Error).message}`, { cause });
 }
 
 /** The line without a byte order mark. */
@@ -85,6 +85,6 @@ function decoded(decoder: TextDecoder, line: Uint8Array): string {
   try {
     return decoder.decode(line);
   } catch (cause) {
-    throw new Error("it is no UTF-8", { cause });
+    throw new Error("invalid UTF-8", { cause });
   }
 }

@@ -2,16 +2,16 @@ import { Buffer } from "node:buffer";
 import type { SchemaOfLine } from "../consume/line-schemas.ts";
 import { tooLong } from "../input.ts";
 
-/** What becomes a message, unless there is a problem with it. */
+/** A unit of input that becomes one message, unless `problem` is set. */
 export interface Line {
   readonly data: Uint8Array;
-  /** Its number, from 1. Of several lines that are one record, the first one's. */
+  /** The 1-based line number. For a multi-line record, the number of its first line. */
   readonly number: number;
-  /** What stands between it and the next one. */
+  /** The line terminator. */
   readonly end: string;
-  /** Why it cannot be sent. */
+  /** The reason why the line cannot be sent. */
   readonly problem?: Error;
-  /** What it says of its message, besides the payload. */
+  /** Message metadata, from a line of `danube consume --json` output. */
   readonly key?: string | undefined;
   readonly attributes?: Readonly<Record<string, string>>;
   readonly schema?: SchemaOfLine | undefined;
@@ -19,23 +19,23 @@ export interface Line {
 }
 
 export interface LineOptions {
-  /** What ends a line. Default: LF or CRLF, and CR in a text that has no LF. */
+  /** The line terminator. Default: LF or CRLF, or CR if the input has no LF. */
   delimiter?: Uint8Array | undefined;
-  /** What is longer is given as a problem, as soon as that is known, and the rest of it is passed over. */
+  /** A longer line is reported as a problem as soon as it exceeds this limit, and the rest of it is skipped. */
   maxBytes?: number | undefined;
-  /** Whether an LF in quotes says nothing of how lines end, as in CSV. */
+  /** Whether to ignore LFs inside quotes when detecting the line terminator, as CSV requires. */
   hasQuotes?: boolean | undefined;
 }
 
-/** After so many bytes without an LF, a text with a CR in it is one of an old Mac. */
+/** Input with a CR but no LF in this many bytes is assumed to have classic Mac OS line endings. */
 const oldMacBytes = 65_536;
 const lf = Uint8Array.of(0x0a);
 const cr = Uint8Array.of(0x0d);
 
 /**
- * The lines of a stream of bytes, without their ends, as bytes: what is no UTF-8 stays as it is. An empty line is a
- * line; after a last end there is none. They come in groups, as they are read, and are views: a caller that keeps one beyond
- * its group copies it.
+ * Splits a byte stream into lines without their terminators. Invalid UTF-8 and empty lines are preserved; a final
+ * terminator does not start another line. Lines are yielded in groups as they are read. They are views of a reused
+ * buffer, so a caller must copy a line to keep it beyond its group.
  */
 export async function* lines(
   chunks: AsyncIterable<Uint8Array>,
@@ -45,9 +45,9 @@ export async function* lines(
   let end = delimiter ?? lf;
   let isKnown = delimiter !== undefined;
   let count = 0;
-  // Whether what is held goes on with a line that was too long.
+  // Whether the buffered bytes belong to an oversized line that is being skipped.
   let passing = false;
-  // Whether a quotation mark is open, as long as the end is not known.
+  // Whether the scan is inside quotes. Tracked only until the terminator is known.
   let inQuotes = false;
 
   const lineOf = (data: Uint8Array, between: string): Line =>
@@ -55,7 +55,7 @@ export async function* lines(
       ? { data: new Uint8Array(), number: ++count, end: between, problem: tooLong(maxBytes) }
       : { data, number: ++count, end: between };
 
-  /** The lines that end in what is held, of which an end may begin at `from`. */
+  /** Removes the complete lines from the buffer. The search for a terminator starts at `from`. */
   function cut(from: number): Line[] {
     const found: Line[] = [];
     const text = held.bytes();
@@ -84,7 +84,7 @@ export async function* lines(
     });
   }
 
-  /** Whether the text turns out to have another end than was thought: there is no LF so far. */
+  /** Whether the input turns out to use CR as its terminator, because it has had no LF so far. */
   function isOldMac(chunk: Uint8Array, isAll: boolean): boolean {
     if (!isKnown && hasLf(chunk)) {
       isKnown = true;
@@ -92,7 +92,7 @@ export async function* lines(
     if (isKnown || !(isAll || held.bytes().length > oldMacBytes)) {
       return false;
     }
-    // The last one may be half of a CRLF.
+    // The last byte may be the first half of a CRLF.
     const text = held.bytes().subarray(0, isAll ? undefined : -1);
     const hasCr = text.includes(0x0d) && text.some((byte, i) => byte === 0x0d && text[i + 1] !== 0x0a);
     isKnown = hasCr || hasQuotes;
@@ -107,7 +107,7 @@ export async function* lines(
       end = cr;
       from = 0;
     }
-    // An LF in quotes may yet turn out to be none that ends a line.
+    // Do not split yet if the LFs so far may all be inside quotes.
     const group = isKnown || !hasQuotes ? cut(from) : [];
     const rest = held.bytes();
     if (rest.length > maxBytes) {
@@ -115,7 +115,7 @@ export async function* lines(
         group.push(lineOf(rest, ""));
       }
       passing = true;
-      // An end may have begun.
+      // Keep the bytes that may be the start of a multi-byte terminator.
       held.drop(rest.length - end.length + 1);
     }
     yield group;
@@ -130,7 +130,7 @@ export async function* lines(
   }
 }
 
-/** Bytes that are added behind, and dropped in front. Views of them hold until more are added. */
+/** A byte queue. Views of it stay valid until the next `add`. */
 function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
   let room = Buffer.alloc(131_072);
   let from = 0;
@@ -156,7 +156,7 @@ function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(len
   };
 }
 
-/** A character a byte, which is enough to find those that matter. */
+/** Decodes one character per byte, which is enough to find ASCII quotes and separators. */
 export function latin1(data: Uint8Array): string {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("latin1");
 }

@@ -9,40 +9,40 @@ import { jsonOfOtherLines, jsonValues } from "./json-values.ts";
 import { type Line, lines } from "./lines.ts";
 import { createNotes } from "./notes.ts";
 
-/** How a file is taken apart. */
+/** How a file is split into messages. */
 export type Format = "lines" | "csv" | "json" | "messages";
 
-/** What is read, and how. */
+/** The settings for reading input. */
 export interface InputFormat {
-  /** Default: by what the lines look like. */
+  /** Default: detected from the first lines. */
   format: Format | undefined;
   delimiter: Uint8Array | undefined;
   encoding: string | undefined;
-  /** Whether the first record names the columns, and is no message. */
+  /** Whether the first record is a header, which is not sent. */
   header: boolean;
-  /** Lines before anything that counts. */
+  /** Number of leading lines to ignore. */
   skipLines: number;
   /** The first line that is sent. */
   fromLine: number;
-  /** Whether blank lines are messages. Default: only in text. */
+  /** Whether blank lines are sent as messages. Default: only in plain text. */
   sendBlank: boolean | undefined;
-  /** Whether lines are data, of which a blank one is none. */
+  /** Whether lines are structured data, in which case blank lines are skipped by default. */
   isData: boolean;
-  /** Whether a line that is no UTF-8 fails. */
+  /** Whether a line with invalid UTF-8 fails. */
   isText?: boolean | undefined;
   table: Table;
   maxBytes: number;
-  /** Tells people something. */
+  /** Prints a notice for the user. */
   say(text: string): void;
 }
 
-/** How many lines were blank. */
+/** Counts of blank lines. */
 export interface BlankLines {
   skipped: number;
   sent: number;
 }
 
-/** What messages are made of: the lines, records or values of a file. */
+/** Splits a file into the lines, records or JSON values that become messages. */
 export function messagesOf(input: Input, reading: InputFormat, blank: BlankLines): AsyncGenerator<Line[]> {
   const { format, delimiter, encoding, maxBytes } = reading;
   const text = decoded(input.name, input.chunks, encoding ?? (delimiter?.includes(0) ? "binary" : undefined));
@@ -56,8 +56,8 @@ export function messagesOf(input: Input, reading: InputFormat, blank: BlankLines
 
 function asText(line: Line): Line {
   const remedy =
-    "--encoding windows-1252 converts what Windows writes in the West, shift_jis or gb18030 in Asia; --encoding binary sends it as it is";
-  return line.problem || isUtf8(line.data) ? line : { ...line, problem: new Error(`it is no UTF-8: ${remedy}`) };
+    "convert the input with --encoding windows-1252 (Western Windows), shift_jis (Japanese) or gb18030 (Chinese), or send it unchanged with --encoding binary";
+  return line.problem || isUtf8(line.data) ? line : { ...line, problem: new Error(`invalid UTF-8; ${remedy}`) };
 }
 
 async function* mapped(groups: AsyncIterable<Line[]>, change: (line: Line) => Line): AsyncGenerator<Line[]> {
@@ -80,7 +80,7 @@ async function* recordsOf(
 ): AsyncGenerator<Line[]> {
   const { format, delimiter, fromLine, table, sendBlank } = reading;
   const separator = () => (format === "csv" ? table.separator : undefined);
-  // What the first line that is not blank says of the others.
+  // Without an explicit format, it is detected from the first non-blank line.
   let needsLook = format === undefined && delimiter === undefined;
   const notes = createNotes(name, reading.encoding === "binary", needsLook, reading.say);
   let needsHeader = reading.header;
@@ -113,19 +113,20 @@ async function* recordsOf(
   notes.end();
 }
 
-/** Whether lines are JSON, each for itself, by the first one. Finds out, too, whether tabs separate their columns. */
+/** Detects from the first line whether the input is JSON Lines, and whether its columns are tab-separated. */
 function look(name: string, { data, number }: Line, table: Table): boolean {
   const first = Buffer.from(data).toString().trim();
   const other = jsonOfOtherLines(first);
   if (other) {
     const what =
       other === "several"
-        ? `line ${number} of ${name} has several values of JSON, which would be one message`
-        : `${name} is JSON over several lines, which are no messages`;
-    const remedy = other === "several" ? "--format lines the line as it is" : "--file the whole as one message";
-    throw new Error(`${what}: --format json sends each element or value of it, ${remedy}`);
+        ? `line ${number} of ${name} contains multiple JSON values`
+        : `${name} contains multi-line JSON, which cannot be sent line by line`;
+    const remedy =
+      other === "several" ? "--format lines to send the line as one message" : "--file to send the file as one message";
+    throw new Error(`${what}; use --format json to send each array element or value, or ${remedy}`);
   }
-  // Where each column of the header is a word, blanks in the others would be taken for separators.
+  // A first line of tab-separated words implies tabs. Otherwise, spaces in later lines would be read as separators.
   if (/^\S+(\t\S+)+$/.test(first)) {
     table.separator ??= "\t";
   }
@@ -136,7 +137,7 @@ function look(name: string, { data, number }: Line, table: Table): boolean {
   }
 }
 
-/** Also a row of a table that has nothing in it but separators, as spreadsheets leave them. */
+/** A row that contains only separators, as spreadsheets export them, also counts as blank. */
 function isBlankLine({ data, problem }: Line, separator: string | undefined): boolean {
   const others = separator?.length === 1 ? separator.charCodeAt(0) : 0x20;
   return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === others);
@@ -161,7 +162,7 @@ function readHeader(name: string, { data, number, problem }: Line, table: Table)
     return;
   }
   if (problem && table.wantsNames) {
-    throw new Error(`line ${number} of ${name}, its header: ${problem.message}`);
+    throw new Error(`invalid header on line ${number} of ${name}: ${problem.message}`);
   }
   const names = quotedCells(Buffer.from(data).toString(), { separator, hasEscapes });
   table.names = names;
@@ -172,7 +173,7 @@ function readHeader(name: string, { data, number, problem }: Line, table: Table)
   if (place === 0) {
     const known = names.map((one) => JSON.stringify(one.slice(0, 50))).join(", ");
     throw new Error(
-      `line ${number} of ${name}, its header, has no column ${JSON.stringify(wanted)}, but ${known}; --skip-lines N leaves out what stands above the header`,
+      `column ${JSON.stringify(wanted)} not found in the header on line ${number} of ${name}: columns are ${known}; use --skip-lines N to skip lines above the header`,
     );
   }
   table.place = place;

@@ -3,30 +3,30 @@ import { isConsumed } from "./consumed-message.ts";
 import type { Line } from "./lines.ts";
 import { latin1 } from "./lines.ts";
 
-/** What is odd about lines that are sent all the same. */
+/** Warnings about suspicious lines that are still sent. */
 export interface Notes {
-  /** The first line that is not blank, and whether it is JSON. */
+  /** Called with the first non-blank line. */
   begin(first: Line, isJson: boolean): void;
-  /** Each line that is sent. */
+  /** Called for each line that is sent. */
   check(line: Line): void;
   end(): void;
 }
 
-/** Tells each of them once. `isGuess`: the user has not said what the lines of the file are. */
+/** Prints each warning once. `isGuess` is true if the user did not specify the input format. */
 export function createNotes(name: string, isBinary: boolean, isGuess: boolean, say: (text: string) => void): Notes {
   let isText = !isBinary;
   let mayBeCsv = isText && isGuess;
   let isArray = false;
   let count = 0;
   let isJson = /\.(jsonl|ndjson)$/i.test(name);
-  const odd = ({ number }: Line, what: string) => say(`line ${number} of ${name} is no ${what}`);
+  const odd = ({ number }: Line, what: string) => say(`line ${number} of ${name} is not valid ${what}`);
   return {
     begin({ data }, is) {
       isJson ||= is;
       isArray = is && /^\s*\[\s*\{/.test(latin1(data.subarray(0, 100)));
       if (is && isConsumed(latin1(data))) {
         say(
-          `${name} has lines that danube consume --json wrote, which are sent as they are; --format messages sends the messages in them`,
+          `${name} contains danube consume --json output, which is sent unchanged; use --format messages to send the original messages`,
         );
       }
     },
@@ -34,28 +34,28 @@ export function createNotes(name: string, isBinary: boolean, isGuess: boolean, s
       count++;
       if (isText && !line.problem && !isUtf8(line.data)) {
         isText = false;
-        odd(line, "UTF-8, and is sent as it is; --encoding windows-1252, for example, converts it");
+        odd(line, "UTF-8 and is sent unchanged; use --encoding, such as --encoding windows-1252, to convert it");
       }
       if (isJson && !isJsonText(line)) {
         isJson = false;
-        odd(line, "JSON, and is sent as it is; --schema json:SUBJECT refuses such lines");
+        odd(line, "JSON and is sent unchanged; use --schema json:SUBJECT to reject such lines");
       }
       if (mayBeCsv && !isJson && opensCell(line)) {
         mayBeCsv = false;
         say(
-          `line ${line.number} of ${name} begins a cell in quotes, and does not end it; --format csv keeps such records whole`,
+          `line ${line.number} of ${name} has an unterminated quoted field; use --format csv to keep multi-line records together`,
         );
       }
     },
     end() {
       if (isArray && count === 1) {
-        say(`${name} is a JSON array, which is one message; --format json sends each element of it`);
+        say(`${name} is a JSON array and is sent as one message; use --format json to send each element`);
       }
     },
   };
 }
 
-/** Whether a line looks like one of a table, with a line end in a cell. */
+/** Whether a line looks like the start of a CSV record with a newline in a quoted cell. */
 function opensCell({ data }: Line): boolean {
   if (!data.includes(0x22)) {
     return false;

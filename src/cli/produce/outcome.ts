@@ -5,15 +5,15 @@ import { printError } from "../output.ts";
 import { count, type Progress, summary } from "../progress.ts";
 import type { Source } from "./source.ts";
 
-/** What becomes of the lines of a source, and what people are told of it. */
+/** Tracks the result of each line of a source and reports it to the user. */
 export interface Outcome {
-  /** The newest line that was read. */
+  /** The number of the last line that was read. */
   read: number;
   acknowledged(line: number, bytes: number): void;
   failed(line: number, error: unknown): void;
-  /** The source itself failed, and no line of it. */
+  /** Records a failure of the source itself, as opposed to one of its lines. */
   broken(error: unknown): void;
-  /** Sums up. */
+  /** Prints the summary. */
   tell(topic: string, interrupted: boolean): void;
   readonly isFailure: boolean;
 }
@@ -23,7 +23,7 @@ interface Failure {
   readonly wasTried: boolean;
 }
 
-/** `stopsAtFirst`: whether nothing is tried after the first line that fails. */
+/** `stopsAtFirst` is true if publishing stops at the first failed line. */
 export function createOutcome(source: Source, progress: Progress, stopsAtFirst: boolean): Outcome {
   const { unit, name } = source;
   const startedAt = now();
@@ -36,12 +36,13 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
     const last = Math.max(counts.newest, ...tried);
     const lost = failures.map(({ line }) => line).filter((line) => line <= last);
     const next = last + 1;
+    const resume = `stopped before ${unit} ${next}; resume with --from-line ${next}`;
     if (lost.length === 0) {
-      return `none from ${unit} ${next} on was tried: --from-line ${next} goes on there`;
+      return resume;
     }
     return lost.length === 1 && lost[0] === last
-      ? `${unit} ${last} failed, and none after it was tried: --from-line ${last} goes on with it, --from-line ${next} after it`
-      : `${unit}s ${ranges(lost)} were not acknowledged, and none from ${next} on was tried: --from-line ${next} goes on there`;
+      ? `${unit} ${last} failed and no later ${unit}s were attempted; use --from-line ${last} to retry it, or --from-line ${next} to skip it`
+      : `no acknowledgement for ${unit}${lost.length === 1 ? "" : "s"} ${ranges(lost)}; ${resume}`;
   }
 
   const outcome: Outcome = {
@@ -53,7 +54,7 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
       progress.update(counts.acknowledged, counts.bytes, source.share(counts.acknowledged + counts.failed));
     },
     failed(line, error) {
-      // After the first failure the rest is given up; that is one thing to tell, not one for each line.
+      // The first failure cancels the remaining lines, so their errors are not printed.
       if (!stopsAtFirst || counts.failed === 0) {
         progress.clear();
         printError(`danube: ${unit} ${line}: ${describeError(error)}`);
@@ -73,9 +74,9 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
       const { skipped, sent } = source.blank;
       const notes = [
         summary(counts.acknowledged, counts.bytes, now() - startedAt),
-        counts.failed > 0 && `${count(counts.failed, unit)} failed or given up`,
+        counts.failed > 0 && `${count(counts.failed, unit)} failed or cancelled`,
         skipped > 0 && `${count(skipped, "blank line")} skipped`,
-        sent > 0 && `${count(sent, "blank line")} sent, too (--blank-lines skip)`,
+        sent > 0 && `${count(sent, "blank line")} sent (omit with --blank-lines skip)`,
         interrupted && `interrupted after ${count(outcome.read, unit)}`,
       ];
       printError(`${name} to ${topic}: ${notes.filter(Boolean).join("; ")}`);
@@ -90,7 +91,7 @@ export function createOutcome(source: Source, progress: Progress, stopsAtFirst: 
   return outcome;
 }
 
-/** For example `3, 5 to 9`. */
+/** Formats numbers as ranges, such as `3, 5 to 9`. */
 function ranges(numbers: readonly number[]): string {
   const found: { from: number; to: number }[] = [];
   for (const number of numbers.toSorted((a, b) => a - b)) {

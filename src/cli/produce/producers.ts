@@ -6,7 +6,7 @@ import { copyVersion } from "./copied-schemas.ts";
 
 type Bytes = Producer<Uint8Array>;
 
-/** The producers for lines that name their schemas, one for each. A schema that this cluster lacks is registered. */
+/** Creates one producer per schema for lines that specify one. Registers schemas that this cluster lacks. */
 export function producersBySchema(
   danube: Danube,
   options: Omit<ProducerOptions<Uint8Array>, "schema">,

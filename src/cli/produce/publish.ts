@@ -11,19 +11,19 @@ import type { Source } from "./source.ts";
 
 export interface PublishOptions {
   attributes: Record<string, string>;
-  /** The key of a line, if it has one, and the line; throws where it should have one. */
+  /** Returns the key and payload of a line. Throws if a required key is missing. */
   keyOf(line: Uint8Array): Keyed;
-  /** The producer of a line that names its schema. */
+  /** Returns the producer for a line that specifies its schema. */
   producerOf?: ((schema: NonNullable<Line["schema"]>) => Promise<Producer<Uint8Array>>) | undefined;
-  /** Whether the time that a line names becomes an attribute. */
+  /** Whether to send a line's original publish time as an attribute. */
   keepsTime?: boolean | undefined;
   quiet: boolean;
   keepGoing: boolean;
-  /** Whether lines may arrive in any order. Those that wait when one fails are then sent all the same. */
+  /** Whether lines may arrive in any order. If so, queued lines are still sent after a failure. */
   anyOrder: boolean;
 }
 
-/** Publishes a message a line, tells how that goes, and gives the exit code. */
+/** Publishes one message per line, reports progress, and returns the exit code. */
 export async function publish(
   usual: Producer<Uint8Array>,
   source: Source,
@@ -43,7 +43,7 @@ export async function publish(
       return;
     }
     stop.abort();
-    // Lines after this one are given up. Those before it are not to blame, and are still sent where that is possible.
+    // Cancel the queued lines after this one. If there are none, leave the producer open to finish the earlier lines.
     if (line < outcome.read && !anyOrder) {
       void producer.close({ timeoutMs: 0 });
     }
@@ -75,7 +75,7 @@ export async function publish(
       for (const line of group) {
         const next = line.schema && producerOf ? await producerOf(line.schema) : usual;
         if (next !== producer) {
-          // There is no order between producers.
+          // Order is not preserved across producers.
           if (!anyOrder) {
             await producer.flush();
           }
@@ -100,7 +100,10 @@ export async function publish(
   return interrupt.signal.aborted ? interrupted : outcome.isFailure ? 1 : 0;
 }
 
-/** Ends with `signal`, also while the source gives nothing: a terminal may never. Nothing outlives its turn. */
+/**
+ * Ends when `signal` aborts, even while the source is idle, as a terminal may be forever. Retains no item after its
+ * iteration.
+ */
 async function* until<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const items = source[Symbol.asyncIterator]();
   while (!signal.aborted) {

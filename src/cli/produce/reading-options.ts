@@ -5,70 +5,73 @@ import { oneOf, UsageError, wholeNumber } from "../usage.ts";
 import type { Table } from "./columns.ts";
 import type { Format, InputFormat } from "./messages.ts";
 
-/** The options that say how a file becomes messages. */
+/** The options that control how input is split into messages. */
 export const readingOptions = {
   message: {
     type: "string",
     short: "m",
     multiple: true,
     value: "TEXT",
-    help: "send this text instead of a file; may be repeated",
-    heading: "What is sent",
+    help: "send TEXT instead of reading a file; may be repeated",
+    heading: "Input",
   },
   file: {
     type: "string",
     short: "f",
     multiple: true,
     value: "FILE",
-    help: "send a whole file as one message, as it is; may be repeated",
+    help: "send a whole file unchanged as one message; may be repeated",
   },
   format: {
     type: "string",
     value: "FORMAT",
-    help: "what is one message:",
+    help: "how to split the input into messages:",
     forms: {
-      lines: "a line (default)",
-      "csv, tsv": "a record, line ends in quotes included (default for .csv, .tsv and --header)",
-      json: "an element of an array, and each value outside of one, whatever lines they have",
-      messages: "a line of danube consume --json, as the message that it was: with its key, attributes and schema",
+      lines: "one message per line (default)",
+      "csv, tsv": "one message per record, including quoted newlines (default for .csv, .tsv and --header)",
+      json: "one message per array element or top-level value, regardless of line breaks",
+      messages: "one message per line of danube consume --json output, with its original key, attributes and schema",
     },
   },
-  json: { type: "boolean", help: "--format messages, with the time of each as the attribute x-original-publish-time" },
-  header: { type: "boolean", help: "the first record has the names of the columns, and is not sent" },
+  json: {
+    type: "boolean",
+    help: "like --format messages, but also store the original publish time in the x-original-publish-time attribute",
+  },
+  header: { type: "boolean", help: "read column names from the first record instead of sending it" },
   objects: {
     type: "boolean",
-    help: "send records as JSON objects, by the names of their columns (default: with --header and a schema, by its types)",
+    help: "send records as JSON objects keyed by column name (default with --header and a schema, whose field types are used)",
   },
   separator: {
     type: "string",
     value: "SEP",
-    help: "what separates columns; \\t is a tab (default: found out, of , ; | and tab)",
+    help: "column separator; use \\t for tab (default: auto-detect , ; | or tab)",
   },
   delimiter: {
     type: "string",
     value: "END",
-    help: "what ends a line, such as '\\0' or ';' (default: LF, CRLF, or CR in files without LF)",
+    help: "line terminator, such as '\\0' or ';' (default: LF, CRLF, or CR in files without LF)",
   },
   encoding: {
     type: "string",
     value: "NAME",
-    help: "of text, which is sent as UTF-8: windows-1252, shift_jis, … (default: UTF-8, or UTF-16 where it is that); binary sends all bytes as they are",
+    help: "input encoding to convert to UTF-8, such as windows-1252 or shift_jis; binary sends bytes unchanged (default: UTF-8, or UTF-16 if detected)",
   },
   "blank-lines": {
     type: "string",
     value: "WHAT",
-    help: "send them as messages, or skip them (default: send in text; skip in CSV and JSON, and with --key-from)",
+    help: "send or skip blank lines (default: send for plain text; skip for CSV and JSON, and with --key-from)",
     choices: ["send", "skip"],
   },
-  "skip-lines": { type: "string", value: "N", help: "leave out the first N lines, which stand above the header" },
+  "skip-lines": { type: "string", value: "N", help: "skip the first N lines, such as those above the header" },
   "from-line": {
     type: "string",
     value: "N",
-    help: "begin with line N, to go on after a failure; the header is still read",
+    help: "start at line N to resume after a failure; the header is still read",
   },
 } as const;
 
-/** What the options say about a file. `needsData`: whether lines without anything in them are no messages. */
+/** Resolves the options into the settings for one file. `needsData` skips blank lines by default. */
 export function readingOf(
   values: Values<typeof readingOptions>,
   file: string,
@@ -81,10 +84,10 @@ export function readingOf(
   const byName = delimiter === undefined && /\.(csv|tsv|tab)(\.gz)?$/i.test(file);
   const format: Format | undefined = asked === "tsv" ? "csv" : (asked ?? (isTable || byName ? "csv" : undefined));
   if (isTable && format !== "csv") {
-    throw new UsageError(`--header and --separator need --format csv, not ${format}`);
+    throw new UsageError(`--header and --separator require --format csv, not ${format}`);
   }
   if (delimiter !== undefined && format !== undefined && format !== "lines") {
-    throw new UsageError(`--delimiter does not go with --format ${format}`);
+    throw new UsageError(`--delimiter cannot be used with --format ${format}`);
   }
   if (values.encoding !== undefined) {
     checkEncoding(values.encoding);
@@ -112,11 +115,11 @@ export function readingOf(
 
 const escapes: Record<string, string> = { "0": "\0", n: "\n", r: "\r", t: "\t", "\\": "\\" };
 
-/** What an option says, with the escapes that shells leave to programs. */
+/** Encodes an option value, expanding the backslash escapes that shells pass through. */
 function bytesOf(option: string, text: string): Uint8Array {
   const unknown = () => {
     throw new UsageError(
-      `--${option} has the escapes \\0, \\n, \\r, \\t, \\\\ and \\x00 to \\x7f, and ${text} another one`,
+      `--${option} has an unsupported escape sequence: ${text}; use \\0, \\n, \\r, \\t, \\\\ or \\x00 to \\x7f`,
     );
   };
   const plain = text.replace(/\\(?:x([0-7][\da-f])|(.?))/gis, (_, hex: string | undefined, letter: string) =>

@@ -10,13 +10,13 @@ import { textIn } from "./line-values.ts";
 interface Column {
   readonly name: string;
   readonly types: readonly string[];
-  /** Whether a space follows the separator before it. */
+  /** Whether the header has a space between the separator and this column's name. */
   readonly isSpaced: boolean;
-  /** Whether its cells are read as numbers. */
+  /** Whether the cells of this column are parsed as numbers. */
   readonly isNumeric: boolean;
 }
 
-/** Turns the records of one table into JSON objects, by its header. Throws for a cell that cannot be converted exactly. */
+/** Converts CSV records to JSON objects keyed by column name. Throws if a cell cannot be converted exactly. */
 export function recordObjects(table: Table, typesOf: ColumnTypes): (record: Uint8Array) => Uint8Array {
   let columns: Column[] | undefined;
   const numbers: NumberState = {};
@@ -29,16 +29,16 @@ export function recordObjects(table: Table, typesOf: ColumnTypes): (record: Uint
         .find(Boolean);
     }
     const cells = quotedCells(textIn(record), { separator, hasEscapes });
-    // Spreadsheets leave empty columns without a name.
+    // Spreadsheets export empty, unnamed columns.
     const unnamed = cells.findIndex((cell, i) => cell !== "" && !names[i]);
     if (unnamed >= 0 || cells.length <= names.findLastIndex(Boolean)) {
       throw new Error(
         unnamed >= 0
-          ? `column ${unnamed + 1} has no name in the header (--skip-lines leaves out lines above it)`
-          : `it has ${cells.length} columns, and the header ${names.length}`,
+          ? `column ${unnamed + 1} has no name in the header; use --skip-lines to skip lines above the header`
+          : `too few columns: the header has ${names.length}, the record has ${cells.length}`,
       );
     }
-    // First, so that 12,5 also decides what 1.250 in the same record is.
+    // Detect the convention first, so that 12,5 also determines how 1.250 is read in the same record.
     for (const [i, { name, isNumeric }] of columns.entries()) {
       if (isNumeric) {
         inColumn(name, () => learnConvention(numbers, (cells[i] as string).trim()));
@@ -59,7 +59,7 @@ function columnsOf(names: readonly string[], typesOf: ColumnTypes): Column[] {
   const all = new Set<string>();
   for (const name of names) {
     if (name !== "" && all.has(name)) {
-      throw new Error(`the header has the column ${JSON.stringify(name)} twice`);
+      throw new Error(`duplicate column ${JSON.stringify(name)} in the CSV header`);
     }
     all.add(name);
   }
@@ -81,7 +81,7 @@ function inColumn<T>(name: string, convert: () => T): T {
   }
 }
 
-/** As text, so that numbers keep all their digits. `undefined`: the field is left out. */
+/** Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field. */
 function jsonOf(cell: string, types: readonly string[], numbers: NumberState): string | undefined {
   const takes = (...some: readonly string[]) => some.some((type) => types.includes(type));
   const text = cell.trim();
@@ -99,7 +99,7 @@ function jsonOf(cell: string, types: readonly string[], numbers: NumberState): s
     return String(/^[t1]/i.test(text));
   }
   if (takes("object", "array") && /^[[{]/.test(text)) {
-    // Throws, so that a cell cannot add members.
+    // Validate the JSON, so that a cell cannot inject members into the object.
     parseJson(text);
     return text;
   }

@@ -7,7 +7,7 @@ interface Wished {
   register: Register | undefined;
 }
 
-/** The version of a subject that messages are to carry. `undefined` where there is no registry. */
+/** Looks up the requested version of a subject. Returns `undefined` if the broker has no schema registry. */
 export async function registered(
   schemas: Pick<Schemas, "latest" | "get">,
   subject: string,
@@ -32,19 +32,22 @@ export async function registered(
     return newest;
   }
   if (wanted > latest) {
-    const which = typeof version === "object" ? `from ${wanted} on` : wanted;
-    throw new DanubeError("SCHEMA_NOT_FOUND", `${subject} has no version ${which}; its latest is ${latest}`);
+    const which = typeof version === "object" ? `${wanted} or later` : wanted;
+    throw new DanubeError(
+      "SCHEMA_NOT_FOUND",
+      `version ${which} of subject ${subject} not found: the latest is ${latest}`,
+    );
   }
   return schemas.get(schemaId, wanted);
 }
 
-/** The options of a schema that has the definition of a registered one. */
+/** Returns the schema options that pin a registered version and use its definition. */
 export function asRegistered(
   { subject, type, version, definition }: RegisteredSchema,
   wanted: SchemaType,
 ): { schema: string; version: number; register: false } {
   if (type !== wanted) {
-    throw new DanubeError("SCHEMA_MISMATCH", `${subject} is of the type ${type} in the registry, and not ${wanted}`);
+    throw new DanubeError("SCHEMA_MISMATCH", `subject ${subject} is registered as ${type}, expected ${wanted}`);
   }
   return { schema: definition, version, register: false };
 }

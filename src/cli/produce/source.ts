@@ -3,15 +3,15 @@ import { everything, gunzipped, open } from "../input.ts";
 import type { Line } from "./lines.ts";
 import { type BlankLines, type InputFormat, messagesOf } from "./messages.ts";
 
-/** What messages are made of. */
+/** The input from which messages are read. */
 export interface Source {
   name: string;
-  /** What a number in it counts. */
+  /** The noun for one item in error messages, such as "line" or "value". */
   unit: string;
   groups: AsyncIterable<Line[]>;
-  /** How much of it so many lines are, 0 to 1, where that is known. */
+  /** The fraction of the input, from 0 to 1, that this many lines represent, if known. */
   share(lines: number): number | undefined;
-  /** Whether it can be read again from a line on. */
+  /** Whether the input can be resumed with `--from-line`. */
   canGoOn: boolean;
   readonly blank: BlankLines;
 }
@@ -20,20 +20,20 @@ export interface Source {
 export async function readSource(file: string, reading: InputFormat): Promise<Source> {
   const input = await open(file);
   if (file === "-" && process.stdin.isTTY) {
-    reading.say("each line that you type is a message; Ctrl-D ends");
+    reading.say("type one message per line; press Ctrl-D to finish");
   }
   const blank = { skipped: 0, sent: 0 };
-  // Files are read in large pieces, each of which has many lines.
+  // Files are read ahead in large chunks, so progress is estimated from both counts.
   const read = { bytes: 0, lines: 0 };
   const raw = counted(input.chunks, ({ length }) => (read.bytes += length));
   let { size } = input;
-  // How much it will be is not known then.
+  // The decompressed size of gzip input is unknown.
   const chunks = reading.encoding === "binary" ? raw : gunzipped(input.name, raw, () => (size = undefined));
   const groups = counted(messagesOf({ ...input, chunks }, reading, blank), ({ length }) => (read.lines += length));
   return {
     name: input.name,
     unit: reading.format === "json" ? "value" : "line",
-    // What is wrong with a file as a whole shows at its beginning. Others may take their time.
+    // Read the start of a file now, to report format errors early. Standard input may not have data yet.
     groups: file === "-" ? groups : await begun(groups),
     canGoOn: true,
     share: (lines) => size && Math.min(1, (read.bytes / size) * (lines / read.lines)),
@@ -64,7 +64,7 @@ async function begun(source: AsyncGenerator<Line[]>): Promise<AsyncGenerator<Lin
   })();
 }
 
-/** Messages that were given as they are: texts, or files of which each is one as a whole. */
+/** A source of complete messages that need no splitting: `--message` values or `--file` contents. */
 export function wholeSource(name: string, unit: string, parts: readonly (() => Promise<Uint8Array>)[]): Source {
   let begun = 0;
   async function* groups(): AsyncGenerator<Line[]> {
@@ -89,7 +89,7 @@ export function wholeSource(name: string, unit: string, parts: readonly (() => P
   };
 }
 
-/** A file as one message, as it is. */
+/** Reads a whole file, unchanged, as one payload. */
 export async function wholeFile(file: string, maxBytes: number): Promise<Uint8Array> {
   const { chunks } = await open(file);
   return everything(chunks, maxBytes);
