@@ -1,105 +1,106 @@
 /**
- * What is used of the package `@opentelemetry/api`: `import * as api from "@opentelemetry/api"`. The client does not depend on it. `Context`: its own
- * type of that name.
+ * The subset of `@opentelemetry/api` that the client uses. Pass the module from
+ * `import * as api from "@opentelemetry/api"`; the client does not depend on that package. `Context` is the package's
+ * `Context` type.
  */
 export interface OpenTelemetryApi<Context> {
-  /** A context without anything. */
+  /** The empty root context. */
   readonly ROOT_CONTEXT: Context;
-  /** Which context code runs in. */
+  /** The context API, which tracks the active context. */
   readonly context: {
-    /** That of the caller. */
+    /** Returns the active context. */
     active(): Context;
-    /** Calls a function in a context. */
+    /** Calls a function with `context` as the active context. */
     with<T>(context: Context, inside: () => T): T;
-    /** Has the function that calls this go on in a context. From 1.10 on. */
+    /** Activates `context` for the rest of the calling function. Available in `@opentelemetry/api` 1.10 or later. */
     attach?(context: Context): unknown;
   };
-  /** How contexts travel with messages. */
+  /** The propagation API, used to carry trace context in message attributes. */
   readonly propagation: {
-    /** Writes a context into attributes. */
+    /** Writes `context` into message attributes. */
     inject(context: Context, carrier: Record<string, string>): void;
-    /** Reads the context in attributes, or gives the one that it gets. */
+    /** Extracts a context from message attributes. Returns `context` if they contain none. */
     extract(context: Context, carrier: Readonly<Record<string, string>>): Context;
   };
-  /** Spans. */
+  /** The tracing API. */
   readonly trace: {
-    /** Makes what makes spans. */
+    /** Returns a tracer for the given instrumentation scope. */
     getTracer(name: string, version?: string, options?: { schemaUrl?: string }): Tracer;
-    /** The provider behind `getTracer`. */
+    /** Returns the global tracer provider. */
     getTracerProvider?(): { getTracer(name: string, version?: string, options?: { schemaUrl?: string }): Tracer };
-    /** A context with a span. */
+    /** Returns a copy of `context` with `span` as its current span. */
     setSpan(context: Context, span: Span): Context;
-    /** The name of the span in a context. */
+    /** Returns the span context stored in `context`, if any. */
     getSpanContext(context: Context): SpanContext | undefined;
   };
-  /** Metrics. */
+  /** The metrics API. */
   readonly metrics: {
-    /** Makes what makes the instruments. */
+    /** Returns a meter for the given instrumentation scope. */
     getMeter(name: string, version?: string, options?: { schemaUrl?: string }): Meter;
   };
 }
 
-/** Makes spans. */
+/** The subset of the OpenTelemetry `Tracer` that the client uses. */
 export interface Tracer {
-  /** Begins one, as a child of the span in `context`. */
+  /** Starts a span as a child of the span in `context`. */
   startSpan(name: string, options: SpanOptions, context: unknown): Span;
 }
 
-/** What a span begins with. */
+/** Options for {@link Tracer.startSpan}. */
 export interface SpanOptions {
-  /** Of `SpanKind`. */
+  /** The span kind, as an OpenTelemetry `SpanKind` value. */
   kind: number;
-  /** What it is about. */
+  /** The initial attributes of the span. */
   attributes: Record<string, string | number>;
-  /** Other spans that it belongs to. */
+  /** Links to related spans. */
   links: { context: SpanContext }[];
 }
 
-/** Names a span. */
+/** Identifies a span within a trace. */
 export interface SpanContext {
-  /** The trace. */
+  /** The trace ID, as 32 hexadecimal characters. */
   traceId: string;
-  /** The span. */
+  /** The span ID, as 16 hexadecimal characters. */
   spanId: string;
-  /** Whether it is recorded. */
+  /** The W3C trace flags. The lowest bit is set if the trace is sampled. */
   traceFlags: number;
 }
 
-/** An operation that takes time. */
+/** The subset of the OpenTelemetry `Span` that the client uses. */
 export interface Span {
-  /** Adds what it is about. */
+  /** Adds attributes to the span. */
   setAttributes(attributes: Record<string, string | number>): unknown;
-  /** Says whether it has failed. */
+  /** Sets the status of the span. `code` is an OpenTelemetry `SpanStatusCode` value. */
   setStatus(status: { code: number; message?: string }): unknown;
-  /** Ends it. */
+  /** Ends the span. */
   end(): void;
 }
 
-/** What an instrument is made with. */
+/** Options for creating a metric instrument. */
 export interface InstrumentOptions {
-  /** For people. */
+  /** Human-readable description of the metric. */
   description: string;
-  /** What it counts or measures in. */
+  /** The unit of measurement, such as `s` or `{message}`. */
   unit: string;
 }
 
-/** Makes the instruments of metrics. */
+/** The subset of the OpenTelemetry `Meter` that the client uses. */
 export interface Meter {
-  /** Makes what counts. */
+  /** Creates a monotonic counter. */
   createCounter(
     name: string,
     options: InstrumentOptions,
   ): { add(value: number, attributes: Record<string, string | number>): void };
-  /** Makes what measures. */
+  /** Creates a histogram. */
   createHistogram(
     name: string,
     options: InstrumentOptions & { advice: { explicitBucketBoundaries: number[] } },
   ): { record(value: number, attributes: Record<string, string | number>): void };
-  /** Makes what is counted elsewhere, and only grows. */
+  /** Creates an asynchronous counter whose value only increases. */
   createObservableCounter(name: string, options: InstrumentOptions): ObservableInstrument;
-  /** Makes what is counted elsewhere. */
+  /** Creates an asynchronous counter whose value can increase and decrease. */
   createObservableUpDownCounter(name: string, options: InstrumentOptions): ObservableInstrument;
-  /** Has a function called when these are read. */
+  /** Registers a callback that reports the values of `instruments` each time metrics are collected. */
   addBatchObservableCallback(
     callback: (result: {
       observe(instrument: ObservableInstrument, value: number, attributes: Record<string, string>): void;
@@ -108,8 +109,8 @@ export interface Meter {
   ): void;
 }
 
-/** What is asked for its value when metrics are read. */
+/** An asynchronous instrument, whose value is read when metrics are collected. */
 export interface ObservableInstrument {
-  /** Has a function called for this one. */
+  /** Registers a callback that reports the value of this instrument. */
   addCallback(callback: (result: { observe(value: number): void }) => void): void;
 }

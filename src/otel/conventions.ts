@@ -1,28 +1,29 @@
 import { isDanubeError } from "../errors.ts";
 
-// What OpenTelemetry's conventions for messaging have (1.44.0, in development), and what is said beside them, below `messaging.danube`.
+// Follows the OpenTelemetry semantic conventions for messaging (1.44.0, status: development). Names that the
+// conventions do not define are in the `messaging.danube` namespace.
 
-/** The name and version of this library: for tracers and meters. */
+/** The instrumentation scope for tracers and meters. */
 export const scope = [
   "@danube-messaging/client",
   undefined,
   { schemaUrl: "https://opentelemetry.io/schemas/1.44.0" },
 ] as const;
 
-/** The limits of the buckets of durations, in seconds. */
+/** Histogram bucket boundaries for durations, in seconds. */
 export const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
 
-/** The same for the ages of messages, which a backlog raises to hours. */
+/** Histogram bucket boundaries for message ages, in seconds. A backlog can make messages hours old. */
 export const ageBounds: readonly number[] = [0.01, 0.05, 0.25, 1, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400];
 
-/** Where something happens. */
+/** The topic and subscription of an operation. */
 export interface Place {
   /** The topic, without the partition. */
   topic?: string | undefined;
   subscription?: string | undefined;
 }
 
-/** For spans and metrics. */
+/** The destination attributes for spans and metrics. */
 export function placeAttributes({ topic, subscription }: Place): Record<string, string> {
   return {
     "messaging.system": "danube",
@@ -31,10 +32,10 @@ export function placeAttributes({ topic, subscription }: Place): Record<string, 
   };
 }
 
-// There are few brokers, and many messages.
+// Cached, because there are few brokers and many messages.
 const servers = new Map<string, Record<string, string | number>>();
 
-/** For spans and metrics: the broker that has a URL. */
+/** The `server.*` attributes for a broker URL. */
 export function serverAttributes(url: string): Record<string, string | number> {
   let attributes = servers.get(url);
   if (!attributes) {
@@ -55,7 +56,7 @@ function serverIn(url: string): Record<string, string | number> {
   };
 }
 
-/** Of few values, as metrics want it. */
+/** The value of `error.type`. Metrics require it to have low cardinality. */
 export function errorType(reason: unknown): string {
   try {
     return isDanubeError(reason) ? reason.code : reason instanceof Error ? String(reason.name) : "_OTHER";
@@ -65,10 +66,10 @@ export function errorType(reason: unknown): string {
   }
 }
 
-/** Their texts repeat what functions of the program have said. */
+/** The error codes whose messages may quote errors thrown by application code. */
 const quoting: ReadonlySet<string> = new Set(["SCHEMA_REJECTED", "HANDLER_FAILED", "UNSUPPORTED"]);
 
-/** What may be told of an error beside its type. The words of others may have parts of a payload in them: those of `JSON.parse` do. */
+/** The error message, if it is safe to record. Other errors may contain payload data, as those of `JSON.parse` do. */
 export function errorWords(reason: unknown): string | undefined {
   return isDanubeError(reason) && !quoting.has(reason.code) ? reason.message : undefined;
 }

@@ -10,17 +10,28 @@ import { Sending } from "./sending.ts";
 import { type Source, sourcesOf } from "./sources.ts";
 import { instrumentSubscription, type Process } from "./subscription.ts";
 
-/** The result of {@link openTelemetry}. */
+/** The OpenTelemetry integration returned by {@link openTelemetry}. Pass it as the `telemetry` option of `connect`. */
 export interface OpenTelemetry<Context> extends Telemetry {
   /**
-   * The context of a message: that of its span while the program has it, and otherwise the one that it was sent in. Handlers of `run` and loops are in it
-   * already. Elsewhere, pass it to `context.with` of the API.
+   * Returns the trace context of a message: the context of its processing span once the application has received it,
+   * otherwise the context in which it was sent.
+   *
+   * This context is already active in `run` handlers and `for await` loops. Elsewhere, pass it to `api.context.with`.
+   *
+   * @example
+   * ```ts
+   * const telemetry = openTelemetry(api);
+   * // For a message received by a client that uses this telemetry:
+   * api.context.with(telemetry.contextOf(message), () => console.log(message.text()));
+   * ```
    */
   contextOf(message: Pick<Message<unknown>, "attributes">): Context;
 }
 
 /**
- * Has a client tell OpenTelemetry what it does. `api` is all of the package `@opentelemetry/api`.
+ * Creates an integration that reports a client's traces and metrics to OpenTelemetry.
+ *
+ * @param api The `@opentelemetry/api` module, imported as a namespace.
  *
  * @example
  * ```ts
@@ -32,7 +43,7 @@ export interface OpenTelemetry<Context> extends Telemetry {
 export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTelemetry<Context> {
   const operations = createOperations(api);
   const sources = sourcesOf(api);
-  // By the attributes of messages, which are objects of their own.
+  // Keyed by the attributes object, which is unique to each message.
   const known = new WeakMap<object, { context: Context; id: string }>();
 
   const sentIn = (attributes: Readonly<Record<string, string>>) =>
@@ -48,7 +59,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       const messages = Array.isArray(given) ? (given as readonly Message<unknown>[]) : [given as Message<unknown>];
       const one = Array.isArray(given) ? undefined : messages[0];
       const creations = messages.map(({ attributes }) => sentIn(attributes));
-      // One message belongs to the trace that it was sent in, unless the program processes it within another one.
+      // A single message continues the sender's trace, unless the application processes it inside another span.
       const isOfSender = one !== undefined && api.trace.getSpanContext(around) === undefined;
       const about = {
         url: readings.urlOf(messages),
@@ -63,7 +74,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       if (waitedMs !== undefined) {
         receive({ ...about, parent: around, agoMs: waitedMs }).end();
       }
-      // A message that is tried again was delivered before.
+      // Retries do not count as new deliveries.
       const delivered = messages.filter(({ attempt }) => attempt === 1);
       // The producer's clock may be ahead of ours.
       const ages = delivered.map(({ publishedAt }) => Math.max(0, Date.now() - publishedAt.getTime()) / 1_000);
@@ -95,7 +106,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     const client = new ClientReadings(danube);
     const open = new Set<Source>();
 
-    /** Its metrics begin with its first producer or subscription. */
+    /** Starts reporting a source's metrics. For the client, this happens with its first producer or subscription. */
     function begin(source: Source): void {
       if (!open.has(source)) {
         open.add(source);

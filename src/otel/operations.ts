@@ -2,59 +2,59 @@ import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi, SpanContext, Tracer } from "./api.ts";
 import { ageBounds, bounds, errorType, errorWords, placeAttributes, scope, serverAttributes } from "./conventions.ts";
 
-/** OpenTelemetry's numbers for kinds of spans, and for the status of one that has failed. */
+/** The numeric values of OpenTelemetry's `SpanKind` and `SpanStatusCode.ERROR`. */
 const kinds = { send: 3, process: 4, settle: 2, receive: 2 } as const;
 const client = 2;
 const failed = 2;
 
 type Attributes = Record<string, string | number>;
 
-/** What is done with messages again and again. */
+/** The properties that all executions of an operation share. */
 interface OperationOptions {
   type: keyof typeof kinds;
-  /** What it is called here. */
+  /** The value of `messaging.operation.name`. */
   name: "send" | "process" | "ack" | "receive";
   topic: string;
   subscription?: string | undefined;
 }
 
-/** One time that it is done. */
+/** The properties of one execution of an operation. */
 interface BeginOptions<Context> {
   parent: Context;
-  /** What else it belongs to: the contexts that its messages were made in. */
+  /** The creation contexts of the messages, recorded as span links. */
   links: readonly (SpanContext | undefined)[];
   partition?: number | undefined;
-  /** Of the broker, for samplers, which see a span at its beginning only. */
+  /** The broker URL. Set at the start because samplers see only a span's initial attributes. */
   url?: string | undefined;
-  /** It began so many milliseconds ago. */
+  /** Backdates the start by this many milliseconds. */
   agoMs?: number;
-  /** How many messages it is about; only batches have it. */
+  /** Number of messages in the batch. Not set for a single message. */
   count?: number | undefined;
-  /** How many messages came to the program by it. */
+  /** Number of messages delivered to the application. */
   delivered?: number;
-  /** The ages of these messages, in seconds. */
+  /** The ages of the delivered messages, in seconds. */
   ages?: readonly number[];
-  /** Only for its span: there are too many values for metrics. */
+  /** Span-only attributes, whose cardinality is too high for metrics. */
   details?: Attributes;
-  /** Whether consumers get its own context with the message. */
+  /** Whether this span is the creation context that is propagated to consumers. */
   isCreation?: boolean;
 }
 
-/** What is known of it at its end. */
+/** The details that are known when an operation ends. */
 export interface OperationEnd {
-  /** What it failed with. */
+  /** Set if the operation failed. */
   error?: { reason: unknown } | undefined;
-  /** Where it was not known at the beginning. */
+  /** The partition, if it was unknown at the start. */
   partition?: number | undefined;
-  /** Of the broker. */
+  /** The broker URL. */
   url?: string | undefined;
-  /** Only for its span. */
+  /** Span-only attributes. */
   details?: Attributes;
-  /** Whether no message ever went to a broker. */
+  /** True if the message was not sent. */
   isUnsent?: boolean;
 }
 
-/** An operation that is under way. */
+/** An operation in progress. */
 export interface Running<Context> {
   readonly context: Context;
   end(end?: OperationEnd): void;
@@ -63,14 +63,14 @@ export interface Running<Context> {
 /** Begins an operation. */
 export type Operation<Context> = (options: BeginOptions<Context>) => Running<Context>;
 
-/** Gives the function that begins an operation. To be kept: there are many messages, and what they have in common is made once. */
+/** Creates an {@link Operation}. Reuse the result across messages, because it caches their common attributes. */
 export type Operations<Context> = (options: OperationOptions) => Operation<Context>;
 
 export function createOperations<Context>(api: OpenTelemetryApi<Context>): Operations<Context> {
   let tracer: Tracer | undefined;
   let instruments: ReturnType<typeof createInstruments> | undefined;
 
-  /** Not before they are needed: what was made before the program has set OpenTelemetry up would measure nothing. */
+  /** Called lazily, because instruments created before the application sets up OpenTelemetry record nothing. */
   function createInstruments() {
     const meter = api.metrics.getMeter(...scope);
     const duration = (name: string, description: string, boundaries = bounds) =>
@@ -78,11 +78,11 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
     const messages = (name: string, description: string) =>
       meter.createCounter(name, { description, unit: "{message}" });
     return {
-      operation: duration("messaging.client.operation.duration", "Duration of an operation of a producer or consumer."),
-      process: duration("messaging.process.duration", "Duration of processing messages."),
+      operation: duration("messaging.client.operation.duration", "Duration of producer and consumer operations."),
+      process: duration("messaging.process.duration", "Duration of message processing."),
       age: duration("messaging.danube.subscription.message.age", "Age of messages at delivery.", ageBounds),
-      sent: messages("messaging.client.sent.messages", "Messages that the producer attempted to send."),
-      consumed: messages("messaging.client.consumed.messages", "Messages that were delivered to the program."),
+      sent: messages("messaging.client.sent.messages", "Number of messages that the producer attempted to send."),
+      consumed: messages("messaging.client.consumed.messages", "Number of messages delivered to the application."),
     };
   }
 
@@ -93,10 +93,10 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
       "messaging.operation.type": type,
     };
     const title = `${name} ${where.topic}`;
-    // By what they differ in, of which there are few.
+    // Cached by partition, broker and error type, which have few combinations.
     const known = new Map<string, { all: Attributes; own: Attributes }>();
 
-    /** `own`: without what all have in common. */
+    /** `own` excludes the common attributes. */
     function attributesFor(partition: number | undefined, url?: string, error?: string) {
       const key = `${partition} ${url} ${error}`;
       let attributes = known.get(key);

@@ -6,7 +6,7 @@ import type { Operations } from "./operations.ts";
 import type { Outbox } from "./readings.ts";
 import { Sending } from "./sending.ts";
 
-/** A producer that tells of what it sends, and sends the context of its span along. */
+/** Wraps a producer to trace each send and propagate its trace context in the message attributes. */
 export function instrumentProducer<T, Context>(
   producer: Producer<T>,
   api: OpenTelemetryApi<Context>,
@@ -21,7 +21,7 @@ export function instrumentProducer<T, Context>(
   const send: Producer<T>["send"] = (payload, options) => {
     const given = attributesOf(options);
     if (!given) {
-      // It says what is wrong with them.
+      // Let the producer report the invalid options.
       return producer.send(payload, options);
     }
     const own = given === none ? undefined : api.trace.getSpanContext(api.propagation.extract(api.ROOT_CONTEXT, given));
@@ -41,7 +41,7 @@ export function instrumentProducer<T, Context>(
     return producer.send(payload, { ...options, attributes: sending.marked({ ...carrier, ...given }) }).then(
       (id) => {
         const end = sending.end(undefined, id.partition);
-        // Otherwise consumers know it by its offset, which brokers do not tell producers.
+        // Without deduplication, the message ID is based on the offset, which brokers do not return to producers.
         operation.end(
           deduplicates
             ? { ...end, details: { ...end.details, "messaging.message.id": `${id.session}-${id.sequence}` } }
@@ -56,7 +56,7 @@ export function instrumentProducer<T, Context>(
     );
   };
 
-  /** What is sent is settled a moment later than without telemetry, and the program that awaits it goes on first. */
+  /** Instrumented sends settle a few microtasks later. Wait, so that they still settle before `flush` and `close`. */
   const afterSends = (settled: Promise<void>) => settled.then(() => {}).then(() => {});
   const flush = () => afterSends(producer.flush());
   const close: Producer<T>["close"] = (options) => afterSends(producer.close(options));
@@ -72,7 +72,7 @@ export function instrumentProducer<T, Context>(
 
 const none: Readonly<Record<string, string>> = {};
 
-/** `undefined` where they are not what `send` takes. */
+/** Returns the attributes in `options`, or `undefined` if they are invalid. */
 function attributesOf(options: SendOptions | undefined): Readonly<Record<string, string>> | undefined {
   if (options === undefined) {
     return none;

@@ -6,20 +6,20 @@ import { now } from "../lib/time.ts";
 import { placeAttributes } from "./conventions.ts";
 import type { Measurement, Source } from "./sources.ts";
 
-/** The messages of a topic that are not settled. */
+/** Counts the pending sends for a topic. */
 export interface Outbox {
   queued: number;
   inFlight: number;
-  /** The broker that the latest one went to. */
+  /** The broker to which the latest message was sent. */
   url?: string;
-  /** The readings are kept for as long as this is referenced. */
+  /** Keeps the readings alive for as long as the outbox is referenced. */
   readonly of: ClientReadings;
 }
 
 export class ClientReadings implements Source {
   readonly #status: Danube["status"];
   readonly #outboxes = new Map<string, Outbox>();
-  /** OpenTelemetry takes a value that is no longer reported for unchanged, so each stall ends with a 0. */
+  /** OpenTelemetry treats a value that is no longer reported as unchanged, so past stalls are reported as 0. */
   readonly #pastStalls = new Map<string, Measurement>();
 
   constructor({ status }: Danube) {
@@ -57,14 +57,14 @@ export class ClientReadings implements Source {
   }
 }
 
-/** Topics move seldom, and the status of a subscription costs more than a message. */
+/** How long broker URLs are cached. Topics rarely move, and reading the status for each message is too expensive. */
 const trustMs = 1_000;
 
 const states = ["attached", "standby", "recovering"] as const;
 
 export class SubscriptionReadings implements Source {
   readonly #status: Subscription["status"];
-  /** How often the program was given a message again. */
+  /** Number of redeliveries to the application. */
   redelivered = 0;
   /** The brokers of the topic, or of its partitions. */
   readonly #urls = new Map<string, string>();
@@ -74,7 +74,7 @@ export class SubscriptionReadings implements Source {
     this.#status = status;
   }
 
-  /** The broker that messages came from, if it was one. */
+  /** The URL of the broker that delivered the messages, if they all came from the same one. */
   urlOf(messages: readonly Pick<Message, "topic" | "partition">[]): string | undefined {
     if (now() - this.#urlsReadAt >= trustMs) {
       this.#urlsReadAt = now();

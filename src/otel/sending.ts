@@ -3,10 +3,10 @@ import type { SentMessage } from "../producer/hooks.ts";
 import type { OperationEnd } from "./operations.ts";
 import type { Outbox } from "./readings.ts";
 
-/** Goes with a message through the client, among its attributes. Symbols are no attributes to brokers. */
+/** The key that attaches a `Sending` to a message's attributes. Symbol keys are not sent to brokers. */
 const mark = Symbol("@danube-messaging/client/otel");
 
-/** A `send` that is under way. */
+/** Tracks one `send` call until it settles. */
 export class Sending {
   readonly #outbox: Outbox;
   #attempts = 0;
@@ -17,7 +17,7 @@ export class Sending {
     outbox.queued++;
   }
 
-  /** The one that a message belongs to. */
+  /** Returns the `Sending` attached to a message. */
   static of({ attributes }: SentMessage): Sending | undefined {
     return (attributes as { [mark]?: Sending })[mark];
   }
@@ -26,7 +26,7 @@ export class Sending {
     return { ...attributes, [mark]: this } as Record<string, string>;
   }
 
-  /** The message goes to a broker. */
+  /** Called for each attempt to send the message to a broker. */
   onAttempt(message: SentMessage): void {
     if (++this.#attempts === 1) {
       this.#outbox.queued--;
@@ -36,7 +36,7 @@ export class Sending {
     this.#outbox.url = message.url;
   }
 
-  /** What is to be told of it at its end. `partition`: of a message that was accepted. */
+  /** Returns the details to record when the send settles. `partition` is set if the message was accepted. */
   end(error: { reason: unknown } | undefined, partition: number | undefined): OperationEnd {
     this.#outbox[this.#last ? "inFlight" : "queued"]--;
     const { url, size, partition: asked = partition } = this.#last ?? {};

@@ -1,25 +1,25 @@
 import type { Meter, ObservableInstrument, OpenTelemetryApi } from "./api.ts";
 import { scope } from "./conventions.ts";
 
-// What clients count by themselves, and is read when metrics are collected. The conventions have no names for it.
+// Values that clients count themselves, read when metrics are collected. The semantic conventions do not define them.
 
 const counters = {
-  retries: ["client.retries", "{call}", "Calls that were repeated after a temporary failure."],
-  recoveries: ["client.recoveries", "{recovery}", "Topics that were served again after failures."],
-  redelivered: ["subscription.redelivered.messages", "{message}", "Messages that the program was given again."],
-  missed: ["subscription.missed.messages", "{message}", "Messages that the broker has left out."],
-  setAside: ["subscription.set_aside.messages", "{message}", "Messages that could not be handled and were set aside."],
-  deadLettered: ["subscription.dead_lettered.messages", "{message}", "Messages that became dead letters."],
-  dropped: ["subscription.dropped.messages", "{message}", "Messages that came faster than they were read."],
-  duplicates: ["subscription.duplicate.messages", "{message}", "Messages that their producer had sent twice."],
+  retries: ["client.retries", "{call}", "Number of calls retried after a transient failure."],
+  recoveries: ["client.recoveries", "{recovery}", "Number of times a topic recovered after failures."],
+  redelivered: ["subscription.redelivered.messages", "{message}", "Number of messages redelivered to the application."],
+  missed: ["subscription.missed.messages", "{message}", "Number of messages skipped by the broker."],
+  setAside: ["subscription.set_aside.messages", "{message}", "Number of messages parked after their handler failed."],
+  deadLettered: ["subscription.dead_lettered.messages", "{message}", "Number of dead-lettered messages."],
+  dropped: ["subscription.dropped.messages", "{message}", "Number of messages dropped because of a slow consumer."],
+  duplicates: ["subscription.duplicate.messages", "{message}", "Number of duplicate messages discarded."],
 } as const;
 
 const gauges = {
-  queued: ["producer.queued.messages", "{message}", "Messages that wait to be sent."],
-  inFlight: ["producer.in_flight.messages", "{message}", "Messages that were sent and are not acknowledged."],
-  unacknowledged: ["subscription.unacknowledged.messages", "{message}", "Messages that came and are not acknowledged."],
-  stalls: ["client.stalls", "{stall}", "Producers and subscriptions that make no progress, by cause."],
-  partitions: ["subscription.partitions", "{partition}", "Partitions of subscriptions, by their state."],
+  queued: ["producer.queued.messages", "{message}", "Number of messages waiting to be sent."],
+  inFlight: ["producer.in_flight.messages", "{message}", "Number of messages sent but not yet acknowledged."],
+  unacknowledged: ["subscription.unacknowledged.messages", "{message}", "Number of unacknowledged received messages."],
+  stalls: ["client.stalls", "{stall}", "Number of stalled producers and subscriptions, by cause."],
+  partitions: ["subscription.partitions", "{partition}", "Number of subscription partitions, by state."],
 } as const;
 
 export interface Measurement {
@@ -28,29 +28,29 @@ export interface Measurement {
   attributes: Record<string, string>;
 }
 
-/** Something that has readings until it ends. */
+/** A client or subscription that provides measurements. */
 export interface Source {
   read(): Measurement[];
 }
 
-/** The sources of a program: what has the same attributes is added up, since OpenTelemetry takes one value for them. */
+/** All sources in the application. Measurements with equal attributes are summed: OpenTelemetry keeps only one. */
 export interface Sources {
-  /** It is read for as long as the client keeps it. */
+  /** Starts reading a source. It is referenced weakly. */
   add(source: Source): void;
-  /** It is read no more. */
+  /** Takes a final reading and stops reading the source. */
   end(source: Source): void;
 }
 
 const programs = new WeakMap<object, Sources>();
 
-/** Those of all clients that use this `api`. */
+/** Returns the sources shared by all clients that use this `api`. */
 export function sourcesOf<Context>(api: OpenTelemetryApi<Context>): Sources {
   const sources = programs.get(api) ?? createSources(api);
   programs.set(api, sources);
   return sources;
 }
 
-/** A source, and what it said last. */
+/** A source and its latest measurements. */
 interface Known {
   readonly source: WeakRef<Source>;
   last: Measurement[];
@@ -61,7 +61,7 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): Sources
   let ended: Measurement[] = [];
   let isObserved = false;
 
-  /** Its counters stay. The others are 0 from now on: what is not told any more, OpenTelemetry takes for unchanged. */
+  /** Keeps the source's counters and zeroes its gauges, since OpenTelemetry treats unreported values as unchanged. */
   function conclude(known: Known): void {
     open.delete(known);
     const final = known.last.map((reading) => (reading.name in counters ? reading : { ...reading, value: 0 }));
@@ -83,7 +83,7 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): Sources
   return {
     add(source) {
       open.add({ source: new WeakRef(source), last: [] });
-      // Not before there is something: the program may set OpenTelemetry up after it has made a client.
+      // Register lazily, because the application may set up OpenTelemetry after it creates a client.
       if (!isObserved) {
         isObserved = true;
         observe(metrics.getMeter(...scope), collect);

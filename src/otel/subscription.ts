@@ -6,22 +6,22 @@ import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import type { Running } from "./operations.ts";
 
-/** Begins to tell of messages that the program has: of a batch, or of one. `around`: the context that it reads them in. */
+/** Starts the processing span for a message or a batch. `around` is the context in which the application reads it. */
 export type Process<Context> = (
   messages: Message<unknown> | readonly Message<unknown>[],
   around: Context,
-  /** How long a loop has waited for them. */
+  /** How long the loop waited for the messages. */
   waitedMs?: number,
 ) => Running<Context>;
 
-/** A subscription that tells of the messages that the program gets from it. `onClosed`: told when it is closed. */
+/** Wraps a subscription to trace the messages that it delivers. Calls `onClosed` after the subscription closes. */
 export function instrumentSubscription<T, Context>(
   subscription: Subscription<T>,
   api: OpenTelemetryApi<Context>,
   process: Process<Context>,
   onClosed: () => void,
 ): Subscription<T> {
-  /** What the program has been given is being processed until it asks for more. */
+  /** A message or batch counts as being processed until the application requests the next one. */
   function watch<V extends Message<T> | Message<T>[]>(values: AsyncIterableIterator<V>): AsyncIterableIterator<V> {
     let current: Running<Context> | undefined;
     let around: Context | undefined;
@@ -31,7 +31,7 @@ export function instrumentSubscription<T, Context>(
       current = undefined;
     }
 
-    /** The loop itself looks at what this gives, and goes on in the context that it finds there. */
+    /** The getters run inside the caller's loop, which lets them activate the context there. */
     function given(result: IteratorResult<V>, outside: Context, askedAt: number): IteratorResult<V> {
       const { done, value } = result;
       current = done ? undefined : process(value, outside, now() - askedAt);
@@ -62,7 +62,7 @@ export function instrumentSubscription<T, Context>(
       }
     }
 
-    // Not async: the subscription looks at its caller.
+    // These methods are not async, because the subscription inspects its caller.
     const watching: AsyncIterableIterator<V> = {
       next() {
         over();
@@ -117,7 +117,10 @@ interface ContextManager {
   _asyncLocalStorage?: { enterWith?(context: unknown): void };
 }
 
-/** Makes `context` active for the rest of the calling async function. Requires the SDK's `AsyncLocalStorage` context manager. */
+/**
+ * Makes `context` active for the rest of the calling async function. Requires the SDK's `AsyncLocalStorage` context
+ * manager.
+ */
 function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>, context: Context): void {
   if (!canEnterContexts || contexts.active() === context) {
     return;
@@ -125,7 +128,7 @@ function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>,
   if (contexts.attach) {
     contexts.attach(context);
   } else {
-    // What `attach` does, for `@opentelemetry/api` before 1.10, which is the last one for Node 20.
+    // Emulates `attach` for `@opentelemetry/api` 1.9 and earlier, the last versions that support Node 20.
     const { _getContextManager } = contexts as { _getContextManager?(): ContextManager };
     _getContextManager?.call(contexts)._asyncLocalStorage?.enterWith?.(context);
   }
