@@ -10,17 +10,26 @@ import { ClientProxy, type ReadPacket, type WritePacket } from "@nestjs/microser
 import { type CommonOptions, type DanubeHealth, type Outcome, outcomeAttribute, topicOf } from "./common.ts";
 import { Connection, Listeners } from "./connection.ts";
 
-/** The options of `connect`, and: */
+/** Options for {@link DanubeClient}. Includes all options of `connect`. */
 export interface DanubeClientOptions extends CommonOptions {
-  /** For the topics of `emit`. Default: reliable. */
+  /** Options for the producers that `emit` uses. `dispatch` defaults to `"reliable"`. */
   producer?: Omit<ProducerOptions, "topic" | "schema"> | undefined;
-  /** For those of `send`. */
+  /** The reply topic and subscription for the requests that `send` makes. */
   requester?: Pick<RequesterOptions, "replyTopic" | "replySubscription"> | undefined;
 }
 
-/** Data with a key, attributes and the like: `client.emit("orders", new DanubeRecord(order, { key }))`. */
+/**
+ * Wraps message data with send options, such as a key or attributes.
+ *
+ * @example
+ * ```ts
+ * client.emit("orders", new DanubeRecord(order, { key: order.customerId }));
+ * ```
+ */
 export class DanubeRecord<T = unknown> {
+  /** The message data, which is serialized as JSON. */
   readonly data: T;
+  /** The send options for this message. */
   readonly options: Omit<SendOptions, "signal">;
 
   constructor(data: T, options: Omit<SendOptions, "signal"> = {}) {
@@ -29,7 +38,11 @@ export class DanubeRecord<T = unknown> {
   }
 }
 
-/** `connect`: brokers respond. `close`: they no longer do, or the client was closed. `error`: an outage, or an event that failed. */
+/**
+ * - `connect`: a broker is reachable.
+ * - `close`: the brokers became unreachable, or the client was closed.
+ * - `error`: an outage began, or an event could not be published.
+ */
 type ClientEvents = { connect: () => void; close: () => void; error: (error: unknown) => void };
 
 /** The producers and requesters of one connection. */
@@ -40,7 +53,16 @@ interface Session {
   readonly emitting: Set<Promise<unknown>>;
 }
 
-/** The `customClass` of `ClientsModule`. */
+/**
+ * A NestJS `ClientProxy` that publishes events and sends requests through Danube.
+ *
+ * @example
+ * ```ts
+ * ClientsModule.register([
+ *   { name: "DANUBE", customClass: DanubeClient, options: { brokers: "http://127.0.0.1:6650" } },
+ * ]);
+ * ```
+ */
 export class DanubeClient extends ClientProxy {
   readonly #options: DanubeClientOptions;
   readonly #listeners = new Listeners();
@@ -64,7 +86,10 @@ export class DanubeClient extends ClientProxy {
     };
   }
 
-  /** Does not wait for brokers: messages do. After `close()`, it starts a new client. */
+  /**
+   * Resolves with the underlying Danube client without waiting for a broker; each message waits instead. After
+   * `close()`, creates a new client.
+   */
   async connect(): Promise<Danube> {
     if (this.#session.connection.isClosed) {
       this.#session = this.#open();
@@ -73,27 +98,34 @@ export class DanubeClient extends ClientProxy {
     return this.#session.connection.danube;
   }
 
-  /** Waits for the events that were emitted. */
+  /** Waits for pending events to be published, then closes the client. */
   async close(): Promise<void> {
     const { connection, emitting } = this.#session;
-    // Nest passes an event on some microtasks after emit().
+    // Nest dispatches an event a few microtasks after emit() returns.
     await new Promise((resolve) => setTimeout(resolve));
     await Promise.allSettled(emitting);
     await connection.close();
   }
 
+  /** Adds a listener for the `connect`, `close` or `error` event. */
   override on<K extends keyof ClientEvents>(event: K, listener: ClientEvents[K]): void;
   override on(event: never, listener: never): void;
   override on(event: string, listener: (error?: unknown) => void): void {
     this.#listeners.add(event, listener);
   }
 
-  /** For `HealthCheckService.check`. */
+  /**
+   * Returns a health indicator result for `HealthCheckService.check` of `@nestjs/terminus`.
+   *
+   * @param probe Whether to report readiness or liveness. Default: `"ready"`.
+   * @param key The name of the indicator in the result. Default: `"danube"`.
+   */
   health(probe: "ready" | "live" = "ready", key: string = "danube"): DanubeHealth {
     const health = this.#session.connection.danube.health();
     return { [key]: { status: health[probe] ? "up" : "down", reasons: health.reasons } };
   }
 
+  /** Returns the underlying Danube client. */
   unwrap<T = Danube>(): T {
     return this.#session.connection.danube as T;
   }
@@ -107,7 +139,7 @@ export class DanubeClient extends ClientProxy {
       () => connection.onResponse(),
       (error) => {
         // Nest drops the error of an event whose observable has no subscriber.
-        console.error(`danube: an event for ${topic} has failed: ${error.message}`);
+        console.error(`danube: failed to publish an event to ${topic}: ${error.message}`);
         this.#listeners.emit("error", error);
       },
     );
@@ -136,7 +168,7 @@ export class DanubeClient extends ClientProxy {
   #messageOf({ pattern, data: given, metadata }: ReadPacket): { topic: string; payload: string; options: SendOptions } {
     const { data, options } = given instanceof DanubeRecord ? given : new DanubeRecord(given);
     const attributes: Record<string, string> = { ...metadata, ...options.attributes };
-    // Forwarded from a request, it would make the handler of an event reply instead of fail.
+    // If forwarded from a request, this attribute would make an event handler reply instead of failing.
     if (options.controlAttributes === "drop") {
       delete attributes[outcomeAttribute];
     }
@@ -145,7 +177,7 @@ export class DanubeClient extends ClientProxy {
   }
 }
 
-/** One for each topic, and again after a failure. */
+/** Caches the result of `create` for each topic. Failures are not cached. */
 function once<T>(create: (topic: string) => Promise<T>): (topic: string) => Promise<T> {
   const made = new Map<string, Promise<T>>();
   return (topic) => {

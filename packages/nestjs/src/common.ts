@@ -1,23 +1,26 @@
 import type { ConnectOptions, TelemetryOptions, TlsSource } from "@danube-messaging/client";
 
 export interface CommonOptions extends ConnectOptions<TlsSource>, TelemetryOptions {
-  /** For patterns that are no topic names. Default `"default"`. */
+  /** The namespace for patterns that are not full topic names. Default: `"default"`. */
   namespace?: string | undefined;
 }
 
-/** A result of a health indicator of `@nestjs/terminus`. */
+/** A health indicator result in the format of `@nestjs/terminus`. */
 export type DanubeHealth = Record<string, { status: "up" | "down"; reasons: string[] }>;
 
-/** Marks requests whose reply may be an {@link Outcome}, and such replies. Other programs get and give plain JSON. */
+/** Marks a request that accepts an {@link Outcome} as its reply, and that reply. Other clients exchange plain JSON. */
 export const outcomeAttribute = "x-nest-outcome";
 
-/** All that the observable of a handler has given. */
+/** The values that a handler's observable emitted, and its error, if any. */
 export interface Outcome {
   values: unknown[];
   err?: unknown;
 }
 
-/** `route`: a pattern as Nest writes it, objects as JSON. Dots go too, which brokers before 0.17 refuse. */
+/**
+ * Maps a route (a pattern as Nest normalizes it, with objects as JSON) to a topic. Dots are replaced like other
+ * punctuation, because Danube 0.16 and earlier reject them.
+ */
 export function topicOf(route: string, namespace: string = "default"): string {
   return /^\/[^/]+\/./.test(route) ? route : `/${namespace}/${route.match(/[\p{L}\d_-]+/gu)?.join("-") ?? ""}`;
 }

@@ -6,7 +6,7 @@ const probeEveryMs = 2_000;
 
 type Listener = (error?: unknown) => void;
 
-/** A client from its start to its `close`, and whether its brokers respond. Nest's transports can start again afterwards. */
+/** One Danube client and its connection status. A transport that restarts after `close` creates a new instance. */
 export class Connection {
   readonly danube: Danube;
   isClosed = false;
@@ -17,7 +17,7 @@ export class Connection {
   #isProbing = false;
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  /** `connectedEvent`: the name that Nest's TCP transport has for that event on this side. */
+  /** `connectedEvent` is the event name that Nest's TCP transport uses: `connect` or `listening`. */
   constructor(
     options: Omit<CommonOptions, "namespace">,
     status: Subject<string>,
@@ -30,11 +30,11 @@ export class Connection {
     this.#connectedEvent = connectedEvent;
   }
 
-  /** An idle client notices no outage, so the brokers are probed while the application observes the status. */
+  /** An idle client does not detect outages, so the brokers are probed while the application observes the status. */
   watch(): void {
     if (this.#timer === undefined) {
       this.#timer = setInterval(() => void this.#probe(), probeEveryMs);
-      // Not a method in all runtimes.
+      // Not all runtimes have `unref`.
       (this.#timer as { unref?(): void }).unref?.();
       void this.#probe();
     }
@@ -83,7 +83,7 @@ export class Connection {
   }
 }
 
-/** The listeners of `on`. */
+/** The listeners registered with `on`. */
 export class Listeners {
   readonly #all: { event: string; listener: Listener }[] = [];
 
@@ -100,7 +100,7 @@ export class Listeners {
       try {
         listener(error);
       } catch (thrown) {
-        console.error(`danube: a listener of "${event}" has failed`, thrown);
+        console.error(`danube: a listener for "${event}" threw an error`, thrown);
       }
     }
   }

@@ -1,18 +1,21 @@
 import type { RunOptions, SubscribeOptions } from "@danube-messaging/client";
 import type { MessageHandler } from "@nestjs/microservices";
 
-/** How a pattern is read: the options of `subscribe` and `run`. For one handler: `@EventPattern("orders", { danube: options })`. */
+/**
+ * The `subscribe` and `run` options used to consume a pattern. Set them for all handlers with the server's `consumer`
+ * option, or for one handler with `@EventPattern("orders", { danube: options })`.
+ */
 export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topic">> &
   Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs">;
 
-/** The options of all handlers of a pattern, which share one subscription. Throws a `TypeError` if they contradict each other. */
+/** Merges the options of a pattern's handlers, which share one subscription. Throws a `TypeError` on a conflict. */
 export function optionsOf(route: string, first: MessageHandler): DanubeHandlerOptions {
   const merged: Record<string, unknown> = {};
   for (let handler: MessageHandler | undefined = first; handler; handler = handler.next as MessageHandler | undefined) {
     for (const [name, value] of Object.entries(handler.extras?.["danube"] ?? {})) {
       if (name in merged && !isSame(merged[name], value)) {
         throw new TypeError(
-          `the handlers of the pattern ${route} share a subscription, but have different values for "${name}"`,
+          `conflicting values for "${name}": the handlers for pattern ${route} share one subscription`,
         );
       }
       merged[name] = value;

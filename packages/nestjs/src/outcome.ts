@@ -13,7 +13,7 @@ export function isRequest({ attributes }: Message<unknown>): boolean {
   return replyAttribute in attributes;
 }
 
-/** How long the caller still waits. `undefined` for an event, whose work continues after its deadline. */
+/** The time until the caller times out. `undefined` for an event, whose handler continues after the deadline. */
 function remainingMs(message: Message<unknown>): number | undefined {
   const deadline = Number(message.attributes[deadlineAttribute]);
   const ms = Math.min(deadline - message.publishedAt.getTime(), deadline + skewMs - Date.now());
@@ -21,8 +21,8 @@ function remainingMs(message: Message<unknown>): number | undefined {
 }
 
 /**
- * Subscribes to a handler's result, until it completes. Unsubscribes and resolves with `undefined` when the caller has timed out.
- * Unsubscribes and rejects when the handler's signal aborts.
+ * Collects the values of a handler's observable until it completes. Unsubscribes and resolves with `undefined` if the
+ * caller times out. Unsubscribes and rejects if the handler's signal aborts.
  */
 export function collect(result: Observable<unknown>, { message, signal }: DanubeContext): Promise<Outcome | undefined> {
   const values: unknown[] = [];
@@ -37,7 +37,7 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
     const timer = ms === undefined ? undefined : setTimeout(() => resolve(undefined), ms);
     const onAbort = () => reject(signal.reason);
     signal.addEventListener("abort", onAbort);
-    // A result that is there at once still counts.
+    // Even if the signal has already aborted, accept a result that is available immediately.
     const lastTurn = signal.aborted ? setTimeout(onAbort) : undefined;
     cleanUp = () => {
       subscription.unsubscribe();
@@ -48,13 +48,13 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
   }).finally(() => cleanUp());
 }
 
-/** An error as Nest's own transports send it, by its enumerable fields. One without any would arrive as `{}`. */
+/** Nest's transports serialize the enumerable fields of an error, so an error without any would arrive as `{}`. */
 function transferable(error: unknown): unknown {
   const isEmpty = !error || (error instanceof Error && Object.keys(error).length === 0);
   return isEmpty ? { status: "error", message: String(error) } : error;
 }
 
-/** Answers a `DanubeClient`. */
+/** Replies to a `DanubeClient`. */
 export async function replyWith(
   { reply }: Message<unknown>,
   outcome: Outcome,

@@ -7,18 +7,22 @@ import { DanubeContext } from "./context.ts";
 import { type DanubeHandlerOptions, optionsOf } from "./handler-options.ts";
 import { collect, isRequest, replyWith } from "./outcome.ts";
 
-/** The options of `connect`, and: */
+/** Options for {@link DanubeServer}. Includes all options of `connect`. */
 export interface DanubeServerOptions extends CommonOptions {
-  /** The name of the service. Its replicas share the messages. */
+  /** The subscription name, usually the name of the service. Replicas with the same name share the messages. */
   subscription: string;
-  /** For all handlers. */
+  /** Default consumer options for all handlers. */
   consumer?: DanubeHandlerOptions | undefined;
 }
 
-/** `listening`: brokers respond. `close`: they no longer do, or the server was closed. `error`: an outage, or a pattern has stopped. */
+/**
+ * - `listening`: a broker is reachable.
+ * - `close`: the brokers became unreachable, or the server was closed.
+ * - `error`: an outage began, or the consumer for a pattern stopped.
+ */
 type Events = { listening: () => void; close: () => void; error: (error: unknown) => void };
 
-/** A pattern that failed events have stopped is resumed after this time, which doubles while they keep failing. */
+/** The delay before resuming a consumer that stopped because of failed events. Doubles while the failures continue. */
 const firstResumeMs = 5_000;
 const maxResumeMs = 60_000;
 
@@ -36,16 +40,25 @@ const plainJson = {
   },
 };
 
-/** The `strategy` of a microservice. */
+/**
+ * A NestJS transport strategy that consumes events and requests from Danube. Each pattern maps to one topic.
+ *
+ * @example
+ * ```ts
+ * const strategy = new DanubeServer({ brokers: "http://127.0.0.1:6650", subscription: "billing" });
+ * const app = await NestFactory.createMicroservice(AppModule, { strategy });
+ * await app.listen();
+ * ```
+ */
 export class DanubeServer extends Server<Events> implements CustomTransportStrategy {
-  /** For `@EventPattern(pattern, DanubeServer.transport)`, in applications with several transports. */
+  /** Binds a handler to Danube when an app has several transports: `@EventPattern(name, DanubeServer.transport)`. */
   static readonly transport: symbol = Symbol("Danube");
   override transportId: symbol = DanubeServer.transport;
   override readonly propagatesEventHandlerErrors: boolean = true;
   readonly #options: Omit<CommonOptions, "namespace">;
   readonly #namespace: string | undefined;
   readonly #defaults: DanubeHandlerOptions & { subscription: string };
-  /** Why a topic is not read, by topic. */
+  /** The reason why each stopped consumer failed, by topic. */
   readonly #failures = new Map<string, string>();
   readonly #listeners = new Listeners();
   readonly #resumeTimers = new Set<ReturnType<typeof setTimeout>>();
@@ -65,19 +78,20 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   }
 
   override addHandler(...[pattern, ...rest]: Parameters<Server["addHandler"]>): void {
-    // The strategy of a closed application is given to a new one, as in end-to-end tests.
+    // A new application can reuse the strategy of a closed one, as in end-to-end tests.
     if (this.#connection.isClosed) {
       this.messageHandlers.clear();
       this.#connection = this.#connect();
     }
     if (pattern instanceof RegExp || (typeof pattern === "string" && wildcard.test(pattern))) {
       this.logger.warn(
-        `the pattern ${pattern} looks like a wildcard, but Danube has none: add a handler for each pattern`,
+        `pattern ${pattern} looks like a wildcard, but Danube does not support wildcards; add a handler for each pattern`,
       );
     }
     super.addHandler(pattern, ...rest);
   }
 
+  /** Subscribes to the topic of each pattern. Called by Nest at startup; errors are passed to `callback`. */
   async listen(callback: (error?: unknown) => void): Promise<void> {
     if (this.#connection.isClosed) {
       this.#connection = this.#connect();
@@ -87,16 +101,16 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
       for (const [route, handler] of this.messageHandlers) {
         const topic = topicOf(route, this.#namespace);
         if (routes.has(topic)) {
-          throw new TypeError(`the patterns ${routes.get(topic)} and ${route} are both the topic ${topic}`);
+          throw new TypeError(`patterns ${routes.get(topic)} and ${route} both map to topic ${topic}`);
         }
         if (topic.endsWith("/")) {
-          throw new TypeError(`the pattern ${route} has no letter or digit, so no topic can be named after it`);
+          throw new TypeError(`cannot derive a topic name from pattern ${route}: it must contain a letter or digit`);
         }
-        // Before any pattern is read.
+        // Validate the options before any consumer starts.
         optionsOf(route, handler);
         routes.set(topic, route);
       }
-      // In order, since brokers refuse a new topic whose name another one begins with.
+      // Sorted, because brokers reject a new topic whose name is a prefix of an existing one.
       for (const topic of [...routes.keys()].sort()) {
         await this.#read(topic, routes.get(topic) as string);
       }
@@ -109,24 +123,32 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     callback();
   }
 
-  /** Waits for the handlers, 20 s at most. */
+  /** Waits up to 20 seconds for running handlers, then closes the client. */
   async close(): Promise<void> {
     this.#resumeTimers.forEach(clearTimeout);
     this.#resumeTimers.clear();
     await this.#connection.close();
   }
 
-  /** For `HealthCheckService.check`. */
+  /**
+   * Returns a health indicator result for `HealthCheckService.check` of `@nestjs/terminus`. The status is also `"down"`
+   * while the consumer for any pattern is stopped.
+   *
+   * @param probe Whether to report readiness or liveness. Default: `"ready"`.
+   * @param key The name of the indicator in the result. Default: `"danube"`.
+   */
   health(probe: "ready" | "live" = "ready", key: string = "danube"): DanubeHealth {
     const health = this.#connection.danube.health();
     const status = health[probe] && this.#failures.size === 0 ? "up" : "down";
     return { [key]: { status, reasons: [...this.#failures.values(), ...health.reasons] } };
   }
 
+  /** Adds a listener for the `listening`, `close` or `error` event. */
   on<K extends keyof Events>(event: K, listener: Events[K]): void {
     this.#listeners.add(event, listener);
   }
 
+  /** Returns the underlying Danube client. */
   unwrap<T = Danube>(): T {
     return this.#connection.danube as T;
   }
@@ -134,7 +156,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   async #read(topic: string, route: string): Promise<void> {
     const connection = this.#connection;
     const handler = this.messageHandlers.get(route) as MessageHandler;
-    // The caller of a request decides whether to ask again.
+    // Requests are not retried here: the caller decides whether to retry.
     const ofRequests = handler.isEventHandler ? {} : ({ concurrency: 10, order: "none", retries: 0 } as const);
     const all = { ...this.#defaults, ...ofRequests, ...optionsOf(route, handler) };
     const { concurrency, order, retries, handlerTimeoutMs, ...options } = all;
@@ -170,7 +192,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
 
   #onStopped(topic: string, error: Error): void {
     const isNew = !this.#failures.has(topic);
-    this.#failures.set(topic, `${topic} is not read any more: ${error.message}`);
+    this.#failures.set(topic, `stopped consuming ${topic}: ${error.message}`);
     if (isNew) {
       this.logger.error(this.#failures.get(topic));
       this.#listeners.emit("error", error);
@@ -193,7 +215,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     }
   }
 
-  /** Nest's own `handleEvent` does not wait for observables, so their messages would be acknowledged too early. */
+  /** Nest's `handleEvent` does not wait for observables, so it would acknowledge their messages too early. */
   async #call(handler: MessageHandler, context: DanubeContext): Promise<Outcome | undefined> {
     const { payload } = context.message;
     const call = async () => {
