@@ -1,4 +1,4 @@
-// What the worker and the server agree on.
+// Types and topics shared by the worker and the server.
 import process from "node:process";
 
 export interface Job {
@@ -8,7 +8,7 @@ export interface Job {
 
 export interface Progress {
   id: string;
-  /** The results of all steps so far, so that a report which comes twice does no harm. */
+  /** The results of all steps so far, which makes duplicate reports harmless. */
   notes: string[];
   steps: number;
 }

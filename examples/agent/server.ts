@@ -1,4 +1,4 @@
-// A page that starts jobs, shows their progress, and gives them up.
+// Serves a web page that starts jobs, shows their progress, and cancels them.
 // Run it with: node examples/agent/server.ts
 import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";

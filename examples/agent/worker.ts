@@ -1,4 +1,4 @@
-// A worker for long jobs. Kill it at any moment: the next one goes on after the last step that was finished.
+// A worker for long-running jobs. If you kill it, the next worker resumes after the last completed step.
 // Run it with: node examples/agent/worker.ts
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { brokers, type Job, jobs, type Progress, progress } from "./jobs.ts";
 
 const steps = ["plan", "search", "read", "compare", "draft", "check", "revise", "answer"];
 
-/** Call your model or tool here, and pass the signal on. A kill repeats the step that was under way. */
+/** Call your model or tool here, and pass it the signal. If the worker is killed, the current step runs again. */
 async function work(step: string, question: string, signal: AbortSignal): Promise<string> {
   await sleep(Number(process.env["STEP_MS"] ?? 2_000), undefined, { signal });
   return `${step}: ${question}`;
@@ -25,7 +25,7 @@ await queue.run(
     const notes = message.checkpoint?.json<string[]>() ?? [];
     const report = () => reports.send(JSON.stringify({ id, notes, steps: steps.length } satisfies Progress));
     signal.addEventListener("abort", () => console.log(`${id} given up`));
-    // The worker before may have died between its checkpoint and its report.
+    // The previous worker may have crashed between its checkpoint and its report.
     await report();
     for (const step of steps.slice(notes.length)) {
       console.log(`${id} ${step}`);

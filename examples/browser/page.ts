@@ -1,17 +1,18 @@
-// A page that publishes: to a proxy in front of the brokers, since pages open no sockets. Whatever happens to a message stands under the form.
+// Publishes from a browser through a gRPC-Web proxy, because browsers cannot open sockets to the brokers.
+// The result of each send appears below the form.
 import { connect, type DanubeError, type MessageId, type Producer } from "@danube-messaging/client";
 
-/** Put here when the page is bundled: the URL of the proxy. */
+/** The proxy URL, injected by the bundler. */
 declare const DANUBE_URL: string;
 
 const danube = connect(DANUBE_URL);
 const producers = new Map<string, Promise<Producer>>();
 
-/** The producer of a topic, which is made once. */
+/** Returns the producer for a topic, creating it on first use. */
 function producerOf(topic: string, createTimeoutMs: number): Promise<Producer> {
   const producer = producers.get(topic) ?? danube.createProducer({ topic, name: "page", createTimeoutMs });
   producers.set(topic, producer);
-  // Not for good: the next message tries again.
+  // Do not cache a failure, so that the next message tries again.
   producer.catch(() => producers.delete(topic));
   return producer;
 }
@@ -30,7 +31,7 @@ function acknowledged({ topic, partition, producer, session, sequence }: Message
   return `acknowledged in ${where} as message ${sequence} of ${producer}, session ${session}`;
 }
 
-/** With what is behind it: that it took too long says less than what was tried meanwhile. */
+/** Includes the cause, because a timeout alone does not show why the attempts failed. */
 function failed(error: DanubeError): string {
   const why = (error.cause as Error | undefined)?.message;
   return [error.code ?? error.name, error.message, why, error.outcome].filter(Boolean).join(" – ");

@@ -1,4 +1,4 @@
-// Bundles page.ts and serves the page, on http://127.0.0.1:8080 or another PORT.
+// Bundles page.ts and serves it at http://127.0.0.1:8080. Set PORT to use another port.
 // The page publishes to the gRPC-Web proxy at DANUBE_URL, or by default to an embedded cluster.
 import { readFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
@@ -10,7 +10,7 @@ import { build } from "esbuild";
 
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
-/** Serves the page, and gives its server once it listens. */
+/** Serves the page. Resolves with the server once it is listening. */
 export async function servePage(danubeUrl: string, port: number): Promise<Server> {
   const { outputFiles } = await build({
     entryPoints: [file("page.ts")],
@@ -37,7 +37,7 @@ export async function servePage(danubeUrl: string, port: number): Promise<Server
   return server;
 }
 
-/** Where it is. */
+/** Returns the origin that the server listens on. */
 export function originOf(server: Server): string {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }

@@ -1,16 +1,17 @@
-// A server that publishes what it is sent, and answers with the acknowledged id:
+// An HTTP server that publishes each request body and responds with the message ID:
 //
 //   bun examples/bun/server.ts
 //   curl --data 'Hello Danube' http://127.0.0.1:3000/events
 //
-// DANUBE_URL=http://a:6650,http://b:6650 names other brokers than http://127.0.0.1:6650, PORT another port.
+// Set DANUBE_URL=http://a:6650,http://b:6650 to change the brokers (default: http://127.0.0.1:6650), and PORT to
+// change the port.
 import { connect, type DanubeErrorCode, isDanubeError, type Producer } from "@danube-messaging/client";
 
 const danube = connect({ brokers: process.env.DANUBE_URL ?? "http://127.0.0.1:6650" });
 
 let made: Promise<Producer> | undefined;
 
-/** The producer, made by the first request, and again by the next one when that failed. */
+/** Creates the producer on the first request. If that fails, the next request tries again. */
 function producer(): Promise<Producer> {
   made ??= danube.createProducer({ topic: "/default/events", name: "events", createTimeoutMs: 5_000 });
   made.catch(() => {
@@ -19,7 +20,7 @@ function producer(): Promise<Producer> {
   return made;
 }
 
-/** What a caller can do about a failure. What is not here is ours to put right. */
+/** HTTP status codes for errors that the caller can act on. All other errors return 500. */
 const statusOf: Partial<Record<DanubeErrorCode, number>> = {
   MESSAGE_TOO_LARGE: 413,
   SCHEMA_REJECTED: 422,
@@ -34,7 +35,7 @@ async function publish(request: Request): Promise<Response> {
   const attributes = { "content-type": request.headers.get("content-type") ?? "application/octet-stream" };
   try {
     const { send } = await producer();
-    // Bun closes a connection on which nothing happens for 10 seconds.
+    // Bun closes connections that are idle for 10 seconds.
     const { topic, session, sequence } = await send(body, { attributes, timeoutMs: 5_000 });
     return Response.json({ topic, session, sequence: String(sequence) }, { status: 201 });
   } catch (error) {
@@ -42,7 +43,7 @@ async function publish(request: Request): Promise<Response> {
       throw error;
     }
     console.error(`${error.code}: ${error.message}`);
-    // With the outcome "unknown" the message may have arrived all the same.
+    // If the outcome is "unknown", the broker may still have received the message.
     const { code, outcome = "not-sent", retryable } = error;
     return Response.json({ code, outcome, retryable }, { status: statusOf[code] ?? 500 });
   }
@@ -61,7 +62,7 @@ const server = Bun.serve({
 console.log(`POST ${server.url}events publishes to /default/events`);
 
 process.once("SIGTERM", async () => {
-  // No new requests; those that are here are answered, and what they send is sent.
+  // Stop accepting requests, finish the active ones, then flush pending messages.
   await server.stop();
   await danube.close();
 });

@@ -1,4 +1,4 @@
-// Writes messages into an SQLite database, many in one transaction. They are acknowledged after the commit.
+// Writes messages to an SQLite database, one transaction per batch. Messages are acknowledged after the commit.
 // Run it with: node examples/consumer/database.ts events.db
 
 import process from "node:process";
@@ -6,10 +6,10 @@ import { DatabaseSync } from "node:sqlite";
 import { connect } from "@danube-messaging/client";
 
 const database = new DatabaseSync(process.argv[2] ?? "events.db");
-// Others may read the file meanwhile, or write to it: without this a commit fails at once.
+// Wait for other readers and writers of the file. Without this, a commit fails immediately if the file is locked.
 database.exec("PRAGMA busy_timeout = 5000");
 database.exec("CREATE TABLE IF NOT EXISTS events (id TEXT PRIMARY KEY, at TEXT, text TEXT)");
-// A message may come twice: its id is the same then.
+// A redelivered message has the same ID, so the insert is idempotent.
 const insert = database.prepare("INSERT OR IGNORE INTO events VALUES (?, ?, ?)");
 
 const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
@@ -24,7 +24,7 @@ for (const signal of ["SIGINT", "SIGTERM"]) {
 }
 console.log("waiting for events");
 
-// A batch is acknowledged when the loop asks for the next one.
+// A batch is acknowledged when the loop requests the next one.
 for await (const batch of events.batches({ limit: 500 })) {
   database.exec("BEGIN");
   for (const { id, publishedAt, text } of batch) {

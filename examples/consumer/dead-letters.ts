@@ -1,4 +1,5 @@
-// Sends dead letters to where they come from, once what they failed for is mended. All subscriptions there get them.
+// Republishes dead letters to their original topics. Use it after fixing the cause of the failures.
+// Every subscription of the original topic receives them again.
 // Run it with: node examples/consumer/dead-letters.ts /default/dead-jobs
 
 import process from "node:process";
@@ -9,7 +10,7 @@ await using danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650
 const letters = await danube.subscribe({ topic, subscription: "dead-letters" });
 const producers = new Map<string, Producer<Uint8Array>>();
 
-/** A producer that sends payloads unchanged, marked with the schema version that wrote them. */
+/** Creates a producer that sends payloads unchanged, with their original schema version. */
 async function producerFor({ topic, schema }: DeadLetter): Promise<Producer<Uint8Array>> {
   if (!schema) {
     return danube.createProducer({ topic });
@@ -19,7 +20,7 @@ async function producerFor({ topic, schema }: DeadLetter): Promise<Producer<Uint
   return danube.createProducer({ topic, schema: { subject, type, version, register: false, encode } });
 }
 
-// A letter is acknowledged when it was sent: what ends this program in between loses none.
+// A dead letter is acknowledged only after it is republished, so none are lost if this process crashes.
 for await (const { bytes, key, text, deadLetter } of letters.messages({ forMs: 5_000 })) {
   if (deadLetter) {
     const id = `${deadLetter.topic} ${deadLetter.schema?.schemaId} ${deadLetter.schema?.version}`;

@@ -9,7 +9,7 @@ const orders = await danube.subscribe({ topic: "/default/orders", subscription: 
 process.once("SIGINT", orders.stop);
 console.log("waiting for messages");
 
-// Each message is acknowledged when the loop asks for the next one.
+// Each message is acknowledged when the loop requests the next one.
 for await (const message of orders) {
   console.log(`${message.publishedAt.toISOString()} ${message.key ?? "-"} ${message.text()}`);
 }

@@ -1,4 +1,4 @@
-// Handles what waits in a topic, at most 100 messages or 5 seconds, and ends: for cron jobs and serverless functions.
+// Processes a topic's backlog and exits after 100 messages or 5 seconds. Suits cron jobs and serverless functions.
 // Run it with: node examples/consumer/scheduled.ts
 
 import process from "node:process";

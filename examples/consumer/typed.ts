@@ -1,4 +1,4 @@
-// Publishes and reads orders with one schema: both sides know their type.
+// Publishes and consumes orders with a shared schema, so that both sides are typed.
 // Run it with: node examples/consumer/typed.ts
 
 import process from "node:process";

@@ -1,4 +1,4 @@
-// Handles eight messages at once, those of one key in their order. SIGTERM ends it when what it has begun is done.
+// Handles eight messages concurrently, in order per key. On SIGTERM, it finishes the running handlers and exits.
 // Run it with: node examples/consumer/worker.ts
 
 import process from "node:process";
@@ -9,7 +9,7 @@ const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
 const jobs = await danube.subscribe({
   topic: "/default/jobs",
   subscription: "workers",
-  // Brokers remember each name for ever. Containers have this one.
+  // Brokers keep every consumer name forever, so use a stable one, such as the container's hostname.
   name: process.env["HOSTNAME"],
   create: { dispatch: "reliable" },
 });
@@ -20,9 +20,9 @@ const { handled, failed } = await jobs.run(work, { concurrency: 8, retries: 3 })
 await danube.close({ timeoutMs: 5_000 });
 console.log(`${handled} jobs done, ${failed} failed`);
 
-/** A message whose handler rejects is given to it again. */
+/** If the handler rejects, the message is retried. */
 async function work(job: Message, { signal }: { signal: AbortSignal }): Promise<void> {
-  // In place of real work. `signal` says when it is no use to go on.
+  // Simulates real work. `signal` aborts when the handler should stop.
   await sleep(100, undefined, { signal });
   console.log(`${job.key}: ${job.text()}`);
 }

@@ -4,7 +4,7 @@
 //   curl -d hello http://localhost:8000
 import { connect } from "@danube-messaging/client";
 
-// Created once, so that each request costs one call to the broker.
+// Create the client and producer once, so that each request needs only one broker call.
 const danube = connect(Deno.env.get("DANUBE_URL") ?? "http://127.0.0.1:6650");
 const { send } = await danube.createProducer({ topic: "/default/clicks", name: "function" });
 

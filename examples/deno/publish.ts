@@ -1,10 +1,10 @@
-// Publishes the lines of a file, or of standard input, a message each:
+// Publishes each line of a file, or of standard input, as a message:
 //
 //   deno run --allow-net=127.0.0.1:6650 --allow-env=DANUBE_URL examples/deno/publish.ts /default/lines < app.log
 //   deno run --allow-net=127.0.0.1:6650 --allow-env=DANUBE_URL --allow-read=app.log examples/deno/publish.ts /default/lines app.log
 //
-// DANUBE_URL=http://a:6650,http://b:6650 names other brokers. --allow-net wants every broker of the cluster, or the proxy before them.
-// It ends with 0 when all lines are acknowledged.
+// Set DANUBE_URL=http://a:6650,http://b:6650 to use other brokers. --allow-net must list every broker in the cluster,
+// or the proxy in front of them. Exits with code 0 when all lines are acknowledged.
 import { connect } from "@danube-messaging/client";
 
 async function* linesOf(source: ReadableStream<Uint8Array<ArrayBuffer>>): AsyncGenerator<string> {
@@ -26,7 +26,7 @@ const brokers = Deno.env.get("DANUBE_URL") ?? "http://127.0.0.1:6650";
 await using danube = connect({ brokers });
 const producer = await danube.createProducer({ topic, name: "lines" });
 
-// Ends when the last line is acknowledged, and with the first that fails. Reads no faster than the brokers take lines.
+// Resolves when the last line is acknowledged, and rejects on the first failure. Applies backpressure to the input.
 await ReadableStream.from(linesOf(source)).pipeTo(producer.writable<string>());
 
 console.log(`${danube.status().counters.messagesAcknowledged} lines in ${topic}`);

@@ -1,23 +1,23 @@
-# Envoy between Danube's brokers and clients that have nothing but fetch (browsers, edge runtimes), which speak gRPC-Web.
+# Envoy as a gRPC-Web proxy between Danube brokers and clients that only have fetch (browsers, edge runtimes).
 #
-# This is the configuration of the danube-envoy chart, with what the Internet makes necessary. As there, clients reach every
-# broker through the proxy, which the brokers have as their --connect-url, and name the one that they mean in
-# x-danube-broker-url. Here brokers, origins and calls are lists, and what is not on them is refused.
+# Based on the configuration of the danube-envoy chart, hardened for the public Internet. As in that chart, the brokers
+# have the proxy as their --connect-url, and clients select a broker with the x-danube-broker-url header. This file adds
+# allowlists for brokers, origins and RPCs, and rejects everything else.
 #
-# For your own: replace what stands in angle brackets, and write a line that has <BROKER…> or <ORIGIN> once for each broker or
-# origin. Brokers are written as host:port of their broker_url. Then `envoy -c envoy.yaml`. test/interop/grpc-web.test.ts fills
-# in and tries just this file.
+# To use it, replace the placeholders in angle brackets, and repeat each line that contains <BROKER…> or <ORIGIN> once
+# per broker or origin. Write each broker as the host:port of its broker_url. Then run `envoy -c envoy.yaml`.
+# test/interop/grpc-web.test.ts tests this exact file.
 static_resources:
   listeners:
     - name: clients
-      # Where clients come in; 0.0.0.0 is every address of the machine.
+      # The address that clients connect to. Use 0.0.0.0 to listen on all interfaces.
       address: { socket_address: { address: <ADDRESS>, port_value: <PORT> } }
-      # A port that somebody else has is an error, and not shared with them.
+      # Fail if the port is in use, instead of sharing it with another process.
       enable_reuse_port: false
       per_connection_buffer_limit_bytes: 65536
       filter_chains:
-        - # Pages that came by https call nothing without it, and browsers speak HTTP/2 with it only, without which they have six
-          # calls in flight. Take the # away, with the blank behind it, and give the paths of your certificate and its key:
+        - # HTTPS pages require TLS. Browsers also need it for HTTP/2, without which they allow only six concurrent calls.
+          # To enable TLS, remove "# " from the following lines, and set the paths of your certificate and key:
           # transport_socket:
           #   name: envoy.transport_sockets.tls
           #   typed_config:
@@ -31,7 +31,7 @@ static_resources:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: danube
                 codec_type: AUTO
-                # What Envoy recommends for the edge of a network.
+                # Envoy's recommended settings for an edge proxy.
                 use_remote_address: true
                 normalize_path: true
                 merge_slashes: true
@@ -43,15 +43,15 @@ static_resources:
                   initial_stream_window_size: 65536
                   initial_connection_window_size: 1048576
                 http_filters:
-                  # Answers what browsers ask before they call another origin than the page's. The origins are with the routes.
+                  # Responds to CORS preflight requests. The allowed origins are listed in route_config.
                   - name: envoy.filters.http.cors
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.Cors
-                  # gRPC-Web to gRPC, and back; before the lists, so that what they refuse is told in gRPC-Web.
+                  # Translates between gRPC-Web and gRPC. Precedes the allowlists, so that rejections use gRPC-Web too.
                   - name: envoy.filters.http.grpc_web
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.grpc_web.v3.GrpcWeb
-                  # Clients name a broker by its URL; the list and the routes want host:port.
+                  # Clients send the broker's URL, but the allowlist and the routes expect host:port.
                   - name: envoy.filters.http.lua
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
@@ -64,7 +64,7 @@ static_resources:
                               headers:replace("x-danube-broker-url", (broker:gsub("^https?://", ""):gsub("/.*$", "")))
                             end
                           end
-                  # The lists. What they do not allow is answered with PERMISSION_DENIED.
+                  # The allowlists. All other requests are rejected with PERMISSION_DENIED.
                   - name: envoy.filters.http.rbac
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.rbac.v3.RBAC
@@ -77,16 +77,16 @@ static_resources:
                               - and_rules:
                                   rules:
                                     - header: { name: ":method", string_match: { exact: POST } }
-                                    # Of another origin a page can send what it likes without asking, but not by this name.
+                                    # This content type forces a CORS preflight, which simple requests would bypass.
                                     - header: { name: content-type, string_match: { prefix: application/grpc } }
-                                    # The brokers that may be named. Without the list whoever reaches this proxy reaches
-                                    # every host that it can reach.
+                                    # The allowed brokers. Without this list, any client of the proxy could reach
+                                    # every host that the proxy can reach.
                                     - or_rules:
                                         rules:
                                           - not_rule: { header: { name: x-danube-broker-url, present_match: true } }
                                           - header: { name: x-danube-broker-url, string_match: { exact: "<BROKER>" } }
-                                    # The calls that createProducer and send make, and those of subscribe. Other calls of
-                                    # danube.schemas want theirs here.
+                                    # The RPCs that createProducer, send and subscribe use. To call other methods
+                                    # of danube.schemas, add their RPCs here.
                                     - or_rules:
                                         rules:
                                           - url_path: { path: { exact: /danube.Discovery/TopicLookup } }
@@ -94,7 +94,7 @@ static_resources:
                                           - url_path: { path: { exact: /danube.ProducerService/CreateProducer } }
                                           - url_path: { path: { exact: /danube.ProducerService/SendMessage } }
                                           - url_path: { path: { exact: /danube.HealthCheck/HealthCheck } }
-                                          # Without these no client reads from outside.
+                                          # Remove the ConsumerService RPCs to prevent external clients from consuming.
                                           - url_path: { path: { exact: /danube.ConsumerService/Subscribe } }
                                           - url_path: { path: { exact: /danube.ConsumerService/ReceiveMessages } }
                                           - url_path: { path: { exact: /danube.ConsumerService/Ack } }
@@ -102,7 +102,8 @@ static_resources:
                                           - url_path: { path: { exact: /danube.ConsumerService/Nack } }
                                           - url_path: { path: { exact: /danube.ConsumerService/ReportProgress } }
                                           - url_path: { path: { exact: /danube.ConsumerService/CancelTaskTree } }
-                                          # For "from", "temporary", explain() and intents. Take the # away only if the brokers check permissions.
+                                          # Required for "from", "temporary", explain() and intents.
+                                          # Uncomment these only if the brokers enforce permissions.
                                           # - url_path: { path: { exact: /danube_admin.TopicAdmin/ListSubscriptions } }
                                           # - url_path: { path: { exact: /danube_admin.TopicAdmin/GetSubscriptionFailurePolicy } }
                                           # - url_path: { path: { exact: /danube_admin.TopicAdmin/GetTopicTimeRange } }
@@ -110,7 +111,8 @@ static_resources:
                                           # - url_path: { path: { exact: /danube_admin.TopicAdmin/ExplainConsumerStall } }
                                           # - url_path: { path: { exact: /danube_admin.TopicAdmin/CreateTopic } }
                                           # - url_path: { path: { exact: /danube_admin.TopicAdmin/Unsubscribe } }
-                                          # For schemas with a subject. Without RegisterSchema nobody adds any from outside.
+                                          # Required for schemas with a subject. Remove RegisterSchema to prevent
+                                          # external clients from registering schemas.
                                           - url_path: { path: { exact: /danube_schema.SchemaRegistry/RegisterSchema } }
                                           - url_path: { path: { exact: /danube_schema.SchemaRegistry/GetSchema } }
                                           - url_path: { path: { exact: /danube_schema.SchemaRegistry/GetLatestSchema } }
@@ -123,7 +125,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
                 route_config:
-                  # Brokers take whoever sends it for one of themselves, and let them do everything.
+                  # Brokers treat a request with this header as coming from another broker, and grant it full access.
                   request_headers_to_remove: [x-danube-internal-broker]
                   virtual_hosts:
                     - name: brokers
@@ -131,17 +133,17 @@ static_resources:
                       typed_per_filter_config:
                         envoy.filters.http.cors:
                           "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.CorsPolicy
-                          # The origins whose pages may call, as in https://app.example.com. Others, and programs that are no
-                          # browsers, are kept out by tokens only.
+                          # The allowed origins, such as https://app.example.com. CORS does not authenticate callers:
+                          # only tokens keep other callers out, including non-browser clients.
                           allow_origin_string_match:
                             - exact: "<ORIGIN>"
                           allow_methods: POST
                           allow_headers: authorization,content-type,grpc-timeout,x-danube-broker-url,x-grpc-web,x-user-agent
-                          # An answer that is a failure has no body: these tell what it is.
+                          # Error responses have no body, so browsers must be able to read these headers.
                           expose_headers: grpc-status,grpc-message,grpc-status-details-bin,error-message-bin
                           max_age: "7200"
                           forward_not_matching_preflights: false
-                      # No time-outs: calls have their own, and streams have none.
+                      # Timeouts are disabled: unary calls have their own deadlines, and streams are long-lived.
                       routes:
                         - match: { prefix: /, headers: [{ name: x-danube-broker-url, present_match: true }] }
                           route: { cluster: named_broker, timeout: 0s, idle_timeout: 0s }
@@ -151,7 +153,7 @@ static_resources:
                               host_rewrite_header: x-danube-broker-url
                         - match: { prefix: / }
                           route: { cluster: any_broker, timeout: 0s, idle_timeout: 0s }
-  # Brokers with TLS want a transport_socket with an UpstreamTlsContext in both.
+  # If the brokers use TLS, add a transport_socket with an UpstreamTlsContext to both clusters.
   clusters:
     - name: named_broker
       lb_policy: CLUSTER_PROVIDED
@@ -165,7 +167,7 @@ static_resources:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config: { http2_protocol_options: {} }
-    # Lookups, and the schema registry, name no broker: each of them can answer.
+    # Lookups and schema registry calls do not specify a broker, because any broker can serve them.
     - name: any_broker
       type: STRICT_DNS
       lb_policy: ROUND_ROBIN

@@ -1,10 +1,10 @@
-// An edge function, as Vercel and Next.js take it: publishes what it is sent, and answers with the acknowledged id. DANUBE_URL is the
-// proxy in front of the brokers (envoy.yaml), since edge functions open no sockets.
+// An edge function for Vercel and Next.js that publishes each request body and responds with the message ID.
+// DANUBE_URL is the gRPC-Web proxy in front of the brokers (envoy.yaml), because edge functions cannot open sockets.
 import { connect, type DanubeErrorCode, isDanubeError } from "@danube-messaging/client";
 
 export const config = { runtime: "edge" };
 
-/** What a caller can do about a failure. What is not here is ours to put right. */
+/** HTTP status codes for errors that the caller can act on. All other errors return 500. */
 const statusOf: Partial<Record<DanubeErrorCode, number>> = {
   MESSAGE_TOO_LARGE: 413,
   UNAVAILABLE: 503,
@@ -13,10 +13,10 @@ const statusOf: Partial<Record<DanubeErrorCode, number>> = {
 
 export default async function publish(request: Request): Promise<Response> {
   if (request.method !== "POST") {
-    return new Response("POST what is to be published\n", { status: 405, headers: { allow: "POST" } });
+    return new Response("Use POST to publish a message\n", { status: 405, headers: { allow: "POST" } });
   }
   try {
-    // One for each request: it holds no connections, which are the runtime's.
+    // A client per request is cheap, because the runtime manages the connections.
     await using danube = connect(process.env.DANUBE_URL ?? "");
     const { send } = await danube.createProducer({ topic: "/default/clicks", name: "edge", createTimeoutMs: 5_000 });
     const { topic, session, sequence } = await send(await request.text(), { timeoutMs: 5_000 });
@@ -26,7 +26,7 @@ export default async function publish(request: Request): Promise<Response> {
       throw error;
     }
     console.error(`${error.code}: ${error.message}`);
-    // With the outcome "unknown" the message may have arrived all the same.
+    // If the outcome is "unknown", the broker may still have received the message.
     const { code, outcome = "not-sent", retryable } = error;
     return Response.json({ code, outcome, retryable }, { status: statusOf[code] ?? 500 });
   }

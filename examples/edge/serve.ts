@@ -1,5 +1,6 @@
-// Bundles function.ts as tools for edge functions do, and serves it in edge-runtime, which is Vercel's, on http://127.0.0.1:8081 or another
-// PORT: a stand-in for `vercel dev`. It publishes to the gRPC-Web proxy at DANUBE_URL, or by default to an embedded broker.
+// A local substitute for `vercel dev`: bundles function.ts and serves it with Vercel's edge-runtime at
+// http://127.0.0.1:8081. Set PORT to use another port.
+// The function publishes to the gRPC-Web proxy at DANUBE_URL, or by default to an embedded broker.
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { startBroker } from "@danube-messaging/client/testing";
@@ -15,7 +16,7 @@ const { outputFiles } = await build({
     resolveDir: fileURLToPath(new URL(".", import.meta.url)),
   },
   bundle: true,
-  // Packages by what they have for edge functions.
+  // Resolve packages to their edge builds.
   conditions: ["edge-light"],
   platform: "browser",
   target: "es2022",

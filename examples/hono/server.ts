@@ -1,4 +1,4 @@
-// A page with live messages, by server-sent events. Run it with: node examples/hono/server.ts
+// Streams live messages to a web page using server-sent events. Run it with: node examples/hono/server.ts
 import process from "node:process";
 import { connect } from "@danube-messaging/client";
 import { serve } from "@hono/node-server";

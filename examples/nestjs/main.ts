@@ -1,5 +1,5 @@
-// A NestJS microservice that bills orders. SIGTERM ends it when what it has begun is done.
-// It is a project of its own: examples/README.md says how to run it.
+// A NestJS microservice that bills orders. On SIGTERM, it finishes the running handlers and exits.
+// This is a standalone project; see examples/README.md for how to run it.
 
 import "reflect-metadata";
 import process from "node:process";

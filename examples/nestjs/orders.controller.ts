@@ -21,7 +21,7 @@ export class OrdersController {
   price(@Payload() item: string): number {
     const price = prices.get(item);
     if (price === undefined) {
-      throw new RpcException(`there is no ${item}`);
+      throw new RpcException(`item ${item} not found`);
     }
     return price;
   }
@@ -30,7 +30,7 @@ export class OrdersController {
   async bill(@Payload("item") item: string, @Ctx() { message, signal }: DanubeContext): Promise<void> {
     const total = await lastValueFrom(this.client.send<number>({ cmd: "price" }, item));
     this.logger.log(`billing ${item}`);
-    // In place of a payment provider.
+    // Simulates a call to a payment provider.
     await sleep(500, undefined, { signal });
     await lastValueFrom(this.client.emit("invoices", new DanubeRecord({ item, total }, { key: message.key })));
   }

@@ -1,4 +1,4 @@
-// Access Mode: shared producers side by side, then one that is alone.
+// Access Mode: two shared producers, then an exclusive one.
 import process from "node:process";
 import { connect, DanubeError, text } from "@danube-messaging/client";
 
@@ -16,12 +16,13 @@ console.log("shared: both have sent");
 await first.close();
 await second.close();
 
-// Within this client others are refused. Brokers up to 0.15.1 do not enforce it between clients, and a warning says so.
+// This client rejects other producers on the topic. Danube 0.15.1 and earlier do not enforce exclusive access across
+// clients, and the client emits a warning about that.
 const alone = await danube.createProducer({ topic, schema, name: "producer_test", access: "exclusive" });
 await alone.send("Hello Danube");
 try {
   await danube.createProducer({ topic, schema, name: "producer_3" });
-  console.log("exclusive: nobody was refused");
+  console.log("exclusive: the second producer was unexpectedly accepted");
 } catch (error) {
   if (!(error instanceof DanubeError)) {
     throw error;

@@ -1,4 +1,4 @@
-// The second argument of send, which the page leaves at None: attributes, strings that travel beside the payload.
+// Sends attributes: string metadata that accompanies the payload. The original page passes None for this argument.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

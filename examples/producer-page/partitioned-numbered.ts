@@ -1,4 +1,4 @@
-// Create Producer with partitioned topic, as the page has it for Go: numbered messages, to each partition in turn.
+// Create Producer with partitioned topic (the Go example): numbered messages, sent round-robin to the partitions.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

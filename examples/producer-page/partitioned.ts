@@ -1,4 +1,4 @@
-// Create Producer with partitioned topic: three topics inside, each served by a broker of its own where there are several.
+// Create Producer with partitioned topic: three partitions, which a cluster distributes across its brokers.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

@@ -1,4 +1,4 @@
-// Create Producer with reliable dispatch topic, as the page has it for Go: segments of 10 MB, numbered messages.
+// Create Producer with reliable dispatch topic (the Go example): 10 MB segments, numbered messages.
 import process from "node:process";
 import { connect, reliable, text } from "@danube-messaging/client";
 

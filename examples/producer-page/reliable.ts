@@ -1,4 +1,4 @@
-// Create Producer with reliable dispatch topic: kept in the topic's log first, then dispatched.
+// Create Producer with reliable dispatch topic: messages are stored in the topic's log before they are dispatched.
 import process from "node:process";
 import { connect, reliable, text } from "@danube-messaging/client";
 

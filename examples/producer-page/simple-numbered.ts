@@ -1,4 +1,4 @@
-// Create Producer, as the page has it for Go: numbered messages, each sent when the one before it is acknowledged.
+// Create Producer (the Go example): numbered messages, each sent after the previous one is acknowledged.
 import process from "node:process";
 import { connect, text } from "@danube-messaging/client";
 

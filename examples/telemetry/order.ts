@@ -1,4 +1,4 @@
-// Publishes an order, with which a trace begins.
+// Publishes an order, which starts a trace.
 // Run it with: node examples/telemetry/order.ts "tea and cups"
 
 import process from "node:process";
@@ -20,5 +20,5 @@ await api.trace.getTracer("shop").startActiveSpan("a customer orders", async (sp
 });
 
 await danube.close();
-// Sends what it still has.
+// Flush pending telemetry.
 await sdk.shutdown();

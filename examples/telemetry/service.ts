@@ -1,4 +1,4 @@
-// A service that can be watched: its traces go out over OTLP, its metrics are there for Prometheus, and GET /health says how it is.
+// An instrumented service: exports traces over OTLP, exposes Prometheus metrics, and serves health checks.
 // Run it with: OTEL_METRICS_EXPORTER=prometheus node examples/telemetry/service.ts
 
 import { createServer } from "node:http";
@@ -8,7 +8,7 @@ import { openTelemetry } from "@danube-messaging/client/otel";
 import * as api from "@opentelemetry/api";
 import { NodeSDK } from "@opentelemetry/sdk-node";
 
-// Where everything goes, its environment variables say: OTEL_EXPORTER_OTLP_ENDPOINT and others.
+// Configure the exporters with environment variables, such as OTEL_EXPORTER_OTLP_ENDPOINT.
 const sdk = new NodeSDK({ serviceName: "billing" });
 sdk.start();
 
@@ -33,7 +33,7 @@ server.listen(Number(process.env["PORT"] ?? 8080));
 process.once("SIGTERM", orders.stop);
 console.log("waiting for orders");
 
-// What a handler sends belongs to the trace of its message.
+// Messages sent from a handler join the trace of the message being handled.
 await orders.run((order) => invoices.send(`invoice for ${order.text()}`), { concurrency: 8 });
 
 server.close();

@@ -1,13 +1,14 @@
-// A Durable Object that keeps a producer: POST /rooms/:room publishes what is said there to /default/rooms, in the order in which the room heard it.
+// A Durable Object that reuses one producer. POST /rooms/:room publishes the request body to /default/rooms, in the
+// order in which the room received the requests.
 import { connect, type Danube, isDanubeError, type Producer } from "@danube-messaging/client";
 
 interface Env {
-  /** The brokers, with commas between them. */
+  /** Comma-separated broker URLs. */
   DANUBE_URL: string;
   ROOMS: { idFromName(name: string): unknown; get(id: unknown): { fetch(request: Request): Promise<Response> } };
 }
 
-/** All requests to an object are served in one context, so that one connection serves them all. */
+/** All requests to a Durable Object run in one context, so they can share one connection. */
 export class Room {
   readonly #danube: Danube;
   #producer: Promise<Producer> | undefined;
@@ -29,7 +30,7 @@ export class Room {
     }
   }
 
-  /** The producer: made by the first request, and by the next one where that failed. */
+  /** Creates the producer on the first request. If that fails, the next request tries again. */
   #ready(): Promise<Producer> {
     this.#producer ??= this.#danube.createProducer({ topic: "/default/rooms", name: "rooms", dispatch: "reliable" });
     this.#producer.catch(() => {

@@ -1,4 +1,5 @@
-// Serves one of the Workers in this folder in workerd, which is what Cloudflare runs them in: node examples/workers/serve.ts webhooks
+// Serves one of the Workers in this folder with workerd, Cloudflare's runtime.
+// Run it with: node examples/workers/serve.ts webhooks
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { startBroker } from "@danube-messaging/client/testing";
@@ -18,7 +19,7 @@ if (!example) {
 }
 const { path, ...more } = example;
 
-// As Workers' own tools bundle: packages by their condition "workerd".
+// Bundle like Cloudflare's tools do: resolve packages with the "workerd" condition.
 const { outputFiles } = await build({
   entryPoints: [fileURLToPath(new URL(`${name}.ts`, import.meta.url))],
   bundle: true,

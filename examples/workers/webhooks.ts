@@ -1,17 +1,18 @@
-// A Worker that takes webhooks: POST /hooks/:source publishes the body to /default/hooks-:source, reliably, and answers 202 when the broker has it.
+// A Worker that receives webhooks. POST /hooks/:source publishes the body to the reliable topic
+// /default/hooks-:source, and responds with 202 once the broker has acknowledged it.
 import { connect, type Danube, type DanubeErrorCode, isDanubeError } from "@danube-messaging/client";
 
 interface Env {
-  /** The brokers, with commas between them. */
+  /** Comma-separated broker URLs. */
   DANUBE_URL: string;
-  /** For brokers that want one: a secret of the Worker's. */
+  /** The token, if the brokers require one. Store it as a Worker secret. */
   DANUBE_TOKEN?: string;
 }
 
-// Kept from one request to the next: what it has found out about the brokers serves them all.
+// Reused across requests, so that they share the cached broker metadata.
 let danube: Danube | undefined;
 
-/** Headers that go with the message, as attributes. */
+/** The headers that are forwarded as message attributes. */
 const passedOn = ["content-type", "user-agent", "x-github-event", "x-github-delivery", "stripe-signature"];
 
 export default {
@@ -26,7 +27,7 @@ export default {
     const token = env.DANUBE_TOKEN;
     danube ??= connect({ brokers: env.DANUBE_URL, token, createTimeoutMs: 10_000, sendTimeoutMs: 10_000 });
     try {
-      // Costs nothing where an earlier request has done it.
+      // Makes no broker call if an earlier request already created this producer.
       const { send } = await danube.createProducer({
         topic: `/default/hooks-${source}`,
         name: "webhooks",
@@ -46,7 +47,7 @@ export default {
   },
 };
 
-/** What who calls can do something about; all else is ours. */
+/** HTTP status codes for errors that the caller can act on. All other errors return 500. */
 const statuses: Partial<Record<DanubeErrorCode, number>> = {
   MESSAGE_TOO_LARGE: 413,
   QUEUE_FULL: 429,

@@ -16,7 +16,7 @@ export async function GET({ signal }: Request): Promise<Response> {
   const chat = await danube.subscribe({ topic, subscription, temporary: true, create: { dispatch: "reliable" } });
   const { readable, writable } = new TextEncoderStream();
   const page = writable.getWriter();
-  // Next sends the header with the first bytes. A write fails when the page has gone.
+  // Next.js sends the headers with the first bytes. A write fails once the browser has disconnected.
   const write = (text: string) => page.write(`${text}\n\n`).catch(chat.stop);
   void write(":");
   void chat
