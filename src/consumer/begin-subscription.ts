@@ -4,14 +4,14 @@ import { endedMs } from "./partition/consumer-stream.ts";
 import type { Subscribe } from "./subscription.ts";
 
 /**
- * Brokers up to 0.17 take a key-shared consumer out of the subscription 3 to 3.5 s after it has gone. What they find for its keys before that may wait for the next
- * message to be published, also when another consumer is there.
+ * Danube 0.17 and earlier evict a key-shared consumer 3 to 3.5 s after it disconnects. Messages routed to its keys
+ * before then may be delayed until the next publish, even if another consumer is connected.
  */
 const evictedMs = 4_000;
 
 /**
- * Has brokers keep messages for a subscription from now on, which they do for those that have had a consumer. This one has the name that `subscribe` gives
- * others, and has gone when the promise resolves, so that those can take over.
+ * Makes brokers retain messages for a subscription, which they do only after it has had a consumer. This consumer uses
+ * the default name of `subscribe` and has disconnected when the promise resolves, so later consumers can take over.
  */
 export async function beginSubscription(
   { subscribe }: { subscribe: Subscribe },
@@ -19,6 +19,6 @@ export async function beginSubscription(
 ): Promise<void> {
   const subscription = await subscribe(options);
   await subscription.close();
-  // A message that is published before the broker has seen that would be on its way to a consumer that has gone.
+  // Until the broker notices the disconnect, it would dispatch new messages to the closed consumer.
   await sleep(options.type === "key-shared" ? evictedMs : endedMs, options.signal);
 }

@@ -6,8 +6,8 @@ import type { InFlightMessage } from "./in-flight-message.ts";
 import type { Handler, HandlerContext } from "./subscription.ts";
 
 /**
- * Makes one attempt at a message, and returns what the handler has thrown. After `timeoutMs` the attempt has failed, even
- * if the handler keeps running.
+ * Calls the handler once and returns the error that it threw, if any. The attempt fails after `timeoutMs`, even if the
+ * handler keeps running.
  */
 export async function callHandler<T>(
   handler: Handler<T>,
@@ -29,7 +29,7 @@ export async function callHandler<T>(
   function callWithin(ms: number): Promise<unknown> {
     return new Promise((resolve, reject) => {
       stopTimer = expireAfter(ms, () => {
-        const message = `the handler of message ${publicId(one.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
+        const message = `the handler for message ${publicId(one.delivery)} exceeded "handlerTimeoutMs" (${ms} ms)`;
         timeout = new DanubeError("TIMEOUT", message);
         reject(timeout);
         one.controller.abort(timeout);
@@ -49,5 +49,5 @@ export async function callHandler<T>(
 }
 
 function tooLate(cause: DanubeError): DanubeError {
-  return new DanubeError("CANCELED", `${cause.message}: the checkpoint was not kept`, { cause });
+  return new DanubeError("CANCELED", `checkpoint not saved: ${cause.message}`, { cause });
 }

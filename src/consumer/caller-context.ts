@@ -1,17 +1,17 @@
-// Knows in which handlers and loops a function is called, so that `close()` does not wait for its own caller. Node (from 20.16 on), Deno, Bun and
-// Workers can tell; browsers cannot.
+// Tracks which handlers and loops a function is called from, so that `close()` does not wait for its own caller.
+// Works on Node 20.16 or later, Deno, Bun and Workers, but not in browsers.
 
 import { runtimeVersion } from "../lib/runtime-version.ts";
 
 /** Bun 1.3.14 crashes after `AsyncLocalStorage.enterWith` in a top-level `for await` loop. */
 export const canEnterContexts: boolean = !(runtimeVersion.Bun?.startsWith("1.3.14") ?? false);
 
-/** A call of a handler, or a loop, with the messages that it has. */
+/** A handler invocation or a loop, and the messages that it is processing. */
 export interface Caller {
   messages: readonly object[];
 }
 
-/** The part of `node:async_hooks` that is used: a typed import would make this file need Node's types. */
+/** The subset of `node:async_hooks` used here. A typed import would make this file depend on Node's types. */
 interface AsyncHooks {
   AsyncResource: new (type: string) => { runInAsyncScope<T>(inside: () => T): T };
   AsyncLocalStorage: new () => {
@@ -29,17 +29,20 @@ const runtime = found?.versions?.node ? found : undefined;
 const hooks = runtime?.getBuiltinModule?.("node:async_hooks");
 const storage = hooks && new hooks.AsyncLocalStorage();
 const callers = () => storage?.getStore() ?? [];
-/** A handler may read another subscription. Loops that have no message are over. */
+/** Callers nest, because a handler may read another subscription. Loops without a message have finished. */
 const and = (caller: Caller) => [...callers().filter(({ messages }) => messages.length > 0), caller];
 
-/** Calls a handler in an asynchronous context of its own: the next one finds nothing of what it enters there. */
+/** Calls a handler in a separate async context, so that any context it enters does not leak into the next handler. */
 export function callAs<T>(caller: Caller, handler: () => T): T {
   return hooks && storage
     ? new hooks.AsyncResource("danube").runInAsyncScope(() => storage.run(and(caller), handler))
     : handler();
 }
 
-/** The function with the loop reads `value`, and goes on as the loop's. Another one may have called next(). A class costs a tenth of a literal. */
+/**
+ * Enters the loop's async context when `value` is read. The function that contains the loop reads it, whereas a wrapper
+ * may have called `next()`. A class instance costs a tenth of an object literal with a getter.
+ */
 export class LoopResult<V> implements IteratorYieldResult<V> {
   readonly done = false;
   readonly #loop: Caller;
@@ -55,7 +58,7 @@ export class LoopResult<V> implements IteratorYieldResult<V> {
       try {
         storage.enterWith(and(this.#loop));
       } catch {
-        // Workers do not have it.
+        // Workers do not implement `enterWith`.
       }
     }
     return this.#value;
@@ -63,8 +66,9 @@ export class LoopResult<V> implements IteratorYieldResult<V> {
 }
 
 /**
- * The messages whose handlers may be waiting for the function that calls this. The callback of a timer or an event is no such function, though it has
- * the context of the handler that set it: after a callback, ticks come before microtasks; in a handler, which runs as a microtask, they come later.
+ * Returns the messages whose handlers may be awaiting the caller. Timer and event callbacks inherit the context of the
+ * handler that registered them, but the handler does not await them. Scheduling order distinguishes the two cases:
+ * ticks run before microtasks after a callback, but after them in a handler, which itself runs as a microtask.
  */
 export function messagesOfCaller(): Promise<readonly object[]> {
   const messages = callers().flatMap((caller) => caller.messages);

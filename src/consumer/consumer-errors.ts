@@ -2,33 +2,33 @@ import { type CallName, type Judge, judgeWith, type Row } from "../cluster/error
 import { inadequateSecurity } from "../transport/http2/error-code.ts";
 import { InvalidArgument, NotFound, PermissionDenied, ResourceExhausted } from "../wire/code.ts";
 
-/** The calls whose failures have rows in the error table. Those of Ack mean nothing: the message comes again. */
+/** The calls that the error table classifies. Ack failures are ignored, because the message is redelivered. */
 export type ConsumerCall = "Subscribe" | "ReceiveMessages";
 
 const subscribe: readonly ConsumerCall[] = ["Subscribe"];
 
-// Most of Subscribe's failures are PERMISSION_DENIED "Not able to subscribe to the topic …". They have the names of subscriptions and
-// consumers in them, which may be any words.
-// biome-ignore format: a table, with a row a line
+// Most Subscribe failures are PERMISSION_DENIED "Not able to subscribe to the topic …". Their messages include
+// subscription and consumer names, which can be arbitrary strings.
+// biome-ignore format: a table with one row per line
 const consumerRows: readonly Row<ConsumerCall>[] = [
   { calls: subscribe, status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC" },
   { calls: subscribe, status: ResourceExhausted, text: /consumer limit/i, code: "CONSUMER_LIMIT" },
   { calls: subscribe, status: PermissionDenied, text: /not allowed to create the subscription|(subscription|consumer) limit (per \S+ )?reached/i, code: "CONSUMER_LIMIT" },
   { calls: subscribe, status: PermissionDenied, text: /exclusive subscription can't be shared/i, code: "EXCLUSIVE_CONSUMER" },
-  { calls: subscribe, status: PermissionDenied, text: /should not get here/i, code: "PROTOCOL", hint: "the broker does not know this type of subscription" },
-  // The topic is being unloaded, or the brokers elect a leader, and nothing can be written to the metadata.
+  { calls: subscribe, status: PermissionDenied, text: /should not get here/i, code: "PROTOCOL", hint: "the broker does not support this subscription type" },
+  // Metadata cannot be written while the topic is being unloaded or the brokers are electing a leader.
   { calls: subscribe, status: PermissionDenied, text: /not able to subscribe/i, code: "UNAVAILABLE", action: "locate" },
-  // Between two owners no broker knows it: the subscription has looked whether it exists.
+  // No broker knows a topic while it moves between owners. The subscription has already checked that it exists.
   { calls: subscribe, status: NotFound, code: "TOPIC_NOT_FOUND", action: "locate" },
-  // The id is gone with its broker, or with the topic.
+  // The consumer ID was lost with its broker or its topic.
   { calls: ["ReceiveMessages"], status: NotFound, code: "UNAVAILABLE", action: "locate" },
 ];
 
-// biome-ignore format: a table, with a row a line
+// biome-ignore format: a table with one row per line
 const overriding: readonly Row<ConsumerCall>[] = [
-  { status: PermissionDenied, text: /no binding grants Consume on Cluster/i, code: "PERMISSION_DENIED", hint: "subscribers need the permission Consume on the whole cluster: one on the topic or its namespace is enough from Danube 0.17 on" },
+  { status: PermissionDenied, text: /no binding grants Consume on Cluster/i, code: "PERMISSION_DENIED", hint: "subscribing requires the Consume permission on the whole cluster; with Danube 0.17 or later, a topic or namespace binding is sufficient" },
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
-  // A final failure would end the subscription, however briefly a proxy restarts.
+  // Treating a reset as permanent would end the subscription whenever a proxy restarts.
   { calls: ["Subscribe", "ReceiveMessages"], kind: "reset", code: "UNAVAILABLE", action: "locate" },
 ];
 

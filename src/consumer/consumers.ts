@@ -22,7 +22,7 @@ export interface Consumers {
   /** Absent in the publish-only entry points. */
   readonly subscriptionHooks?: SubscriptionHooks;
   readonly open: Iterable<TrackedSubscription>;
-  /** The calls of `subscribe` that have not settled. */
+  /** Pending `subscribe` calls. */
   readonly opening: Iterable<ResolvedSubscribeOptions>;
   /** Rejects further calls of `subscribe`. Returns a promise only if there is something to wait for. */
   close(options: CloseOptions): Promise<void> | undefined;
@@ -33,7 +33,7 @@ export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposabl
   readonly loadRepairs?: () => Promise<Pick<SubscriptionContext, "createRepairedConsumer">>;
   /** For dead letters, and for topics that `subscribe` creates. */
   readonly producers: Producers;
-  /** For replies, which telemetry sees like the application's own messages. */
+  /** Creates reply producers, so that telemetry records replies like the application's other messages. */
   readonly createTracedProducer: CreateProducer;
   readonly onAcknowledge?: AcknowledgeHook | undefined;
   /** Whether the first message to a new topic without subscriptions raises `SUBSCRIPTION_MISSING`. */
@@ -42,7 +42,7 @@ export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposabl
 
 /** How long `close` waits for background work by default. */
 const defaultCleanupMs = 5_000;
-/** How long it waits at least, however short its time limit. */
+/** The minimum wait for background work, even with a shorter timeout. */
 const minCleanupMs = 1_000;
 
 export function createConsumers(client: ClientContext, options: ConsumersOptions): Consumers {

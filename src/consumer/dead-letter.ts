@@ -5,27 +5,30 @@ import { attributesOn } from "../wire/control-attributes.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "./delivery.ts";
 
-/** Where a dead letter comes from, and why. */
+/** The origin of a dead-lettered message and the reason it failed. */
 export interface DeadLetter {
-  /** The topic that it was sent to, without the partition. */
+  /** The original topic, without the partition suffix. */
   readonly topic: string;
-  /** The partition, of a partitioned topic. */
+  /** The original partition index, if the topic is partitioned. */
   readonly partition?: number | undefined;
-  /** Its position there. */
+  /** The offset of the message in the original topic or partition. */
   readonly offset?: number | undefined;
-  /** The subscription that could not handle it. */
+  /** The name of the subscription that failed to process the message. */
   readonly subscription: string;
-  /** How often it was tried. */
+  /** Number of processing attempts before the message was dead-lettered. */
   readonly attempts: number;
-  /** What the last attempt failed with. */
+  /** The error message from the last attempt. This client truncates it to 1,000 characters. */
   readonly reason?: string | undefined;
-  /** The attributes for a replay: those of the message, without its deadline. */
+  /** The attributes to use when republishing the message: its original attributes, without the deadline. */
   readonly attributes: Readonly<Record<string, string>>;
-  /** The schema that the message was written with, for `danube.schemas.get`. Absent in dead letters that brokers write. */
+  /**
+   * The ID and version of the schema that the message was written with. Pass them to `danube.schemas.get`. Absent if a
+   * broker dead-lettered the message.
+   */
   readonly schema?: { readonly schemaId: bigint; readonly version: number } | undefined;
 }
 
-/** Enough to find the error by, in a message that may be as large as brokers allow. */
+/** Long enough to identify the error, but short because the message may already be near the broker's size limit. */
 const maxReasonLength = 1_000;
 
 /** The attributes of the dead letter of a message. */
@@ -40,12 +43,12 @@ export function deadLetterAttributes(delivery: Delivery, subscription: string, e
     [names.offset]: String(offsetOf(message)),
     [names.producerId]: String(producerId),
     [names.attempts]: String(attempts),
-    // Half of a surrogate pair is no text: where it was cut, or in the words of an error that was cut before.
+    // Truncation, here or earlier in the error message, can leave a lone surrogate, which is not valid Unicode.
     [names.reason]: errorText(error).slice(0, maxReasonLength).toWellFormed(),
   };
 }
 
-/** What the attributes say of a dead letter; `undefined` for other messages. */
+/** Parses dead-letter metadata from the attributes. Returns `undefined` for other messages. */
 export function readDeadLetter({ attributes, schemaId, schemaVersion = 0 }: DeliveredMessage): DeadLetter | undefined {
   const { [names.topic]: name, [names.subscription]: subscription, [names.reason]: reason } = attributes;
   if (name === undefined || subscription === undefined) {

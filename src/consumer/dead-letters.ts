@@ -13,16 +13,16 @@ import type { Message } from "./message.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Subscribe } from "./subscription.ts";
 
-/** Takes care of messages that could not be handled, as the option `deadLetter` has it. */
+/** Implements the `deadLetter` option. */
 export interface DeadLetters<T> {
-  /** Rejects where it could not. */
+  /** Rejects if the message could not be dead-lettered. */
   take(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown;
   close?(): Promise<void>;
 }
 
-/** The subscription that dead letters wait in: brokers keep nothing for one that comes later. */
+/** The subscription that retains dead letters. Brokers retain no messages for a subscription created later. */
 const readers = "dead-letters";
-/** The consumer that creates it. Always the same, since brokers forget none. */
+/** The consumer that creates that subscription. The name is fixed because brokers never remove consumer names. */
 const keeper = "danube-js";
 const countEveryMs = 60_000;
 
@@ -36,10 +36,10 @@ export function createDeadLetters<T>(
   }
   const topic = deadLetter;
   if (topic.includes(from) || from.includes(topic)) {
-    const message = `${from} and ${topic} contain one another: clusters may look up one for the other; a name such as /default/dead-orders is safe`;
+    const message = `topic names ${from} and ${topic} overlap, so a cluster may confuse them during lookup; use a dead-letter topic name that neither contains nor is part of the source name, such as /default/dead-orders`;
     events.warn("DEAD_LETTER_NAME", message);
   }
-  // Each marks its messages with the schema that the payload was written with.
+  // One producer per schema version, so that each dead letter keeps the schema ID and version of its payload.
   const producers = new Map<string, Promise<Producer<Uint8Array>>>();
   let prepared: Promise<void> | undefined;
   let isClosed = false;
@@ -66,7 +66,8 @@ export function createDeadLetters<T>(
     stopCounting?.();
     stopCounting = total > told && !isClosed ? delay(count, countEveryMs) : undefined;
     if (total > told) {
-      events.warn("DEAD_LETTERED", `${total - told} more messages of ${from} were sent to ${topic}, ${total} in all`);
+      const message = `${total - told} more message(s) from ${from} were dead-lettered to ${topic} (${total} in total)`;
+      events.warn("DEAD_LETTERED", message);
       told = total;
     }
   }
@@ -85,8 +86,8 @@ export function createDeadLetters<T>(
       await send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal });
       stopCounting ??= delay(count, countEveryMs);
       if (++total === 1) {
-        const words = `message ${publicId(delivery)} could not be handled (${errorText(error)}), and was sent to ${topic}`;
-        const how = `subscribe({ topic: "${topic}", subscription: "${readers}" }) reads what is there`;
+        const words = `message ${publicId(delivery)} failed (${errorText(error)}) and was dead-lettered to ${topic}`;
+        const how = `read dead letters with subscribe({ topic: "${topic}", subscription: "${readers}" })`;
         events.warn("DEAD_LETTERED", `${words}; ${how}`);
       }
     },
@@ -98,7 +99,7 @@ export function createDeadLetters<T>(
   };
 }
 
-/** Payloads as they are, with the mark that they have. */
+/** A pass-through codec that preserves the message's schema ID and version. */
 function asWritten({ schemaId, schemaVersion = 0 }: DeliveredMessage): Codec<Uint8Array> {
   const marked = schemaId !== undefined && { mark: { schemaId, version: schemaVersion } };
   return { subject: undefined, encode: (payload) => payload, ...marked };

@@ -7,15 +7,18 @@ import { sleep } from "../lib/sleep.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 import { forgetSubscription } from "../protocol/subscription-epochs.ts";
 
-export const deletion: NewFeature = { name: "deleting it", instead: 'subscribe() also takes "admin" for that' };
+export const deletion: NewFeature = {
+  name: "deleting a subscription",
+  instead: 'alternatively, pass "admin" to subscribe()',
+};
 const limitMs = 2_000;
-/** Brokers delete a subscription only after they have noticed that its consumer is gone. */
+/** Brokers delete a subscription only after they notice that its consumer has disconnected. */
 const goneMs = 50;
 
 type Named = { topic: string; subscription: string; admin?: Admin | undefined };
 type Parts = readonly { topic: string }[];
 
-/** Deletes a subscription whose consumer was closed. Gives the first failure, if there is one. */
+/** Deletes a subscription whose consumer was closed. Returns the first failure, if any. */
 export async function deleteSubscription(
   cluster: Cluster,
   { topic: wholeTopic, subscription, admin }: Named,

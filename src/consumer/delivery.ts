@@ -3,47 +3,47 @@ import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
 /** A message from its arrival to its acknowledgement. Only its ledger changes the fields that are read-only here. */
 export interface Delivery extends LinkedItem<Delivery> {
-  /** The same for every copy that brokers deliver. */
+  /** Stable across redeliveries. */
   readonly id: string;
-  /** The same for every copy that a producer with `deduplicate` sends. */
+  /** Stable across the retries of a producer with `deduplicate`. */
   readonly sentId: string | undefined;
   /** The `deduplicationId` of `send`. */
   readonly givenId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
-  /** When the broker sent it last: its clock for the acknowledgement began then. */
+  /** When the broker last delivered the message, which starts its ack timeout. */
   readonly sentAt: number;
   readonly isHandled: boolean;
-  /** Another consumer has it now, or will get it. */
+  /** The message has been, or will be, reassigned to another consumer. */
   readonly isLost: boolean;
-  /** How often the dispatcher has given it to the program. */
+  /** Number of times the dispatcher has passed the message to the application. */
   attempts: number;
-  /** Its place in the receive queue. */
+  /** Arrival order in the receive queue. */
   place: number;
 }
 
-/** The ledger of a partition, as the program's side sees it. */
+/** The dispatcher's view of a partition's ledger. */
 export interface DeliverySource {
   /** The topic, without the partition. */
   readonly topic: string;
   readonly partition: number | undefined;
   readonly subscription: string;
-  /** Whether the broker waits for this consumer's acknowledgement; `undefined` between two streams. */
+  /** Whether the broker expects an acknowledgement from this consumer; `undefined` between streams. */
   holds(delivery: Delivery): boolean | undefined;
-  /** The broker does not: the message is dropped, or its handler aborted. */
+  /** Drops the message or aborts its handler, because the broker no longer expects an acknowledgement. */
   abandon(delivery: Delivery): void;
-  /** Whether the topic is reliable, as far as is known: the others have no offsets, and take no acknowledgements. */
+  /** Whether the topic appears to be reliable. Non-reliable topics have no offsets or acknowledgements. */
   isReliable(): boolean;
   handled(delivery: Delivery): void;
-  /** The program will not handle it. */
+  /** Removes a message that the application will not handle. */
   forget(delivery: Delivery): void;
-  /** Whether it holds more bytes than it should. */
+  /** Whether the buffered messages have reached the byte limit. */
   isBehind(): boolean;
-  /** How many messages the broker sends before it waits for an acknowledgement, as far as is known. */
+  /** The estimated number of unacknowledged messages that the broker allows. */
   window(): number;
 }
 
-/** The id that programs know a message by. */
+/** The ID exposed as `Message.id`. */
 export function publicId({ id, sentId, givenId }: Delivery): string {
   return givenId ?? sentId ?? id;
 }

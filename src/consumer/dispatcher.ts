@@ -17,24 +17,24 @@ import { skipExpired } from "./tasks/deadlines.ts";
 import type { Tasks } from "./tasks/tasks.ts";
 
 export const defaultRetries = 3;
-/** Messages of a non-reliable topic, whose broker does not wait for its consumers. */
+/** Buffer limit for non-reliable topics, whose brokers apply no backpressure. */
 const maxBuffered = 10_000;
 
 export function retryDelayMs(attempt: number): number {
   return Math.min(30_000, 100 * 2 ** (attempt - 1)) * (1 - Math.random() / 2);
 }
 
-/** The subscription, as its dispatcher sees it. */
+/** The dispatcher's view of the subscription. */
 export interface DispatcherHost<T> {
   readonly events: EventLog;
   readonly tasks: Tasks;
   readonly options: { readonly topic: string; readonly ack: "auto" | "manual" };
   readonly deadLetters?: DeadLetters<T> | undefined;
-  /** A reader begins; `isAgain`: after `stop()`. Throws where it must not. */
+  /** Called when a reader starts. `isAgain`: it resumes after `stop()`. Throws if reading is not allowed. */
   onBegin(isAgain: boolean): void;
 }
 
-/** Hands the messages of a subscription to its one reader, a loop or `run`, and knows which of them the program has. */
+/** Passes a subscription's messages to its single reader (a loop or `run`) and tracks those in flight. */
 export class Dispatcher<T> implements InFlightListener<T> {
   readonly host: DispatcherHost<T>;
   readonly queue: ReceiveQueue = new ReceiveQueue();
@@ -42,13 +42,16 @@ export class Dispatcher<T> implements InFlightListener<T> {
   readonly counts = { handled: 0, deadLettered: 0, setAside: 0, dropped: 0, expired: 0 };
   decode: InFlightListener<T>["decode"];
   reader: Reader | undefined;
-  /** `"pending"`: it ends the reader, or the next one if there is none. `"spent"`: it has done so. `"draining"`, `"drained"`: see `drain`. */
+  /**
+   * `"pending"`: the stop ends the current reader, or the next one if none is active. `"spent"`: it has ended a reader.
+   * `"draining"` and `"drained"`: see `drain`.
+   */
   #stop: "pending" | "spent" | "draining" | "drained" | undefined;
   #stopping = new EndSignal();
   failure: DanubeError | undefined;
-  /** What the latest `run` has rejected with, until the next reader begins. */
+  /** The rejection of the latest `run`. Cleared when the next reader starts. */
   runFailure: { readonly error: unknown; readonly at: number } | undefined;
-  /** When each message has last failed. */
+  /** When each message last failed. */
   failedAt: WeakMap<Delivery, number> | undefined;
   #refusals: WeakMap<Delivery, number> | undefined;
   #exempt: readonly object[] | undefined;
@@ -65,12 +68,12 @@ export class Dispatcher<T> implements InFlightListener<T> {
       const oldest = this.queue.shift();
       oldest?.source.forget(oldest);
       this.counts.dropped++;
-      const words = `${source.topic} is non-reliable, and its messages come faster than they are handled: the oldest are dropped`;
+      const words = `dropping the oldest messages from non-reliable topic ${source.topic}: they arrive faster than they are handled`;
       this.host.events.warn("MESSAGES_DROPPED", words);
     }
   }
 
-  /** Drops the lost messages that wait, and aborts the handlers of the others if it is certain. */
+  /** Drops queued messages that were lost to another consumer. If the loss is certain, also aborts running handlers. */
   lose(source: DeliverySource, isCertain: boolean): void {
     const isLost = (delivery: Delivery) => delivery.isLost && delivery.source === source;
     for (const delivery of this.queue.remove(isLost)) {
@@ -79,18 +82,18 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.abort((delivery) => isCertain && isLost(delivery));
   }
 
-  /** There will be no further message. */
+  /** Fails the subscription permanently. */
   fail(error: DanubeError): void {
     this.failure ??= error;
     this.queue.wake();
   }
 
-  /** `end` must follow. `onEnd`: the reader is to take no further message. */
+  /** Starts a reader. The caller must call `end` later. `onEnd` is called when the reader must stop taking messages. */
   begin(options: ReadOptions, onEnd?: () => void): Reader {
     this.host.onBegin(this.#stop === "spent");
     if (this.reader) {
-      const how = '"concurrency" of run() handles several messages at once';
-      throw new TypeError(`the subscription is being read already; ${how}`);
+      const how = 'to handle messages concurrently, set "concurrency" in run()';
+      throw new TypeError(`the subscription is already being consumed; ${how}`);
     }
     this.runFailure = undefined;
     this.reader = new Reader(options, () => {
@@ -113,14 +116,14 @@ export class Dispatcher<T> implements InFlightListener<T> {
       cleanup?.();
     }
     this.reader = undefined;
-    // A reader that ends for a reason of its own does not report a stop(), so the next one has to.
+    // A reader that ends for another reason does not report a stop(), so the next reader has to.
     if (this.#stop && !hasFailed && reason !== "time" && reason !== "signal") {
       this.#stop = "spent";
     }
     this.#look();
   }
 
-  /** The next message; `undefined` when the reader is to end. Rejects when the subscription has failed. */
+  /** Resolves with the next message, or `undefined` when the reader must end. Rejects if the subscription failed. */
   async take(): Promise<Delivery | undefined> {
     while (!this.reader?.reason) {
       if (this.failure) {
@@ -135,7 +138,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     return undefined;
   }
 
-  /** The next message that waits, and whose time is not over. */
+  /** Returns the next queued message that has not expired. */
   shift(): Delivery | undefined {
     for (;;) {
       const delivery = this.queue.shift();
@@ -148,7 +151,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   hand(delivery: Delivery): InFlightMessage<T> {
     delivery.attempts++;
     const one = new InFlightMessage(delivery, this, this.host.tasks);
-    // As the ledger does with its map.
+    // V8 retains deleted entries of a long-lived set until the next full collection.
     if (delivery.place % 1_024 === 0) {
       this.inFlight = new Set(this.inFlight);
     }
@@ -156,7 +159,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     return one;
   }
 
-  /** The program has gone on from the message without an error. */
+  /** Called when the application has finished with the message without an error. */
   finish(one: InFlightMessage<T>): void {
     one.finish(this.host.options.ack === "auto" ? "ack" : undefined);
   }
@@ -171,13 +174,13 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   /**
-   * Reports the error to the message's requester, and passes the message to the dead letters. `"open"`: it is still to be handled.
-   * `"aborted"`: the same, because `stop()`, `close()` or another consumer has ended the attempt.
+   * Reports the error to the message's requester and dead-letters the message. Resolves with `"open"` if the message
+   * remains unhandled, or `"aborted"` if that is because `stop()`, `close()` or a takeover interrupted the attempt.
    */
   async giveUp(one: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
     const { deadLetters, events, tasks } = this.host;
     const { delivery } = one;
-    // A fresh copy of the message, with a signal of its own: `handlerTimeoutMs` may have aborted that of `one`.
+    // A new attempt with a new signal, because `handlerTimeoutMs` may have aborted the signal of `one`.
     const last = new InFlightMessage(delivery, this, tasks);
     last.outcome = "failed";
     const { signal } = last.controller;
@@ -190,16 +193,16 @@ export class Dispatcher<T> implements InFlightListener<T> {
         this.tellFailed(delivery, error, "dead-lettered");
         this.onAck(one, "deadLettered");
       } else if (request) {
-        // Set aside, the requests of one caller would fill the window, and stop the service for all.
+        // If they were parked, one caller's failing requests could fill the window and block all other callers.
         delivery.source.handled(delivery);
         if (request === "unanswered") {
-          const problem = `request ${publicId(delivery)} failed, and its requester could not be notified (${errorText(error)})`;
-          events.warn("REQUEST_DROPPED", `${problem}; it was acknowledged: set "deadLetter" to keep such requests`);
+          const problem = `request ${publicId(delivery)} failed (${errorText(error)}) and was dropped without notifying the requester`;
+          events.warn("REQUEST_DROPPED", `${problem}; set "deadLetter" to keep failed requests`);
         }
       }
     } catch (reason) {
       if (!signal.aborted) {
-        const words = `message ${publicId(delivery)} could not be handled, and could not be given to "deadLetter" either`;
+        const words = `cannot pass failed message ${publicId(delivery)} to "deadLetter"`;
         events.warn("DEAD_LETTER_FAILED", `${words}: ${errorText(reason)}`);
       }
     }
@@ -211,7 +214,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
     if (!delivery.isHandled) {
       this.counts[as]++;
-      // By this object, `Telemetry` knows which message is acknowledged.
+      // `Telemetry` identifies the acknowledged message by the identity of this object.
       delivery.message.attributes = message.attributes;
       delivery.source.handled(delivery);
     }
@@ -225,12 +228,12 @@ export class Dispatcher<T> implements InFlightListener<T> {
       void this.#refused(one, one.outcome);
     }
     if (this.#whenIdle) {
-      // Not at once: `run` may give it to the dead letters, which is also waited for.
+      // Deferred, because `run` may still dead-letter the message, and `idle` must wait for that too.
       queueMicrotask(() => this.#look());
     }
   }
 
-  /** Ends the reader. `isAsked`: by the program, so that it ends the next one if there is none. */
+  /** Ends the reader. `isAsked`: the application requested the stop, so it ends the next reader if none is active. */
   stop(isAsked = true): void {
     this.#stop = isAsked || this.#stop !== "spent" ? "pending" : "spent";
     this.#stopping.end();
@@ -261,7 +264,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     }
   }
 
-  /** Unless the reader has ended by then. */
+  /** Aborts running handlers after `ms`, unless the reader has ended by then. */
   abortAfter(ms: number): void {
     const abort = () => {
       this.stop();
@@ -270,7 +273,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.reader?.cleanups.push(expireAfter(ms, abort));
   }
 
-  /** Resolves when the program is through with its messages, and a reader that drains the queue has ended. */
+  /** Resolves when no messages are in flight and any draining reader has ended. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenIdle = [...(this.#whenIdle ?? []), resolve];
@@ -278,7 +281,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     });
   }
 
-  /** `idle` does not wait for these: their handlers wait for the end of the subscription. */
+  /** Excludes messages from `idle`, because their handlers are themselves waiting for the subscription to close. */
   exempt(messages: readonly object[]): void {
     this.#exempt = [...(this.#exempt ?? []), ...messages];
     this.#look();
@@ -293,14 +296,14 @@ export class Dispatcher<T> implements InFlightListener<T> {
     }
   }
 
-  /** The program has called `nack()` in a loop, or after its handler. */
+  /** Handles a `nack()` that was called in a loop, or after the handler returned. */
   async #refused(one: InFlightMessage<T>, { delayMs, reason = "nack() was called" }: NackOptions): Promise<void> {
     const { delivery } = one;
     this.tellFailed(delivery, new Error(reason));
     this.#refusals ??= new WeakMap();
     const count = (this.#refusals.get(delivery) ?? 0) + 1;
     this.#refusals.set(delivery, count);
-    // Nothing is awaited without need: the next message must not overtake one without a delay.
+    // Avoid unnecessary awaits: the next message must not overtake one that was nacked with no delay.
     const isLastTry = this.host.deadLetters && count > defaultRetries && !delivery.isLost;
     if (isLastTry && (await this.giveUp(one, new Error(reason))) === "settled") {
       return;

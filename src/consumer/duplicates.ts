@@ -4,23 +4,24 @@ import type { Delivery, DeliverySource } from "./delivery.ts";
 import { HandledIds } from "./handled-ids.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 
-/** The messages that a subscription has and has not handled, and the subscriptions in which copies of them wait. */
+/** Unhandled messages by deduplication key, with the owning subscription and those that hold duplicates. */
 const claims = new Map<string, { delivery: Delivery; by: Duplicates; waiting: Duplicates[] }>();
 
 /**
- * Keeps messages with `deduplicate` or a `deduplicationId` from being handled twice, by any subscription of one name in this process. A copy of a message that
- * was handled is acknowledged. One of a message that is being handled waits for the outcome.
+ * Filters duplicates of messages sent with `deduplicate` or a `deduplicationId`, across all subscriptions of the same
+ * name in this process. A duplicate of a handled message is acknowledged. A duplicate of a message that is still being
+ * handled waits for the outcome.
  */
 export class Duplicates {
-  /** Copies that were acknowledged. */
+  /** Number of duplicates discarded. */
   count = 0;
   readonly waiting: Delivery[] = [];
-  /** The program does not read, so the subscription claims nothing. */
+  /** While the application is not reading, the subscription claims no messages. */
   isPaused = false;
   readonly #options: ResolvedSubscribeOptions;
   readonly #handled: HandledIds;
   readonly #deliver: (delivery: Delivery) => void;
-  /** Partitions in which nothing may overtake a copy that waits for the subscription that had them before. */
+  /** Partitions held back to preserve order while a duplicate waits for their previous consumer. */
   #blocked: DeliverySource[] = [];
 
   constructor(options: ResolvedSubscribeOptions, cluster: string, deliver: (delivery: Delivery) => void) {
@@ -31,7 +32,7 @@ export class Duplicates {
 
   admit(delivery: Delivery): void {
     const { source, message } = delivery;
-    // A program that sends the attributes on must not make another message a copy of this one.
+    // Otherwise, forwarding these attributes would mark another message as a duplicate of this one.
     if (attribute.sentId in message.attributes) {
       delete message.attributes[attribute.sentId];
     }
@@ -61,7 +62,7 @@ export class Duplicates {
     }
   }
 
-  /** The message was handled, perhaps after another subscription has got it; or this subscription will not handle it. */
+  /** Releases the claim on a message that was handled (possibly after a takeover) or will not be handled here. */
   settle(delivery: Delivery): void {
     const id = this.#handled.keyOf(delivery);
     if (id && delivery.isHandled) {
@@ -76,7 +77,7 @@ export class Duplicates {
     }
   }
 
-  /** Leaves the messages that the program has not got to other subscriptions; `isClosed`: all. */
+  /** Releases the claims on messages not yet passed to the application, or all claims if `isClosed`. */
   pause(isClosed: boolean): void {
     this.isPaused = true;
     this.#admitWaiting();

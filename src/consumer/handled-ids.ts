@@ -3,26 +3,26 @@ import { epochOf } from "../protocol/subscription-epochs.ts";
 import type { Delivery } from "./delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
 
-/** 16 million messages of one producer, or 16,384 producers of a thousand: 2 MiB, and as much again for their names. */
+/** Covers 16 million messages from one producer, or 1,000 each from 16,384. Uses 2 MiB, plus as much for the keys. */
 const sentIds = createSequenceSet(16_384);
 /** At most twice as many are kept: about 10 MiB of UUIDs. */
 const givenIds = new RecentSet<string>(50_000);
 
-/** The messages that the subscriptions of one name have handled in this process, by the IDs from their producers. */
+/** The deduplication IDs of messages that same-named subscriptions have handled in this process. */
 export class HandledIds {
   readonly #topic: string;
   readonly #subscription: string;
   readonly #cluster: string;
   #epoch: number | undefined;
 
-  /** `cluster` tells brokers apart: unlike the IDs of `deduplicate`, those of applications are not unique across them. */
+  /** `cluster` scopes application-defined IDs, which unlike those of `deduplicate` are not unique across clusters. */
   constructor(topic: string, subscription: string, cluster: string) {
     this.#topic = topic;
     this.#subscription = subscription;
     this.#cluster = cluster;
   }
 
-  /** The same for a message and its duplicates; `undefined` if it has no ID from its producer. */
+  /** Returns the key shared by a message and its duplicates, or `undefined` if it has no deduplication ID. */
   keyOf({ givenId, sentId }: Delivery): string | undefined {
     if (givenId !== undefined) {
       return `${this.#scope()} ${this.#cluster} ${givenId}`;

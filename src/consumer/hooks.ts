@@ -1,19 +1,19 @@
 /** A message that is being acknowledged. */
 export interface AcknowledgedMessage {
-  /** The topic, without the partition. */
+  /** The topic name, without the partition suffix. */
   topic: string;
-  /** The partition, of a partitioned topic. */
+  /** The partition index, if the topic is partitioned. */
   partition: number | undefined;
-  /** The subscription. */
+  /** The subscription name. */
   subscription: string;
-  /** The URL of the broker. */
+  /** The URL of the broker that receives the acknowledgement. */
   url: string;
-  /** The object that `Message.attributes` gives, too. */
+  /** The message attributes. This is the same object as `Message.attributes`. */
   attributes: Readonly<Record<string, string>>;
 }
 
-/** Called at the end of something; `error`: it has failed. */
+/** Called when an operation completes. `error` is set if the operation failed. */
 export type OnEnd = (error?: { reason: unknown }) => void;
 
-/** Called before a message is acknowledged. Its result is called when the call to the broker has ended. */
+/** Called before a message is acknowledged. The returned function is called when the Ack call completes. */
 export type AcknowledgeHook = (message: AcknowledgedMessage) => OnEnd;

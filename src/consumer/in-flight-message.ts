@@ -3,23 +3,29 @@ import type { Delivery } from "./delivery.ts";
 import type { Message, NackOptions } from "./message.ts";
 import { type Attempt, ReceivedMessage } from "./received-message.ts";
 
-/** The dispatcher, as its messages see it. */
+/** An in-flight message's view of the dispatcher. */
 export interface InFlightListener<T> extends Pick<Attempt<T>, "decode"> {
   onAck(one: InFlightMessage<T>): void;
-  /** The program is through with it, and it has an outcome. */
+  /** Called when the application has finished with the message and its outcome is known. */
   onThrough(one: InFlightMessage<T>): void;
 }
 
-/** One attempt of the program at a message. The first of `ack` and `nack` counts, whether the program says it or its reader. */
+/** One attempt to process a message. The first `ack` or `nack` wins, whether from the application or the reader. */
 export class InFlightMessage<T> implements Attempt<T> {
   readonly delivery: Delivery;
   readonly decode: Attempt<T>["decode"];
   readonly tasks: Attempt<T>["tasks"];
   readonly message: Message<T>;
   readonly handedAt: number = now();
-  /** `"left"`: by a `break` or an error of a loop; it may still be acknowledged. `"failed"`: `run` decides what becomes of it. */
+  /**
+   * `"left"`: a loop exited with `break` or an error, and the message can still be acknowledged. `"failed"`: `run`
+   * decides whether to retry it.
+   */
   outcome: "ack" | "left" | "failed" | NackOptions | undefined;
-  /** When the program has gone on from it; 0 where it had its outcome by then. With `ack: "manual"` the outcome may come long after that. */
+  /**
+   * When the application finished with the message, or 0 if the outcome was known by then. With `ack: "manual"`, the
+   * outcome may follow much later.
+   */
   throughAt: number | undefined;
   readonly #listener: InFlightListener<T>;
   #controller: AbortController | undefined;
@@ -32,7 +38,7 @@ export class InFlightMessage<T> implements Attempt<T> {
     this.message = new ReceivedMessage(this);
   }
 
-  /** Aborted when it is no use to go on. Made on demand, since few handlers ask for it. */
+  /** Controls the handler's `signal`. Created lazily, because few handlers use it. */
   get controller(): AbortController {
     this.#controller ??= new AbortController();
     return this.#controller;
@@ -53,7 +59,7 @@ export class InFlightMessage<T> implements Attempt<T> {
     }
   }
 
-  /** The program has gone on from it. `outcome`: what that means, unless the program has said otherwise. */
+  /** Marks the attempt as finished. `outcome` applies unless the application has already acked or nacked. */
   finish(outcome?: "ack" | "left" | "failed"): void {
     if (outcome === "ack") {
       this.onAck();

@@ -8,9 +8,12 @@ import type { Message } from "./message.ts";
 import { checkReadOptions, type Reader } from "./reader.ts";
 import type { BatchOptions, ReadOptions } from "./subscription.ts";
 
-/** How long nothing may come before a batch is given: a broker sends what it has at once. */
+/** A batch is yielded after this long without a new message, because brokers send available messages immediately. */
 const quietMs = 25;
-/** The callers that read ahead: `pipeline`, `Readable.from` and `ReadableStream.from`. Nothing but the stack tells them from a loop. */
+/**
+ * Matches callers that read ahead: `pipeline`, `Readable.from` and `ReadableStream.from`. Only the stack trace
+ * distinguishes them from a loop.
+ */
 const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm)/;
 
 /** See `Subscription.messages`. */
@@ -19,7 +22,7 @@ export function messagesOf<T>(dispatcher: Dispatcher<T>, options: ReadOptions = 
   return new Loop(dispatcher, options);
 }
 
-/** See `Subscription.batches`. `isFull`: the brokers send nothing more before an acknowledgement. */
+/** See `Subscription.batches`. `isFull` returns whether every partition's delivery window is full. */
 export function batchesOf<T>(
   dispatcher: Dispatcher<T>,
   isFull: () => boolean,
@@ -43,10 +46,10 @@ export function batchesOf<T>(
   });
 }
 
-/** Adds to a batch that has its first message. */
+/** Fills a batch that already contains its first message. */
 type Gather = (batch: Delivery[], reader: Reader) => Promise<void>;
 
-/** The messages that the program was given count as handled when it asks for more, and come again when it leaves the loop. */
+/** Yielded messages count as handled when the next value is requested, and are requeued if the loop exits early. */
 class Loop<T, V> implements AsyncIterableIterator<V> {
   readonly #dispatcher: Dispatcher<T>;
   readonly #iterator: AsyncGenerator<V, void>;
@@ -61,15 +64,15 @@ class Loop<T, V> implements AsyncIterableIterator<V> {
   async next(): Promise<IteratorResult<V, void>> {
     const { options, events } = this.#dispatcher.host;
     if (!this.#reader && options.ack === "auto" && streamFrame.test(new Error().stack ?? "")) {
-      const words = `a stream reads ${options.topic} ahead, so that messages are acknowledged before they are written`;
-      events.warn("STREAM_READS_AHEAD", `${words}, and lost if it fails: give it subscription.readable()`);
+      const words = `a stream is reading ahead on ${options.topic}, so messages are acknowledged before they are written`;
+      events.warn("STREAM_READS_AHEAD", `${words} and are lost if the stream fails; use subscription.readable()`);
     }
     const result = await this.#iterator.next();
     return result.done ? result : new LoopResult(this.#given, result.value);
   }
 
   return(): Promise<IteratorResult<V, void>> {
-    // A call of next() that still waits gets the end.
+    // Makes a pending next() resolve as done.
     this.#reader?.end();
     return this.#iterator.return();
   }
@@ -94,7 +97,7 @@ class Loop<T, V> implements AsyncIterableIterator<V> {
           await gather(batch, this.#reader);
         }
         if (!first || dispatcher.isStopped()) {
-          // close() does not wait for messages that the program has not got yet.
+          // close() does not wait for messages that the application has not received yet.
           for (const delivery of batch) {
             dispatcher.queue.putBack(delivery);
           }

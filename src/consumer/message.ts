@@ -3,62 +3,108 @@ import type { Schema } from "../schema/schema.ts";
 import type { DeadLetter } from "./dead-letter.ts";
 import type { Contents } from "./tasks/contents.ts";
 
-/** When and why a message is to come again; see {@link Message.nack}. */
+/** Options for {@link Message.nack}. */
 export interface NackOptions {
-  /** Milliseconds until then. Default: growing with each attempt, from 100 ms to 30 s. */
+  /** Delay before the retry, in milliseconds. Default: exponential backoff with jitter, from 100 ms up to 30 s. */
   delayMs?: number | undefined;
-  /** For logs: it is told in the event `"handler-failed"`. */
+  /** The failure reason, reported in the `"handler-failed"` event. */
   reason?: string | undefined;
 }
 
-/** A message of a subscription. `T`: what the schema's `decode` gives; without a schema, bytes. */
+/**
+ * A message received from a subscription. `T` is the return type of the schema's `decode`, or `Uint8Array` if the
+ * subscription has no schema.
+ */
 export interface Message<T = Uint8Array> {
-  /** The decoded payload. If the schema cannot decode it, reading this throws `SCHEMA_REJECTED`, and copies of the message omit it. */
+  /**
+   * The decoded payload. If decoding failed, reading this property throws `SCHEMA_REJECTED`, and copies of the message
+   * omit it.
+   */
   readonly payload: T;
-  /** The payload as it came. */
+  /** The raw payload bytes. */
   readonly bytes: Uint8Array;
-  /** The payload as UTF-8. */
+  /** Decodes the payload as UTF-8 text. */
   readonly text: () => string;
-  /** The payload, parsed as JSON. Throws `SyntaxError` for what is none. */
+  /**
+   * Parses the payload as JSON.
+   *
+   * @throws `SyntaxError` if the payload is not valid JSON.
+   */
   readonly json: <J = unknown>() => J;
-  /** The attributes that went with it. */
+  /** The key-value attributes (headers) sent with the message. */
   readonly attributes: Readonly<Record<string, string>>;
-  /** The routing key, of messages that have one. */
+  /** The routing key, if the message has one. */
   readonly key?: string | undefined;
-  /** The topic, without the partition. */
+  /** The topic name, without the partition suffix. */
   readonly topic: string;
-  /** The partition, of a partitioned topic. */
+  /** The partition index, if the topic is partitioned. */
   readonly partition?: number | undefined;
-  /** The position in the topic or the partition. Only reliable topics have one. (The very first message of a non-reliable one may have 0: it looks like that of a reliable one.) It begins anew when the topic's broker was lost. */
+  /**
+   * The offset of the message in its topic or partition. Only reliable topics have offsets, although the first message
+   * from a non-reliable topic may report 0. Offsets can restart from 0 if the topic's broker is lost.
+   */
   readonly offset?: number | undefined;
-  /** The name of the producer that sent it. */
+  /** The name of the producer that sent the message. */
   readonly producer: string;
-  /** When it was sent, by the producer's clock. */
+  /** The publish time, according to the producer's clock. */
   readonly publishedAt: Date;
-  /** Names the message: the same on every delivery, and no other message has it. Keep it, to know what you have handled already. */
+  /**
+   * The unique message ID, stable across redeliveries. Use it as an idempotency key. If the message was sent with a
+   * `deduplicationId`, this is that value.
+   */
   readonly id: string;
-  /** Counts how often this process was given the message, from 1. */
+  /** The attempt number, starting at 1. Attempts by other consumers or before a restart are not counted. */
   readonly attempt: number;
-  /** Where it comes from, if it is a dead letter: see the option `deadLetter` of `subscribe`. */
+  /** The origin and failure reason, if this message is a dead letter. See {@link SubscribeOptions.deadLetter}. */
   readonly deadLetter?: DeadLetter | undefined;
-  /** What an earlier attempt has kept by `checkpoint()`, here or in another process. */
+  /** The latest value that a previous attempt saved with `checkpoint()`, in this or another process. */
   readonly checkpoint?: Contents | undefined;
   /**
-   * Answers a request. Resolves without a reply once the request's deadline has passed. Rejects as `send` does, with
-   * `TOPIC_NOT_FOUND` if there is no reply topic, and with `CANCELED` when the handler's `signal` aborts.
+   * Sends a reply to a request. If the request's deadline has passed, resolves without sending.
+   *
+   * Rejects with the same errors as `send`, with `TOPIC_NOT_FOUND` if the message has no reply topic or that topic does
+   * not exist, and with `CANCELED` if the handler's `signal` aborts.
+   *
+   * @example
+   * ```ts
+   * await requests.run(async (message) => {
+   *   await message.reply({ price: 42 });
+   * });
+   * ```
    */
   readonly reply: <R>(payload: R, options?: ReplyOptions<R>) => Promise<void>;
   /**
-   * The message is handled: the broker will not send it again. Loops and `run` do this by themselves, unless the subscription has
-   * `ack: "manual"`. Of several calls of `ack` and `nack` the first one counts.
+   * Acknowledges the message. Loops and `run` do this automatically unless the subscription uses `ack: "manual"`. Only
+   * the first call to `ack` or `nack` has an effect.
+   *
+   * The acknowledgement is sent in the background. If it does not reach the broker, the message may be redelivered.
+   *
+   * @example
+   * ```ts
+   * for await (const message of orders) {
+   *   await bill(message.payload);
+   *   message.ack();
+   * }
+   * ```
    */
   readonly ack: () => void;
-  /** The message is not handled: it comes again. The client keeps it until then, the broker is not told. */
+  /**
+   * Negatively acknowledges the message, so that it is retried after a delay. The client holds the message until then
+   * and does not notify the broker. In `run`, a nack counts as a failed attempt.
+   *
+   * @example
+   * ```ts
+   * message.nack({ delayMs: 5_000, reason: "database unavailable" });
+   * ```
+   */
   readonly nack: (options?: NackOptions) => void;
 }
 
-/** Options of `message.reply`. */
+/** Options for {@link Message.reply}. */
 export interface ReplyOptions<R = unknown> extends Pick<SendOptions, "attributes"> {
-  /** Encodes the reply. Nothing is registered. Default: bytes and strings as they are, other values as JSON. */
+  /**
+   * The schema used to encode the reply. It is not registered with the broker. By default, bytes and strings are sent
+   * unchanged and other values are encoded as JSON.
+   */
   schema?: Schema<R, unknown> | undefined;
 }

@@ -45,7 +45,7 @@ import { TopicConsumers } from "./topic-consumers.ts";
 export interface SubscriptionContext
   extends Pick<PartitionOptions, "lock" | "clientClosing" | "onAcknowledge" | "isDisposable"> {
   readonly cluster: Cluster;
-  /** Its seeds, which identify it among the clients of this process. */
+  /** The seed URLs, which identify the cluster across the clients in this process. */
   readonly clusterName: string;
   readonly tasks: Tasks;
   readonly producers: Producers;
@@ -57,14 +57,14 @@ export interface SubscriptionContext
   readonly createRepairedConsumer?: typeof createRepairedConsumer | undefined;
 }
 
-/** An open subscription, as its client sees it. */
+/** The client's view of an open subscription. */
 export type TrackedSubscription = Pick<
   OpenSubscription<unknown>,
   "options" | "close" | "status" | "findings" | "isStopped"
 >;
 
 const defaultCloseMs = 20_000;
-/** The least time for each last step of `close`: aborted handlers, acknowledgements, the end of the streams. */
+/** The minimum time for each final step of `close`: aborting handlers, flushing acknowledgements, ending streams. */
 const stepMs = 1_000;
 
 function timeoutOf(name: string, options: StopSubscriptionOptions): number | undefined {
@@ -74,7 +74,7 @@ function timeoutOf(name: string, options: StopSubscriptionOptions): number | und
   return options.timeoutMs;
 }
 
-/** A subscription from `subscribe` to `close`. It passes the messages of its partitions through `Duplicates` to the `Dispatcher`. */
+/** An open subscription. Passes messages from its partitions through `Duplicates` to the `Dispatcher`. */
 export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>, ProgressSource {
   readonly context: SubscriptionContext;
   readonly events: EventLog;
@@ -88,7 +88,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   #cancels: CancelWatch | undefined;
   #arrived = 0;
   #missed = 0;
-  /** From `stop()` until the program reads again. */
+  /** Set from `stop()` until the application resumes reading. */
   #pause: AbortController | undefined;
   #closed: Promise<void> | undefined;
 
@@ -123,7 +123,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
           await prepare(schema);
         }
         if (typeof deadLetter === "string" && !/^\/[\w-]+\/[\w-]+$/.test(deadLetter)) {
-          // Brokers before 0.17 refuse such a name, which the program should not learn by its first dead letter.
+          // Brokers before 0.17 reject such names. Fail now rather than on the first dead letter.
           await findShape(cluster, deadLetter, signal);
         }
         await this.#consumers.open(signal);
@@ -134,7 +134,8 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
         throw closedError("the client");
       }
     } catch (error) {
-      // In the background: a caller that gave up does not wait for brokers. Messages that come meanwhile are for the next subscription.
+      // Clean up in the background, so that a cancelled caller does not wait for brokers. Messages that arrive
+      // meanwhile are left for the next subscription.
       keepOpenUntil(this.#consumers.close().then(() => this.#leave()));
       this.#withDuplicates().pause(true);
       const { cause } = error as DanubeError;
@@ -148,7 +149,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     return this.#publicObject();
   }
 
-  /** What `subscribe` resolves with. Its members do not use `this`, so that callers can destructure it. */
+  /** Builds the result of `subscribe`. Its members do not use `this`, so that callers can destructure it. */
   #publicObject(): Subscription<T> {
     const { topic, subscription, name } = this.options;
     const dispatcher = this.#dispatcher;
@@ -159,7 +160,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       readable: (options) => lockstepStream(messagesOf(dispatcher, options)),
       run: (handler, options) =>
         run(dispatcher, handler, options, watchKeys(this.events, consumers.all().length, options)),
-      // As a listener it is given other things than options.
+      // When used as an event listener, `stop` receives arguments that are not options.
       stop: (options?: StopSubscriptionOptions) =>
         this.#stop(isPlain(options) ? timeoutOf("stop", options) : undefined),
       flush: () => consumers.each((one) => one.flush()),
@@ -192,7 +193,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       ...names,
     };
     if (admin && !createRepairedConsumer) {
-      this.events.warn("ADMIN_FAILED", `${topic}: "admin" repairs subscriptions on Node, Deno and Bun only`);
+      this.events.warn("ADMIN_FAILED", `cannot repair subscriptions on ${topic}: "admin" requires Node, Deno or Bun`);
     }
     return (
       (admin && createRepairedConsumer?.(cluster, options, admin, sharedStorage)) ??
@@ -233,7 +234,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   onBegin(isAgain: boolean): void {
     const { type, subscription } = this.options;
     if (this.#closed || (isAgain && type === "key-shared")) {
-      throw closedError(`${this.#closed ? "the" : "after stop() the key-shared"} subscription ${subscription}`);
+      throw closedError(`the ${this.#closed ? "" : "stopped key-shared "}subscription ${subscription}`);
     }
     if (isAgain) {
       this.#pause?.abort();
@@ -279,7 +280,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
       this.#consumers.following.end();
       this.#stop();
       this.#closed = this.#finish(timeoutMs);
-      // These go on beyond the time of close().
+      // This cleanup may outlast the timeout of close().
       this.context.keepOpenUntil(
         this.#closed.then(() => Promise.all([this.deadLetters?.close?.(), this.#consumers.close()])),
       );
@@ -287,7 +288,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     await this.#closed;
   }
 
-  /** Made for the first message: programs may have thousands of subscriptions that get none for hours. */
+  /** Created lazily, because applications may have thousands of subscriptions that are idle for hours. */
   #withDuplicates(): Duplicates {
     this.#duplicates ??= new Duplicates(this.options, this.context.clusterName, (delivery) =>
       this.#dispatcher.push(delivery),
@@ -318,7 +319,10 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.#withDuplicates().pause(false);
   }
 
-  /** The messages of a key-shared consumer are its own. So the program handles them first, and then the consumer goes, before it gets more. */
+  /**
+   * No other consumer receives a key-shared consumer's messages. The application therefore handles them first, and the
+   * consumer then disconnects before more arrive.
+   */
   async #drain(left: Promise<void>): Promise<void> {
     this.#consumers.following.end();
     this.#dispatcher.drain(left);
@@ -329,7 +333,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     await this.#consumers.close();
   }
 
-  /** Waits for handlers, then for acknowledgements, and only then ends the streams: brokers ignore those that come later. */
+  /** Waits for handlers and acknowledgements before ending the streams, because brokers ignore later ones. */
   async #finish(timeoutMs: number): Promise<void> {
     const endsAt = now() + timeoutMs;
     const stopAborting = expireAfter(Math.max(timeoutMs - stepMs, 0.9 * timeoutMs), () => this.#dispatcher.abort());

@@ -20,84 +20,110 @@ import type { PayloadDecoder } from "../schema/schema.ts";
 import { checkDecoder } from "./decoding/payload-decoder.ts";
 import type { Message } from "./message.ts";
 
-/** The part of a topic's partitions that is this process': those whose number leaves `share` when it is divided by `of`. */
+/** Selects a subset of a topic's partitions for this process: those where `index % of === share`. */
 export interface PartitionShare {
-  /** From 0 to `of - 1`. */
+  /** The index of this process, from 0 to `of - 1`. */
   readonly share: number;
-  /** How many processes there are. */
+  /** The total number of processes that share the partitions. */
   readonly of: number;
 }
 
-/** What `subscribe` is told. `T`: the type of the payload. */
+/** Options for `subscribe`. `T` is the payload type. */
 export interface SubscribeOptions<T = Uint8Array> {
-  /** `"/namespace/topic"`. */
+  /** The topic to subscribe to, in the form `"/namespace/topic"`. */
   topic: string;
-  /** The subscription's name. Each subscription gets every message of the topic; its consumers share them. */
+  /**
+   * The subscription name. Each subscription receives the topic's messages independently, and consumers of the same
+   * subscription share them.
+   */
   subscription: string;
-  /** Where a new subscription begins; one that exists keeps its place. Default `"next"`. The others need Danube 0.17 and the permission `ManageTopic`. */
+  /**
+   * The start position of a new subscription. An existing subscription keeps its cursor. Default: `"next"`. Other
+   * values require a reliable topic, Danube 0.17 or later and the `ManageTopic` permission.
+   */
   from?: Position | undefined;
   /**
-   * `close()` deletes the subscription, unless it existed before. Requires `admin`, or Danube 0.17 or later and the permission
-   * `ManageTopic`. If the subscription stays, the client warns. Default `false`.
+   * Whether `close()` deletes the subscription. A subscription that already existed is not deleted. Requires `admin`,
+   * or Danube 0.17 or later and the `ManageTopic` permission. If the subscription is not deleted, the client emits a
+   * `SUBSCRIPTION_LEFT` warning. Default: `false`.
    */
   temporary?: boolean | undefined;
-  /** Default `"shared"`. The subscription's first consumer decides, for as long as the topic is loaded. */
+  /**
+   * The subscription type. The first consumer sets the type for as long as the topic stays loaded. Default: `"shared"`.
+   */
   type?: SubscriptionType | undefined;
   /**
-   * The consumer's name. Default: for `"exclusive"` and `"failover"` the subscription's name, so that another process takes over; otherwise a
-   * unique one. Brokers never forget a name: where processes come and go, give each a stable one.
-   * With `"key-shared"` something is added to the name each time, since brokers up to 0.17 give nothing to one that comes back.
+   * The consumer name. For `"exclusive"` and `"failover"` it defaults to the subscription name, so that another process
+   * can take over. For other types it defaults to a unique name. Brokers never remove consumer names, so give each
+   * process a stable name if processes restart often.
+   *
+   * With `"key-shared"`, the client appends a random suffix, because Danube 0.17 and earlier deliver no messages to a
+   * consumer that rejoins under the same name.
    */
   name?: string | undefined;
   /**
-   * With `"key-shared"`: only messages with these keys. `*` in a key stands for any text, and `?` for one byte of it, as UTF-8. A message without a key counts as
-   * one with its producer's name. What no consumer of the subscription wants is skipped. Default: all.
+   * Key filters for a `"key-shared"` subscription. In a pattern, `*` matches any sequence and `?` matches one UTF-8
+   * byte. A message without a key is matched by its producer name. Messages that match no consumer's filters are
+   * skipped. Default: all keys.
    */
   keys?: readonly string[] | undefined;
   /**
-   * Which partitions: by their numbers, or a share of them, for order over several processes. Default: all, also those that are added later.
+   * The partitions to consume, as a list of indexes or a {@link PartitionShare}. Use this to preserve order across
+   * multiple processes. Default: all partitions, including those added later.
    */
   partitions?: readonly number[] | PartitionShare | undefined;
-  /** Decodes the payload: the schema that `createProducer` is given, or any object with `decode`. Nothing is registered. Default: bytes. */
+  /**
+   * The schema used to decode payloads: the one passed to `createProducer`, or any object with a `decode` function. It
+   * is not registered with the broker. By default, payloads are raw bytes.
+   */
   schema?: PayloadDecoder<T> | undefined;
   /**
-   * When a message counts as handled. `"auto"`: a loop has asked for the next one, or the handler of `run` has resolved. `"manual"`: the
-   * program calls `ack()`. Default `"auto"`.
+   * The acknowledgement mode. With `"auto"`, a message is acknowledged when the loop requests the next one or the `run`
+   * handler resolves. With `"manual"`, the application must call `ack()`. Default: `"auto"`.
    */
   ack?: "auto" | "manual" | undefined;
   /**
-   * What becomes of messages that `run` could not handle, or that a loop has refused with `nack()` four times:
+   * The destination for messages that exhaust their retries in `run`, or that a loop nacks four times:
    *
-   * - The name of a topic: they are sent there, and read back with the subscription `"dead-letters"`, which is created before the
-   *   first one; see `Message.deadLetter`. The topic is created if it does not exist.
-   * - A function: it takes care of the message, and is told the last error.
+   * - A topic name: the client publishes the messages to that topic. Before the first one, it creates the topic if
+   *   needed, and a `"dead-letters"` subscription from which you can read them. See {@link Message.deadLetter}.
+   * - A function: the client calls it with the message and the last error.
    *
-   * After that the message is acknowledged. Default: it is set aside, see `Subscription.run`.
+   * The original message is then acknowledged. By default, `run` parks failed messages (see {@link Subscription.run})
+   * and loops keep retrying them.
    */
   deadLetter?: string | ((message: Message<T>, error: unknown) => unknown) | undefined;
   /**
-   * Whether this subscription answers requests. With `false`, as for an audit log beside the service, `reply` sends nothing, and
-   * requesters never see its failures. Default `true`.
+   * Whether this subscription replies to requests. If `false`, `reply` sends nothing and handler failures are not
+   * reported to requesters. Use this for observers such as an audit log. Default: `true`.
    */
   replies?: boolean | undefined;
   /**
-   * What `connectAdmin` gives, for a reliable topic: against what brokers up to 0.15.1 do wrong with subscriptions. A new one gets a time for
-   * acknowledgements that suits long work. One that gets nothing more, though messages are published, is deleted and made anew, which the event
-   * `"subscription-repaired"` tells; not a key-shared one. From Danube 0.17 on nothing is repaired.
+   * An admin client from `connectAdmin`. On reliable topics, it enables workarounds for subscription bugs in Danube
+   * 0.15.1 and earlier:
+   *
+   * - A new subscription gets an ack timeout that suits long-running handlers.
+   * - A subscription that stops receiving published messages is deleted and recreated, unless it is key-shared. This
+   *   emits a `"subscription-repaired"` event and may lose the subscription's backlog.
+   *
+   * No repairs are made on Danube 0.17 or later.
    */
   admin?: Admin | undefined;
   /**
-   * Whether the brokers keep topics where all of them can read (`storage.mode` is `shared_fs` or `object_store`). With `admin`, messages that a broker has
-   * left out then come after all: the topic is moved to another broker. Default `false`.
+   * Whether all brokers share topic storage (`storage.mode` is `shared_fs` or `object_store`). If `true`, the client
+   * recovers messages that a broker skipped by moving the topic to another broker. Requires `admin`. Default: `false`.
    */
   sharedStorage?: boolean | undefined;
-  /** Creates the topic if it does not exist. Without it, a topic that does not exist is waited for, up to `createTimeoutMs`. */
+  /**
+   * Creates the topic with these settings if it does not exist. By default, `subscribe` waits up to `createTimeoutMs`
+   * for a missing topic, then rejects with `TOPIC_NOT_FOUND`.
+   */
   create?:
     | { dispatch?: Dispatch | undefined; intent?: Intent | undefined; partitions?: number | undefined }
     | undefined;
-  /** How long `subscribe` may take, in milliseconds. Default: that of `connect`. */
+  /** The timeout for `subscribe`, in milliseconds. Default: the `createTimeoutMs` option of `connect`. */
   createTimeoutMs?: number | undefined;
-  /** Ends `subscribe` before it has resolved, with `CANCELED`. */
+  /** Cancels a pending `subscribe` call, which then rejects with `CANCELED`. Has no effect after it resolves. */
   signal?: AbortSignal | undefined;
 }
 
@@ -170,7 +196,7 @@ export function resolveSubscribeOptions<T>(
   checkGiven(checkAdmin, { admin });
   checkBoolean("sharedStorage", sharedStorage);
   if (sharedStorage && !admin) {
-    throw optionError("sharedStorage", 'needs "admin"', "admin");
+    throw optionError("sharedStorage", 'requires "admin"', "admin");
   }
   if (schema !== undefined) {
     checkDecoder(schema);
@@ -196,7 +222,7 @@ function checkKeys(keys: readonly string[], type: SubscriptionType): void {
     throw optionError("keys", 'requires "type" to be key-shared', "type");
   }
   if (!Array.isArray(keys) || keys.length === 0) {
-    throw optionError("keys", "must be an array of keys or patterns, or be left out");
+    throw optionError("keys", "must be a non-empty array of keys or patterns");
   }
   for (const [i, key] of keys.entries()) {
     checkNonEmptyString(`keys[${i}]`, key);
@@ -205,18 +231,18 @@ function checkKeys(keys: readonly string[], type: SubscriptionType): void {
 
 function checkDeadLetter(deadLetter: unknown, topic: string): void {
   if (typeof deadLetter !== "string") {
-    throw optionError("deadLetter", `must be the name of a topic or a function, not ${describe(deadLetter)}`);
+    throw optionError("deadLetter", `must be a topic name or a function; received ${describe(deadLetter)}`);
   }
   checkTopic(deadLetter);
   if (deadLetter === topic) {
-    throw optionError("deadLetter", "must be another topic than the one that is subscribed to");
+    throw optionError("deadLetter", "must be different from the subscribed topic");
   }
 }
 
 function checkPartitions(partitions: SubscribeOptions["partitions"]): void {
   if (Array.isArray(partitions)) {
     if (partitions.length === 0) {
-      throw optionError("partitions", "must name a partition, or be left out");
+      throw optionError("partitions", "must contain at least one partition");
     }
     for (const [i, one] of partitions.entries()) {
       checkInteger(`partitions[${i}]`, one, 0, maxPartitions - 1);

@@ -6,11 +6,11 @@ import type { ReadOptions, RunResult } from "./subscription.ts";
 
 /** The lifetime of one loop or `run`. */
 export class Reader {
-  /** Set when it is to take no further message. */
+  /** Set when the reader must stop taking messages. */
   reason: RunResult["reason"] | undefined;
-  /** Its timers and listeners, for the dispatcher to end. */
+  /** Cleanup functions for the reader's timers and listeners. The dispatcher calls them. */
   readonly cleanups: ((() => void) | undefined)[];
-  /** Of `run`: the messages that wait for an earlier one of their key, while a handler is idle. */
+  /** `run` only: the messages queued behind an earlier one with the same key while a handler slot is idle. */
   waitingForKey: (() => Delivery[]) | undefined;
   readonly #onEnd: () => void;
 

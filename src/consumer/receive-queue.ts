@@ -1,10 +1,10 @@
 import { createLinkedList } from "../lib/linked-list.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** The messages of all partitions that wait for the reader, in the order in which they came. */
+/** Messages from all partitions that are waiting for the reader, in arrival order. */
 export class ReceiveQueue {
   #arrived: ReturnType<typeof createLinkedList<Delivery>> | undefined;
-  /** The few that a reader has put back. They came before all others. */
+  /** Requeued messages, which precede all others. Usually few. */
   readonly #returned: Delivery[] = [];
   #wake: (() => void) | undefined;
   #count = 0;
@@ -16,7 +16,7 @@ export class ReceiveQueue {
     this.wake();
   }
 
-  /** It was taken, and is to be taken again, in its old place, unless another consumer has it by now. */
+  /** Requeues a message at its original position, unless it was lost to another consumer. */
   putBack(delivery: Delivery): void {
     if (delivery.isLost) {
       delivery.source.forget(delivery);
@@ -32,7 +32,7 @@ export class ReceiveQueue {
       if (first) {
         this.#arrived?.delete(first);
       }
-      // The program may have acknowledged it after a `break`.
+      // The application may have acknowledged the message after a `break`.
       if (!first?.isHandled && !first?.isLost) {
         return first;
       }
@@ -40,7 +40,7 @@ export class ReceiveQueue {
     }
   }
 
-  /** Takes out those that `which` is true of. */
+  /** Removes and returns the messages that match `which`. */
   remove(which: (delivery: Delivery) => boolean): Delivery[] {
     const removed = [...this.#returned, ...(this.#arrived ?? [])].filter(which);
     for (const delivery of removed) {
@@ -55,7 +55,7 @@ export class ReceiveQueue {
     return this.#returned.length + (this.#arrived?.size() ?? 0);
   }
 
-  /** Resolves when there may be something new, or by `wake()`. For the one reader. */
+  /** Resolves when a message may be available or `wake()` is called. Supports only one waiter. */
   changed(): Promise<void> {
     return new Promise((resolve) => (this.#wake = resolve));
   }

@@ -10,10 +10,10 @@ import { checkpointOf } from "./tasks/checkpoint.ts";
 import type { Contents } from "./tasks/contents.ts";
 import type { Tasks } from "./tasks/tasks.ts";
 
-/** The in-flight message, which hears what the program says. */
+/** The in-flight attempt that receives the application's `ack` and `nack` calls. */
 export interface Attempt<T> {
   readonly delivery: Delivery;
-  /** Without it, the payload is the bytes. */
+  /** If `undefined`, the payload is the raw bytes. */
   readonly decode: DecodePayload<T> | undefined;
   readonly tasks: Tasks;
   readonly controller: AbortController;
@@ -25,8 +25,8 @@ const lenient = /* @__PURE__ */ new TextDecoder();
 const strict = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
 
 /**
- * A message as programs see it: one for each attempt, with bytes and attributes of its own, which the handler may change. Its fields are properties of the
- * object itself, so that copies have them, too. Its functions are made when they are asked for, so that they may be taken out of the message.
+ * The public message object. Each attempt gets separate bytes and attributes, which the handler may modify. Fields are
+ * own properties, so that copies include them. Methods are closures created on access, so they can be destructured.
  */
 export class ReceivedMessage<T> implements Message<T> {
   static {
@@ -68,7 +68,7 @@ export class ReceivedMessage<T> implements Message<T> {
     this.bytes = message.payload.slice();
     const checkpoint = checkpointOf(delivery);
     if (checkpoint) {
-      // A program that sends the attributes on must not give another message this checkpoint.
+      // Otherwise, forwarding the attributes would attach this checkpoint to another message.
       this.checkpoint = checkpoint;
       this.attributes = attributesOn("forward", this.attributes);
     }
@@ -84,7 +84,7 @@ export class ReceivedMessage<T> implements Message<T> {
     }
   }
 
-  /** For the command, which copies it. */
+  /** The schema ID and version, which the CLI preserves when it copies a message. */
   get schemaMark(): Pick<Delivery["message"], "schemaId" | "schemaVersion"> {
     return this.#inFlight.delivery.message;
   }
@@ -117,7 +117,7 @@ export class ReceivedMessage<T> implements Message<T> {
     };
   }
 
-  /** For JSON.stringify. Bytes are written as text, where they are one, and otherwise in base64. */
+  /** Serializes the payload as text if it is valid UTF-8, otherwise as base64. */
   toJSON(): object {
     const { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, bytes } = this;
     return { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, ...inJson(bytes) };

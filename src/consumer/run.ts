@@ -11,13 +11,13 @@ import { checkReadOptions } from "./reader.ts";
 import type { Handler, RunOptions, RunResult } from "./subscription.ts";
 import { skipExpired } from "./tasks/deadlines.ts";
 
-/** Messages of other keys are looked for behind so many that wait for theirs. */
+/** Limits how many messages may wait for a handler while the run looks ahead for other keys. */
 const maxWaiting = 1_000;
 
 /** A message that was taken for a handler. */
 type Task = InFlightItem & { readonly delivery: Delivery };
 
-/** Told after each message that was taken: how many handlers are at work, and which messages wait for them. */
+/** Called after each message is taken, with the number of running handlers and the messages waiting for one. */
 export type OnTaken = (running: number, waiting: ReadonlySet<Task>) => void;
 
 /** See `Subscription.run`. */
@@ -64,7 +64,7 @@ export async function run<T>(
     },
   });
 
-  /** Calls the handler until it succeeds, its retries are used up, the run ends, or another consumer has the message. */
+  /** Calls the handler until it succeeds, retries are exhausted, the run ends, or another consumer takes over. */
   async function handle(delivery: Delivery): Promise<void> {
     if (skipExpired(delivery, host.events, dispatcher.counts)) {
       return void taken--;
@@ -98,17 +98,17 @@ export async function run<T>(
     queue.putBack(delivery);
   }
 
-  /** It stays open, so that it comes again after a restart, and the others go on. */
+  /** Parks a message. It stays unacknowledged, so it is redelivered after a restart, while other messages continue. */
   function putAside(delivery: Delivery, cause: unknown): void {
     const { source, attempts } = delivery;
     setAside.push(delivery);
     dispatcher.counts.setAside++;
-    const remedy = host.deadLetters ? "" : ' (subscribe({ deadLetter: "/default/failed" }) would send it there)';
-    const words = `message ${publicId(delivery)} failed ${attempts} times and is set aside until the next run${remedy}`;
-    host.events.warn("MESSAGE_SET_ASIDE", `${words}: ${errorText(cause)}`);
+    const remedy = host.deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
+    const words = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
+    host.events.warn("MESSAGE_SET_ASIDE", `${words}: ${errorText(cause)}${remedy}`);
     const count = setAside.filter((one) => one.source === source).length;
     if (count >= source.window() / 2) {
-      const message = `${count} messages of ${source.topic} could not be handled, and its broker sends few more until they are`;
+      const message = `${count} messages from ${source.topic} failed and are parked, filling at least half of the delivery window`;
       failure ??= new DanubeError("HANDLER_FAILED", `${message}: ${errorText(cause)}`, { cause });
       reader.end();
     }
@@ -116,7 +116,7 @@ export async function run<T>(
 
   const reader = dispatcher.begin(options, () => {
     over.abort();
-    // The messages that no handler has begun with are the next reader's.
+    // Requeue the messages that no handler has started, for the next reader.
     for (const task of waiting) {
       if (window.remove(task) && waiting.delete(task)) {
         queue.putBack(task.delivery);
@@ -137,7 +137,7 @@ export async function run<T>(
         window.add(task);
         onTaken?.(running, waiting);
       } else if (running > 0) {
-        // While a key-shared subscription is drained, more may come until its handlers are through.
+        // While a key-shared subscription is draining, more messages may arrive until its handlers have finished.
         await oneDone();
       } else {
         reader.end();
@@ -161,7 +161,7 @@ export async function run<T>(
 }
 
 function delayOf(retries: NonNullable<RunOptions["retries"]>, error: unknown, attempt: number): number | false {
-  // A payload that the schema cannot decode stays so.
+  // Retrying cannot fix a payload that the schema cannot decode.
   if (isDanubeError(error) && error.code === "SCHEMA_REJECTED") {
     return false;
   }

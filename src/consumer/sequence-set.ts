@@ -1,19 +1,19 @@
 import { setNewest } from "../lib/bounded-map.ts";
 
-/** Numbers of messages, by the session that counted them. */
+/** A set of message sequence numbers, grouped by producer session. */
 export interface SequenceSet {
   has(session: string, sequence: number): boolean;
   add(session: string, sequence: number): void;
 }
 
-/** A session's numbers come close together, so that a bit for each in blocks of so many is little. */
+/** A session's sequence numbers are dense, so bitmap blocks of this size store them compactly. */
 const blockLength = 1_024;
 const wordBits = 32;
 const wordShift = 5;
 
-/** Remembers the numbers of the last `maxBlocks` blocks that were looked at: each holds 1,024 of a session, in 128 bytes. */
+/** Keeps the `maxBlocks` most recently used blocks. Each holds 1,024 sequence numbers of one session in 128 bytes. */
 export function createSequenceSet(maxBlocks: number): SequenceSet {
-  // The one that was used last is the last.
+  // Ordered from least to most recently used.
   const blocks = new Map<string, Uint32Array>();
 
   function use(session: string, sequence: number): Uint32Array | undefined {

@@ -12,13 +12,14 @@ const apiHint = " or createProducer({ subscriptions })";
 const details = { options: ["from"], apiHint };
 const feature: NewFeature = {
   name: '"from"',
-  instead: `without it, create the subscription before the first message, with \`danube subscriptions create\`${apiHint}`,
+  instead: `alternatively, create the subscription before publishing, with \`danube subscriptions create\`${apiHint}`,
   details,
 };
 
 /**
- * Has a new subscription begin at `from` in one partition. That comes before its first Subscribe, so that a process which dies in between leaves no
- * subscription at the wrong place. Replicas that start together may both do it: the first one then subscribes again.
+ * Positions a new subscription at `from` in one partition. This precedes the first Subscribe, so that a crash in
+ * between cannot leave the cursor at the wrong position. Replicas that start together may both seek, in which case the
+ * first one resubscribes.
  */
 export async function setStartPosition(
   cluster: Cluster,
@@ -37,25 +38,25 @@ export async function setStartPosition(
     const isNew = await isCertainlyNew(ask, name, subscription);
     if (await isNonReliable(brokers, target, name, { timeoutMs, signal })) {
       throw withDetails(
-        new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, and keeps no messages for "from"`),
+        new DanubeError("DISPATCH_MISMATCH", `cannot use "from": ${topic} is non-reliable and does not store messages`),
         details,
       );
     }
     if (!isNew) {
-      const words = `the subscription ${subscription} of ${topic} exists, and keeps its place: "from" is for new ones`;
-      return events.warn("FROM_IGNORED", `${words}; admin.subscriptions.seek() moves it`, details);
+      const words = `"from" was ignored: subscription ${subscription} on ${topic} already exists and keeps its cursor`;
+      return events.warn("FROM_IGNORED", `${words}; use admin.subscriptions.seek() to move the cursor`, details);
     }
     forgetSubscription(topic, subscription);
     const offset = await seek(ask, name, subscription, from);
     if (typeof from === "number" && offset > from) {
-      events.warn("MESSAGES_MISSED", `${name} no longer keeps the offsets ${from} to ${offset - 1}`);
+      events.warn("MESSAGES_MISSED", `offsets ${from} to ${offset - 1} of ${name} are no longer retained`);
     }
   });
 }
 
 /**
- * Has a subscription receive all messages of a partition that was added while it was running. Does nothing where brokers or
- * permissions do not allow that: the producer that adds the partition warns of it.
+ * Starts a running subscription at the beginning of a newly added partition. Does nothing if the broker version or the
+ * permissions do not allow that. The producer that adds the partition warns in that case.
  */
 export async function startAtBeginning(
   cluster: Cluster,
@@ -76,12 +77,13 @@ export async function startAtBeginning(
   });
 }
 
-/** A broker that has just loaded a topic does not tell a subscription with a backlog from one with only a failure policy. */
+/** Just after loading a topic, a broker reports a subscription with a backlog like one with only a failure policy. */
 async function isCertainlyNew(ask: Ask, topic: string, subscription: string): Promise<boolean> {
   const { hasPolicy, isListed } = await recordOf(ask, topic, subscription);
   if (hasPolicy || !isListed) {
     return !hasPolicy;
   }
-  // It has had no consumer. A seek has given it a cursor, or the entry is that of a longer or a deleted subscription.
+  // The subscription has had no consumer. Either a seek gave it a cursor, or the listed entry belongs to a deleted
+  // subscription or one with a longer name.
   return !(await hasStoredCursor(ask, topic, subscription));
 }

@@ -27,20 +27,20 @@ export interface SubscriptionSetupContext extends ClientContext {
   readonly subscribe: Subscribe;
 }
 
-/** Of brokers before 0.10. */
+/** The error for a shared subscription on brokers before 0.10. */
 export function keepsNothing(subscription: string): DanubeError {
-  const message = `brokers before 0.10 keep no messages for the shared subscription ${subscription} while it has no consumer: use type "exclusive"`;
+  const message = `Danube versions before 0.10 do not retain messages for shared subscription ${subscription} while it has no consumer; use type "exclusive"`;
   return new DanubeError("UNSUPPORTED", message);
 }
 
-/** How long a producer waits for another one that has just created the topic and is about to create its subscriptions. */
+/** How long to wait for another producer that has just created the topic to create its subscriptions. */
 const otherProducerMs = 2_000;
 const pollMs = 100;
-const lookup: NewFeature = { name: '"subscriptions"', instead: 'createProducer() also accepts "admin"' };
+const lookup: NewFeature = { name: '"subscriptions"', instead: 'alternatively, pass "admin" to createProducer()' };
 
 /**
- * Rejects if creating the topic would be useless: the client may not consume, or the brokers would keep nothing.
- * Resolves to the subscriptions that the seed has, which it can only if it serves the topic.
+ * Rejects if creating the topic would be useless, because the client may not consume or the brokers would retain
+ * nothing. Resolves with the subscriptions found on the seed broker, which has some only if it serves the topic.
  */
 export async function checkSubscriptionSupport(
   { cluster, closing }: SubscriptionSetupContext,
@@ -75,8 +75,8 @@ export async function checkSubscriptionSupport(
 }
 
 /**
- * Creates the subscriptions that are missing. That takes a consumer, which would have the messages of one that runs, or keep it out. So it is done only where the
- * topic is new, or the administration of the brokers does not know the subscription.
+ * Creates missing subscriptions. This requires a consumer, which could take messages from a running one or lock it out.
+ * A subscription is therefore created only if the topic is new or the admin API confirms that it does not exist.
  */
 export async function createMissingSubscriptions(
   { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
@@ -87,11 +87,12 @@ export async function createMissingSubscriptions(
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
   const deadline = now() + limitMs;
   if (protocol.generation() === "0.4") {
-    throw new DanubeError("UNSUPPORTED", "brokers before 0.5 keep no messages for a subscription without a consumer");
+    const message = "Danube versions before 0.5 do not retain messages for a subscription without a consumer";
+    throw new DanubeError("UNSUPPORTED", message);
   }
   const names = namesAtBrokers(topic, partitions);
 
-  /** `undefined`: that is not known. */
+  /** Resolves with `undefined` if the result cannot be determined. */
   async function isMissing(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
     const ask = <T>(question: (target: Target) => Promise<T>) =>
       atOwner(cluster, {
@@ -109,10 +110,7 @@ export async function createMissingSubscriptions(
         return isKeptByOwner;
       }
       return unlessAborted(admin.subscriptions.exists(name, subscription), signal).catch((error) => {
-        events.warn(
-          "ADMIN_FAILED",
-          `${name}: could not look for the subscription ${subscription}: ${errorText(error)}`,
-        );
+        events.warn("ADMIN_FAILED", `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`);
         return undefined;
       });
     };
@@ -166,10 +164,10 @@ async function keepsMessages(ask: Ask, topic: string, subscription: string): Pro
 
 function mayBeMissing(topic: string, subscription: string, type: SubscriptionType): string {
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
-  return `${topic} was there before, and may lack the subscription ${subscription}, for which it then keeps nothing: \`${command}\` looks, and creates it; createProducer does so with "admin"`;
+  return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; if it is missing, no messages are retained for it; run \`${command}\` or pass "admin" to createProducer() to create it if needed`;
 }
 
-/** A consumer of another name has come first: the subscription is there. */
+/** Ignores `EXCLUSIVE_CONSUMER`: another consumer is already connected, so the subscription exists. */
 export function unlessHeld(error: unknown): void {
   if (!isDanubeError(error) || error.code !== "EXCLUSIVE_CONSUMER") {
     throw error;

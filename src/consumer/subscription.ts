@@ -4,151 +4,187 @@ import type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
 import type { Message } from "./message.ts";
 import type { SubscribeOptions } from "./options.ts";
 
-/** When reading ends. Without any of them it goes on until `stop()` or `close()`. */
+/** Conditions that end a loop or `run`. If none is set, consumption continues until `stop()` or `close()`. */
 export interface ReadOptions {
-  /** After so many messages. */
+  /** The maximum number of messages to consume. Default: unlimited. */
   limit?: number | undefined;
-  /** After so many milliseconds, as soon as no message is being handled. */
+  /** How long to consume, in milliseconds. Messages already being handled may finish. Default: unlimited. */
   forMs?: number | undefined;
-  /** When it is aborted, as soon as no message is being handled. */
+  /** Stops consuming when aborted. Messages already being handled may finish. */
   signal?: AbortSignal | undefined;
 }
 
-/** What a batch is. */
+/** Options for {@link Subscription.batches}. */
 export interface BatchOptions {
-  /** Messages in a batch, at most. Default 100. */
+  /** The maximum number of messages per batch. Default: 100. */
   limit?: number | undefined;
-  /** How long a batch is waited for after its first message, in milliseconds, at most. Default 1,000. */
+  /** The maximum time to wait for a batch to fill after its first message, in milliseconds. Default: 1,000. */
   forMs?: number | undefined;
-  /** Ends the batches when it is aborted. */
+  /** Ends the iteration when aborted. */
   signal?: AbortSignal | undefined;
 }
 
-/** What a handler has beside its message. */
+/** The context passed to a {@link Handler} as its second argument. */
 export interface HandlerContext {
   /**
-   * Aborts when `handlerTimeoutMs` or the timeout of `stop()` expires, shortly before that of `close()`, when another
-   * consumer takes over the message, or when its task is cancelled.
+   * Aborts when `handlerTimeoutMs` or the `stop()` timeout expires, shortly before the `close()` timeout expires, when
+   * another consumer takes over the message, or when the message's task is cancelled.
    */
   readonly signal: AbortSignal;
   /**
-   * Stores up to 64 KiB of bytes, text or JSON as `message.checkpoint` of the next attempt. If the broker cannot persist it, it is
-   * kept in this process, with a warning. Rejects with `CANCELED` if the message is no longer this consumer's, or `signal` aborts.
+   * Saves progress, which the next attempt receives as `message.checkpoint`. Accepts bytes, a string or a
+   * JSON-serializable value of up to 64 KiB. If the broker cannot persist the checkpoint, the client keeps it in memory
+   * and emits a `CHECKPOINT_NOT_KEPT` warning.
+   *
+   * Rejects with `MESSAGE_TOO_LARGE` if the value exceeds the limit, and with `CANCELED` if `signal` aborts or this
+   * consumer no longer owns the message.
+   *
+   * @example
+   * ```ts
+   * await jobs.run(async (message, { checkpoint }) => {
+   *   for (let page = message.checkpoint?.json<number>() ?? 0; page < 100; page++) {
+   *     await exportPage(page);
+   *     await checkpoint(page + 1);
+   *   }
+   * });
+   * ```
    */
   readonly checkpoint: (value: unknown) => Promise<void>;
 }
 
-/** Handles a message. The message is acknowledged when what it gives resolves; what that is means nothing. */
+/**
+ * A message handler for {@link Subscription.run}. With automatic acknowledgement, the message is acknowledged when the
+ * handler returns or its promise resolves. The return value is ignored.
+ */
 export type Handler<T> = (message: Message<T>, context: HandlerContext) => unknown;
 
-/** What {@link Subscription.run} is told. */
+/** Options for {@link Subscription.run}. */
 export interface RunOptions extends ReadOptions {
-  /** How many messages are handled at once, at most. Default 1. */
+  /** The maximum number of messages handled concurrently. Default: 1. */
   concurrency?: number | undefined;
   /**
-   * What is handled one after the other: `"key"`: messages with the same key, and those without a key as if they had one in common.
-   * `"partition"`: those of a partition. `"none"`: nothing. Default `"key"`.
+   * Determines which messages are handled sequentially. Default: `"key"`.
+   *
+   * - `"key"`: messages with the same key in the same partition. Messages without a key are treated as sharing one.
+   * - `"partition"`: messages in the same partition.
+   * - `"none"`: no ordering.
+   *
+   * Messages queued behind a slow or failing one remain unacknowledged. A blocked key can therefore fill the broker's
+   * delivery window and delay other keys.
    */
   order?: "key" | "partition" | "none" | undefined;
   /**
-   * How often a message whose handler failed is handled again; only what has to stay in order behind it waits. Or a function of the error and
-   * the number of the attempt, from 1, that gives the milliseconds until the next one, or `false`. Default 3.
+   * The number of retries after a handler fails, with exponential backoff. Alternatively, a function that receives the
+   * error and the attempt number (starting at 1) and returns the delay in milliseconds, or `false` to stop retrying.
+   * `SCHEMA_REJECTED` errors are never retried. Default: 3.
+   *
+   * A message that is waiting for a retry occupies a `concurrency` slot and delays the messages ordered behind it.
    */
   retries?: number | ((error: unknown, attempt: number) => number | false) | undefined;
   /**
-   * Time limit for one attempt, in milliseconds. When it expires, the handler's `signal` aborts, and the attempt fails with
-   * `TIMEOUT`: the message is retried or dead-lettered. `run` does not wait for a handler that ignores the signal, so that
-   * one may overlap the retry and later messages of its key. Default: none.
+   * The timeout for each attempt, in milliseconds. When it expires, the handler's `signal` aborts and the attempt fails
+   * with `TIMEOUT`, like any other handler failure. `run` does not wait for a handler that ignores the signal, so that
+   * handler may overlap with the retry and with later messages for the same key. Default: no timeout.
    */
   handlerTimeoutMs?: number | undefined;
 }
 
-/** What came of a `run`. */
+/** The result of {@link Subscription.run}. */
 export interface RunResult {
-  /** Messages that were handled. */
+  /** Number of messages handled successfully. */
   handled: number;
-  /** Messages whose handler failed each time: set aside, or taken care of as the option `deadLetter` has it. */
+  /** Number of messages that failed every attempt, including parked and dead-lettered messages. */
   failed: number;
-  /** Why it ended: as `ReadOptions` has it, or by `stop()` or `close()`. */
+  /** Why the run ended: the `limit`, `forMs` (`"time"`) or `signal` option, or a call to `stop()` or `close()`. */
   reason: "limit" | "time" | "signal" | "stopped";
 }
 
-/** How reading is ended. */
+/** Options for {@link Subscription.stop}. */
 export interface StopSubscriptionOptions {
-  /** After so many milliseconds, the `signal` of handlers that are still running is aborted. Without it they may take as long as they like. */
+  /** The time after which the `signal` of running handlers is aborted, in milliseconds. Default: no timeout. */
   timeoutMs?: number | undefined;
 }
 
-/** How a subscription is closed. */
+/** Options for {@link Subscription.close}. */
 export interface CloseSubscriptionOptions {
-  /** How long what is being handled may still take, in milliseconds. Default 20,000. */
+  /** The maximum time to wait for messages that are being handled, in milliseconds. Default: 20,000. */
   timeoutMs?: number | undefined;
 }
 
-/** What `status()` tells about a partition of a subscription, or about a topic without partitions. */
+/** The consumer status for one partition, or for a non-partitioned topic. */
 export interface SubscribedPartition {
-  /** The topic, or the partition. */
+  /** The topic name, including the partition suffix if the topic is partitioned. */
   topic: string;
   /**
-   * `"attached"`: messages come. `"standby"`: another consumer of the same name gets them. `"recovering"`: its broker is looked for.
+   * The consumer state:
+   *
+   * - `"attached"`: connected to the broker and able to receive messages.
+   * - `"standby"`: another consumer with the same name is active.
+   * - `"recovering"`: locating the broker and reconnecting.
    */
   state: "attached" | "standby" | "recovering";
-  /** The broker's URL, while it is attached. */
+  /** The broker URL, while the state is `"attached"`. */
   url: string | undefined;
-  /** Messages that came and are not acknowledged. */
+  /** Number of messages received but not yet acknowledged. */
   unacknowledged: number;
-  /** For how long the oldest of them has been here since the broker sent it last, in milliseconds. */
+  /** Time since the oldest unacknowledged message was last delivered, in milliseconds. Reliable topics only. */
   oldestMs: number | undefined;
-  /** The latest failure, while it is recovering. */
+  /** The most recent error, while the consumer is reconnecting. */
   error: DanubeError | undefined;
 }
 
-/** What `status()` tells about a subscription. */
+/** A snapshot of a subscription's state and counters, returned by {@link Subscription.status}. */
 export interface SubscriptionStatus {
-  /** The topic. */
+  /** The topic name. */
   topic: string;
-  /** The subscription. */
+  /** The subscription name. */
   subscription: string;
-  /** The consumer's name. */
+  /** The consumer name. */
   name: string;
-  /** How it shares its messages. */
+  /** The subscription type. */
   type: SubscriptionType;
-  /** Whether the streams of all partitions are open. */
+  /** Whether every consumed partition is in the `"attached"` state. */
   ready: boolean;
-  /** Each partition, or the topic. */
+  /** The status of each consumed partition. A non-partitioned topic has one entry. */
   partitions: SubscribedPartition[];
-  /** Messages that came, without copies. */
+  /** Number of messages received, excluding discarded duplicates and redeliveries. */
   received: number;
-  /** Messages that were handled. */
+  /** Number of messages handled successfully. */
   handled: number;
-  /** Messages that could not be handled, and were taken care of as the option `deadLetter` has it. */
+  /** Number of dead-lettered messages. See {@link SubscribeOptions.deadLetter}. */
   deadLettered: number;
-  /** Messages that `run` has set aside, each time that it did. */
+  /** Number of times `run` parked a message that failed every attempt. */
   setAside: number;
-  /** Messages of a non-reliable topic that came faster than they were read, and were dropped. */
+  /** Number of messages from a non-reliable topic that were dropped because the receive buffer was full. */
   dropped: number;
-  /** Messages that came, and were skipped since their time to live was over. */
+  /** Number of received messages that were skipped because their time to live had expired. */
   expired: number;
   /**
-   * Messages that the broker has left out, as the warning `MESSAGES_MISSED` tells. Only exclusive and failover subscriptions see it, by the
-   * offsets.
+   * Number of messages that the broker skipped, as reported by the `MESSAGES_MISSED` warning. Detected from offset
+   * gaps, so only exclusive and failover subscriptions count them.
    */
   missed: number;
-  /** Messages that their producer has sent twice, and the program got once: see the option `deduplicate` of `createProducer`. */
+  /** Number of duplicates discarded. See the `deduplicate` option of `createProducer`. */
   duplicates: number;
 }
 
-/** Why a subscription gets nothing, or little. */
+/** A diagnosis of why a subscription receives few or no messages, returned by {@link Subscription.explain}. */
 export interface Explanation {
-  /** For people, each with its remedy. */
+  /** Human-readable causes, with suggested fixes. */
   reasons: string[];
-  /** Each partition, or the topic. `broker` needs Danube 0.17 and the permission `ManageTopic`. */
+  /**
+   * The status of each partition, with the broker's diagnosis in `broker`. That diagnosis requires Danube 0.17 or later
+   * and the `ManageTopic` permission.
+   */
   partitions: (SubscribedPartition & { broker: BrokerDiagnosis | undefined })[];
 }
 
 /**
- * A subscription of a topic. It is read by one loop, one `batches` or one `run` at a time. Every member is a closure and may be taken out of the
- * object.
+ * A subscription to a topic. Only one loop or `run` call can consume it at a time. Its methods do not use `this`, so
+ * you can destructure them.
+ *
+ * Delivery from reliable topics is at least once, so message processing should be idempotent. Brokers do not store or
+ * redeliver the messages of non-reliable topics.
  *
  * @example
  * ```ts
@@ -160,55 +196,114 @@ export interface Explanation {
  */
 export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> {
   /**
-   * The messages, one after the other. Each is acknowledged when the loop asks for the next one, and the last one when the loop ends by
-   * `limit`, `forMs`, `signal` or `stop()`. A `break` or an error leaves the last one unacknowledged, and the next loop gets it first; call
-   * `message.ack()` before `break` if it is handled.
+   * Returns an async iterator over the messages. With automatic acknowledgement, each message is acknowledged when the
+   * loop requests the next one. The last one is acknowledged if the loop ends because of `limit`, `forMs`, `signal` or
+   * `stop()`.
+   *
+   * A `break` or an exception leaves the current message unacknowledged, and the next loop receives it first. If you
+   * have handled the message, call `message.ack()` before `break`.
+   *
+   * @example
+   * ```ts
+   * for await (const message of orders.messages({ limit: 10 })) {
+   *   console.log(message.text());
+   * }
+   * ```
    */
   readonly messages: (options?: ReadOptions) => AsyncIterableIterator<Message<T>>;
   /**
-   * The same, in arrays: for writes of many at once. A batch ends before its `limit` when no more comes, since a broker sends only a few
-   * messages (ten, by default) before it waits for an acknowledgement.
+   * Returns an async iterator over batches of messages, for bulk writes. Batches are acknowledged as in
+   * {@link Subscription.messages}. A batch is often smaller than `limit`, because it ends when no more messages arrive,
+   * and brokers limit the number of unacknowledged messages (10 by default).
+   *
+   * @example
+   * ```ts
+   * for await (const batch of orders.batches({ limit: 50 })) {
+   *   await insertAll(batch.map((message) => message.payload));
+   * }
+   * ```
    */
   readonly batches: (options?: BatchOptions) => AsyncIterableIterator<Message<T>[]>;
   /**
-   * The messages as a web stream, for `pipeTo`, and for `pipeline` of Node. Each is acknowledged when the destination has written it and the next one
-   * is asked for. One that could not be written comes again.
+   * Returns the messages as a web `ReadableStream`, for use with `pipeTo` or Node's `pipeline`. With automatic
+   * acknowledgement, each message is acknowledged after the destination has written it and requests the next one. A
+   * message whose write fails is redelivered.
+   *
+   * @example
+   * ```ts
+   * await orders.readable().pipeTo(new WritableStream({ write: (message) => bill(message.payload) }));
+   * ```
    */
   readonly readable: (options?: ReadOptions) => ReadableStream<Message<T>>;
   /**
-   * Calls `handler` for each message, and acknowledges it when that resolves. When it fails, it is called again, as `retries` has it, and in
-   * the end the option `deadLetter` of `subscribe` decides. Without one the message is set aside: it stays unacknowledged, and comes again
-   * after a restart. When too many are set aside for the broker to send more, `run` rejects with `HANDLER_FAILED`.
+   * Calls `handler` for each message. With automatic acknowledgement, the message is acknowledged when the handler
+   * resolves. A failed message is retried according to {@link RunOptions.retries}, then passed to
+   * {@link SubscribeOptions.deadLetter}. Without that option the message is parked: it stays unacknowledged until the
+   * next `run` or a restart. Failed requests from a requester are acknowledged instead of parked.
+   *
+   * Rejects with `HANDLER_FAILED` when parked messages fill half of a partition's delivery window, and with the
+   * subscription's error if it fails permanently.
+   *
+   * @example
+   * ```ts
+   * await orders.run((message) => bill(message.payload), { concurrency: 8 });
+   * ```
    */
   readonly run: (handler: Handler<T>, options?: RunOptions) => Promise<RunResult>;
   /**
-   * Ends the reading: no further message is handed out, and a loop or `run` ends as soon as it is through with what it has. The next one reads again. If none
-   * was reading, or it had already ended by `forMs` or `signal`, the next one ends at once. A key-shared subscription first hands out what was on its way to it, since no other consumer would get that, and is then over.
-   * A shared one gives the messages that wait here to its other consumers.
+   * Stops consuming. The active loop or `run` receives no more messages and ends after finishing its current ones.
+   * Starting another loop or `run` resumes consumption. If none was active, or it had already ended because of `forMs`
+   * or `signal`, the next one ends immediately.
+   *
+   * A shared subscription releases its queued messages to other consumers. A key-shared subscription first delivers
+   * the messages already assigned to it, because no other consumer would receive them, and cannot be resumed.
+   *
+   * @example
+   * ```ts
+   * process.once("SIGTERM", orders.stop);
+   * await orders.run((message) => bill(message.payload));
+   * ```
    */
   readonly stop: {
-    // The first form lets it be a listener, as in `process.once("SIGTERM", orders.stop)`.
+    // The first overload allows use as an event listener, as in `process.once("SIGTERM", orders.stop)`.
     (): void;
     (options: StopSubscriptionOptions): void;
   };
-  /** Resolves when the broker has answered all acknowledgements that were sent. Never rejects. */
+  /** Resolves when all acknowledgements sent so far have completed or failed. Never rejects. */
   readonly flush: () => Promise<void>;
   /**
-   * `stop()`, and waits until what is being handled is acknowledged. What is not, within the time, comes again. May be called from
-   * inside a handler or a loop, whose own message it does not wait for. May be called again.
+   * Stops consuming, waits for the messages being handled to be acknowledged, and disconnects the consumer. Messages
+   * still unacknowledged after the timeout are left for the broker to redeliver. Idempotent.
+   *
+   * When called from a handler or a loop, it does not wait for that caller's message. This relies on
+   * `AsyncLocalStorage`: in browsers, and in loops on Workers or Bun 1.3.14, the call waits until the timeout instead.
+   *
+   * @example
+   * ```ts
+   * await orders.close({ timeoutMs: 5_000 });
+   * ```
    */
   readonly close: (options?: CloseSubscriptionOptions) => Promise<void>;
-  /** What is known at this moment. A copy. */
+  /** Returns a snapshot of the subscription's state and counters. */
   readonly status: () => SubscriptionStatus;
-  /** Why no message comes, by what the client sees and the brokers say within three seconds. Never rejects. */
+  /**
+   * Diagnoses why no messages are arriving, using the client's state and the brokers' responses. Waits up to three
+   * seconds for the brokers. Never rejects.
+   *
+   * @example
+   * ```ts
+   * const { reasons } = await orders.explain();
+   * console.log(reasons.join("\n"));
+   * ```
+   */
   readonly explain: () => Promise<Explanation>;
-  /** The topic, as it was given. */
+  /** The topic name passed to `subscribe`. */
   readonly topic: string;
-  /** The subscription's name. */
+  /** The subscription name. */
   readonly subscription: string;
-  /** The consumer's name, given or by default. */
+  /** The consumer name: the `name` option or its default. */
   readonly name: string;
-  /** `close()`, for `await using`. */
+  /** Calls {@link Subscription.close}. Supports `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -5,12 +5,12 @@ import { recordOf } from "../protocol/topic-admin.ts";
 import { deleteSubscription, deletion } from "./delete-subscription.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 
-/** Implements `SubscribeOptions.temporary`: deletes the subscription in those partitions where it did not exist before. */
+/** Implements `SubscribeOptions.temporary`: deletes the subscription from partitions where it did not exist before. */
 export class TemporarySubscription {
   readonly #cluster: Cluster;
   readonly #options: ResolvedSubscribeOptions;
   readonly #created: { topic: string }[] = [];
-  /** Why the subscription stays in some partition. */
+  /** Why the subscription is not deleted from some partition. */
   #reasonToKeep: string | undefined;
 
   constructor(cluster: Cluster, options: ResolvedSubscribeOptions) {
@@ -22,7 +22,7 @@ export class TemporarySubscription {
   async claim(partition: string, signal: AbortSignal): Promise<void> {
     try {
       if (await this.#exists(partition, signal)) {
-        this.#reasonToKeep = 'it existed before, and "temporary" deletes only what it has created';
+        this.#reasonToKeep = 'it already existed, and "temporary" deletes only newly created subscriptions';
       } else {
         this.#created.push({ topic: partition });
       }
@@ -46,11 +46,8 @@ export class TemporarySubscription {
       this.#created.length > 0 ? await deleteSubscription(this.#cluster, this.#options, this.#created) : undefined;
     const reason = failure?.message ?? this.#reasonToKeep;
     if (reason !== undefined) {
-      const fix = `\`danube subscriptions unsubscribe ${topic} ${subscription}\` deletes it`;
-      this.#cluster.events.warn(
-        "SUBSCRIPTION_LEFT",
-        `a temporary subscription stays on the broker (${reason}): ${fix}`,
-      );
+      const fix = `delete it with \`danube subscriptions unsubscribe ${topic} ${subscription}\``;
+      this.#cluster.events.warn("SUBSCRIPTION_LEFT", `temporary subscription was not deleted (${reason}); ${fix}`);
     }
   }
 

@@ -21,13 +21,13 @@ const missingPollMs = 500;
 const partitionsPollMs = 60_000;
 /** A broker that has just been started may not know its topics yet. */
 const sureAfterMs = 1_000;
-/** Less than all of the time, so that the caller is told why the topic could not be created. */
+/** Creation gets slightly less than the full timeout, so that the caller learns why it failed. */
 const createShare = 0.95;
-/** A real cluster of three that is asked for a thousand topics at once leaves some of them without an owner. */
+/** A three-broker cluster leaves some topics without an owner when 1,000 are created concurrently. */
 const maxCreations = 20;
 let creations = 0;
 
-/** The subscription, as its consumers see it. */
+/** The consumers' view of the subscription. */
 interface TopicHost {
   readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
@@ -35,9 +35,9 @@ interface TopicHost {
   consumerOf(partition: number | undefined): PartitionConsumer;
 }
 
-/** The consumers of a topic: one of a plain topic, or one of each partition that is wanted. */
+/** The consumers of a topic: one for a non-partitioned topic, or one per selected partition. */
 export class TopicConsumers {
-  /** Ends the watch for partitions that are added, and for a topic that is gone. */
+  /** Ends the polling for added partitions and for a missing topic. */
   readonly following: EndSignal = new EndSignal();
   readonly #host: TopicHost;
   #consumers: { partition: number | undefined; consumer: PartitionConsumer }[] = [];
@@ -48,7 +48,7 @@ export class TopicConsumers {
     this.#host = host;
   }
 
-  /** Resolves when the streams of all are open. Waits for a topic that does not exist. */
+  /** Resolves when all streams are open. Waits for the topic if it does not exist. */
   async open(signal: AbortSignal): Promise<void> {
     const shape = await this.#existing(signal);
     await Promise.all(this.#add(shape).map((consumer) => this.#open(consumer, signal)));
@@ -58,7 +58,7 @@ export class TopicConsumers {
     }
   }
 
-  /** A consumer cannot open its stream again. A topic that is gone together with its broker is created again; one that was deleted is waited for. */
+  /** Called when a consumer cannot reconnect. Recreates a topic lost with its broker, or waits for a deleted one. */
   async restore({ cause }: DanubeError): Promise<void> {
     const { kind } = (cause ?? {}) as Partial<CallFailure>;
     if (kind === "unreachable" || kind === "lost") {
@@ -101,7 +101,7 @@ export class TopicConsumers {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    // A partition that cannot be opened is found again the next time.
+    // A partition that cannot be opened is retried on the next poll.
     const open = (added: PartitionConsumer) =>
       this.#openAdded(added, signal).catch(async () => {
         await added.close();
@@ -114,7 +114,7 @@ export class TopicConsumers {
     }
   }
 
-  /** How the topic exists, as soon as it does. */
+  /** Resolves with the topic's partition layout once the topic exists. */
   async #existing(signal: AbortSignal): Promise<TopicShape> {
     const { cluster, producers, lock } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
@@ -138,7 +138,7 @@ export class TopicConsumers {
       const isSure = now() - missingSince >= sureAfterMs;
       if (create && (isFirst || (isSure && this.#isBrokerLost))) {
         if (!isFirst) {
-          warn("is gone, with its messages, since its broker was restarted: it is created again");
+          warn("and its messages were lost in a broker restart; recreating the topic");
         }
         const { intent, ...wanted } = { ...create, topic };
         const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createShare * createTimeoutMs) };
@@ -148,18 +148,18 @@ export class TopicConsumers {
         continue;
       }
       if (isSure && isFirst) {
-        warn(`does not exist: waiting for it, for up to ${createTimeoutMs / 1_000} s; "create" makes it`);
+        warn(`does not exist; waiting up to ${createTimeoutMs / 1_000} s for it (use "create" to create it)`);
       } else if (isSure) {
-        warn(`was deleted: the subscription ${subscription} waits until it is created again`);
+        warn(`was deleted; subscription ${subscription} is waiting for it to be recreated`);
       }
       await sleep(missingPollMs, signal);
     } while (!signal.aborted);
-    throw withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist; "create" makes it`), {
+    throw withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist; use "create" to create it`), {
       options: ["create"],
     });
   }
 
-  /** Gives the consumers that are new. */
+  /** Creates and returns consumers for the selected partitions that have none yet. */
   #add(shape: TopicShape): PartitionConsumer[] {
     const known = new Set(this.#consumers.map(({ partition }) => partition));
     const added = wantedOf(shape, this.#host.options)
@@ -170,11 +170,11 @@ export class TopicConsumers {
   }
 }
 
-/** Throws for partitions that do not exist, which would be waited for in silence. */
+/** Throws for partitions that do not exist, because the subscription would otherwise wait for them silently. */
 function wantedOf(shape: TopicShape, { topic, partitions }: ResolvedSubscribeOptions): (number | undefined)[] {
   if (shape.kind !== "partitioned") {
     if (partitions) {
-      throw new DanubeError("TOPIC_CONFLICT", `${topic} has no partitions, and some are asked for`);
+      throw new DanubeError("TOPIC_CONFLICT", `cannot select partitions: ${topic} is not partitioned`);
     }
     return [undefined];
   }
@@ -184,7 +184,8 @@ function wantedOf(shape: TopicShape, { topic, partitions }: ResolvedSubscribeOpt
   }
   const missing = partitions.find((index) => index >= shape.partitions);
   if (missing !== undefined) {
-    throw new DanubeError("TOPIC_CONFLICT", `${topic} has ${shape.partitions} partitions, and no number ${missing}`);
+    const message = `partition ${missing} is out of range: ${topic} has ${shape.partitions} partitions`;
+    throw new DanubeError("TOPIC_CONFLICT", message);
   }
   return all.filter((index) => partitions.includes(index));
 }

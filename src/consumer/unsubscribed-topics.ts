@@ -4,12 +4,12 @@ import { setNewest } from "../lib/bounded-map.ts";
 import { subscriptionsOf } from "../protocol/subscription-queries.ts";
 
 /**
- * Reliable topics that this client has created, and that have no subscription yet. Brokers acknowledge messages to them,
- * but deliver those to no later subscription, so the first one raises a warning.
+ * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for them
+ * but do not deliver those to later subscriptions, so the first send raises a warning.
  */
 export interface UnsubscribedTopics {
   add(topic: string, partitions: number): void;
-  /** A subscription exists from now on, even if its consumer is closed. */
+  /** Call when the topic has a subscription, which persists even after its consumer is closed. */
   delete(topic: string): void;
   onSend(topic: string): void;
 }
@@ -22,7 +22,7 @@ export function watchUnsubscribedTopics(
   { ownership, brokers, events }: Cluster,
   hasConsumer: (topic: string) => boolean,
 ): UnsubscribedTopics {
-  /** The name of each topic's first partition, or its own name. */
+  /** Maps each topic to its first partition, or to itself if it is not partitioned. */
   const topics = new Map<string, string>();
 
   async function warnUnlessSubscribed(topic: string, first: string): Promise<void> {
@@ -32,9 +32,9 @@ export function watchUnsubscribedTopics(
       .then(({ target }) => subscriptionsOf(brokers, target, first, { timeoutMs: listTimeoutMs }))
       .catch(() => undefined);
     if (!listed?.length) {
-      const apiHint = ", or createProducer({ subscriptions: [{ name }] }),";
-      const fix = `\`danube subscriptions create ${topic} NAME\`${apiHint} creates one before that`;
-      const message = `${topic} is new, and nobody subscribes to it, as far as this client knows: what is published now does not come to subscriptions of later; ${fix}`;
+      const apiHint = " or createProducer({ subscriptions: [{ name }] })";
+      const fix = `create one before publishing, with \`danube subscriptions create ${topic} NAME\`${apiHint}`;
+      const message = `new topic ${topic} has no known subscriptions, and subscriptions created later will not receive messages published now; ${fix}`;
       events.warn("SUBSCRIPTION_MISSING", message, { apiHint });
     }
   }

@@ -12,18 +12,18 @@ import { taskId } from "../producer/task-attributes.ts";
 import { unlessBlocked } from "../protocol/blocked-dispatcher.ts";
 import { noteCancelled } from "../protocol/cancelled-tasks.ts";
 
-/** Options of `cancel`. */
+/** Options for `cancel`. */
 export interface CancelOptions {
-  /** All topics that the task has messages in. */
+  /** All topics that contain messages of the task. Must not be empty. */
   topics: readonly string[];
-  /** What `send` was given as `task`, or the `id` of its `parent`. */
+  /** The ID of the task to cancel: the `task` option passed to `send`, or the `id` of its `parent` option. */
   task: string;
 }
 
 const feature: NewFeature = {
   name: "cancel()",
   permission: "Consume",
-  instead: 'without it, "ttlMs" limits how long messages wait',
+  instead: 'alternatively, set "ttlMs" to limit how long messages stay queued',
 };
 
 /** See `Danube.cancel`. Resolves with the ID of the task. */
@@ -35,7 +35,7 @@ export async function cancel(
   const topics = options.topics;
   const task = taskId(options.task);
   if (!Array.isArray(topics) || topics.length === 0) {
-    throw new TypeError('"topics" must be an array of the topics that the task has messages in');
+    throw new TypeError('"topics" must be a non-empty array of topic names');
   }
   for (const topic of topics) {
     checkTopic(topic);
@@ -44,19 +44,19 @@ export async function cancel(
     const all = topics.map(async (name) => {
       const shape = await findShape(cluster, name, signal);
       if (shape.kind === "none") {
-        throw new DanubeError("TOPIC_NOT_FOUND", `there is no topic ${name}`);
+        throw new DanubeError("TOPIC_NOT_FOUND", `topic ${name} not found`);
       }
       const parts = namesAtBrokers(name, shape.kind === "plain" ? 0 : shape.partitions);
       await Promise.all(parts.map((topic) => cancelAt(cluster, topic, task, signal)));
     });
-    // One topic that fails does not keep the task going in the others.
+    // A failure on one topic must not prevent cancellation on the others.
     await Promise.allSettled(all);
     await Promise.all(all);
   });
   return task;
 }
 
-/** The broker notes the task before it asks the subscriptions, so its queued messages are skipped even if one of them is blocked. */
+/** The broker records the cancellation first, so queued messages are skipped even if a subscription is blocked. */
 async function cancelAt(cluster: Cluster, topic: string, task: string, signal: AbortSignal): Promise<void> {
   noteCancelled(topic, task);
   const response = await askOwner(cluster, feature, topic, signal, (ask, target) =>
@@ -65,7 +65,7 @@ async function cancelAt(cluster: Cluster, topic: string, task: string, signal: A
     ),
   );
   if (response === "blocked") {
-    const problem = `the broker of ${topic} has not confirmed the cancellation of ${task}: a subscription of an idle topic can block until the next publish`;
+    const problem = `the broker for ${topic} did not confirm the cancellation of task ${task}: a subscription on an idle topic can block until the next publish`;
     cluster.events.warn("CANCEL_UNCONFIRMED", `${problem}; handlers in other processes may continue until then`);
   }
 }

@@ -13,7 +13,7 @@ const maxBacklog = 256;
 
 interface PendingRequest {
   readonly topic: string;
-  /** The IDs by which `cancel` reaches it. */
+  /** The task IDs that `cancel` matches against. */
   readonly tasks: readonly string[];
   answer(reply: Message): void;
   fail(error: unknown): void;
@@ -22,9 +22,9 @@ interface PendingRequest {
 interface InboxOptions {
   readonly topic: string;
   readonly subscription: string;
-  /** Whether the application has chosen the name, so that it expects no further subscriptions. */
+  /** Whether the application chose the name, in which case it expects no additional subscriptions. */
   readonly isNamed: boolean;
-  /** The end of an inbox of the same name, which deletes the subscription. */
+  /** Settles when a previous inbox with the same name has closed and deleted its subscription. */
   readonly before: Promise<unknown>;
 }
 
@@ -34,11 +34,11 @@ interface ReplyReader {
   readonly lag: ReplyLag;
 }
 
-/** The subscription of a client to a reply topic, and the requests that wait for it, by their correlation IDs. */
+/** A client's subscription to a reply topic, and its pending requests by correlation ID. */
 export class ReplyInbox {
-  /** The requesters that use it. */
+  /** Number of requesters that use this inbox. */
   users = 0;
-  /** Number of replies so far that no request of this client waited for. */
+  /** Number of replies received that matched no pending request of this client. */
   foreignReplies = 0;
   readonly opened: Promise<Subscription>;
   readonly #cluster: Cluster;
@@ -50,7 +50,7 @@ export class ReplyInbox {
   #current: ReplyReader;
   /** The subscription before a skip, and the requests whose replies may be in its backlog. */
   #previous: { reader: ReplyReader; requests: Set<string>; removed?: Promise<unknown> } | undefined;
-  /** Until the subscription after a skip is open. */
+  /** Pending until the subscription that skips the backlog is open. */
   #skipping: Promise<unknown> | undefined;
   #maySkip: boolean;
   #failure: unknown;
@@ -95,7 +95,7 @@ export class ReplyInbox {
       return;
     }
     if (detailsOf(error).isStranded && !this.#closing.signal.aborted) {
-      // Its last acknowledgements are for a broker that is gone, so there is nothing to wait for.
+      // Its pending acknowledgements target a broker that was lost, so do not wait for them.
       reader.opened.then(({ close }) => close({ timeoutMs: 0 })).catch(() => {});
       this.#current = this.#read(this.#open());
       return;
@@ -106,7 +106,7 @@ export class ReplyInbox {
     }
   }
 
-  /** Returns what the request has to wait for before it is sent, if anything. */
+  /** Registers a request. Returns a promise if the request must wait before it is sent. */
   add(id: string, request: PendingRequest): Promise<unknown> | undefined {
     if (this.#failure) {
       throw this.#failure;
@@ -132,19 +132,20 @@ export class ReplyInbox {
   cancel(task: string): void {
     for (const request of this.#pending.values()) {
       if (request.tasks.includes(task)) {
-        request.fail(new DanubeError("CANCELED", `the request to ${request.topic} was cancelled with its task`));
+        const message = `the request to ${request.topic} was cancelled because its task was cancelled`;
+        request.fail(new DanubeError("CANCELED", message));
       }
     }
   }
 
-  /** Whether replies for others may have delayed or displaced one, since {@link foreignReplies} was `before`. */
+  /** Whether replies for other clients may have delayed or displaced ours since `foreignReplies` was `before`. */
   isCrowded(before: number): boolean {
     return this.#current.lag.isBehind() || this.#previous !== undefined || this.foreignReplies - before >= maxBacklog;
   }
 
   #onBehind(): void {
-    const problem = `this client is behind on ${this.#options.topic}, where it has to read the replies for other clients`;
-    this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; give its requesters a "replyTopic" of their own`);
+    const problem = `this client is lagging on reply topic ${this.#options.topic} because it also receives replies for other clients`;
+    this.#cluster.events.warn("REPLIES_BEHIND", `${problem}; set a dedicated "replyTopic" for its requesters`);
     if (this.#maySkip && !this.#previous && !this.#skipping) {
       this.#skipping = this.#skipBacklog().finally(() => (this.#skipping = undefined));
     }
@@ -176,7 +177,7 @@ export class ReplyInbox {
     }
   }
 
-  /** Never rejects: without Danube 0.17 and the permission ManageTopic the subscription stays, as the manual says. */
+  /** Never rejects. Without Danube 0.17 or later and the ManageTopic permission, the subscription is left behind. */
   async #remove({ opened }: ReplyReader): Promise<Error | undefined> {
     const subscription = await opened.catch(() => undefined);
     await subscription?.close();

@@ -1,13 +1,13 @@
 import { now } from "../lib/time.ts";
 
-/** This many replies for other clients in a row, this much later than the promptest one, are a backlog. */
+/** A backlog is `minStreak` consecutive replies for other clients, with a lag of `minLagMs` over the baseline. */
 const minStreak = 20;
 const minLagMs = 1_000;
 
 /** Detects that a reply subscription is behind because of replies for other clients. */
 export class ReplyLag {
   #streak = 0;
-  /** The least age of a reply so far: the latency, and the difference between the clocks. */
+  /** The lowest reply age seen so far, which reflects latency plus clock skew. */
   #baselineMs = Number.POSITIVE_INFINITY;
   #lagMs = 0;
   #readAt = 0;

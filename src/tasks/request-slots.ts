@@ -1,5 +1,5 @@
-// Danube 0.17 and earlier lose the messages of a subscription that is more than 256 behind, so few requests are in flight.
-// A service that is down holds its slots until they time out; the later tiers keep room for the others.
+// Danube 0.17 and earlier lose messages when a subscription lags by more than 256, so in-flight requests are limited.
+// Requests to an unavailable service hold their slots until they time out. The later tiers reserve capacity for others.
 
 /** A request may start if its topic has fewer than `ofTopic` in flight, and all topics fewer than `total`. */
 const tiers = [
@@ -10,7 +10,7 @@ const tiers = [
 
 interface TopicSlots {
   readonly inFlight: Set<string>;
-  /** What starts each waiting request, the oldest first. */
+  /** The callbacks that start waiting requests, oldest first. */
   readonly waiting: Map<string, () => void>;
 }
 

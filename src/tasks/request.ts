@@ -76,11 +76,11 @@ export async function request<T, R>(
 
   function timedOut(): DanubeError {
     const reasons = {
-      waiting: "it waited behind other requests",
-      sending: "no broker has acknowledged the request",
+      waiting: "the request was still queued behind other requests",
+      sending: "no broker acknowledged the request",
       published: inbox.isCrowded(foreignReplies)
-        ? `the request was published, but its reply may be behind those for other clients in ${replyTopic}; set a "replyTopic"`
-        : "the request was published; check that a consumer runs, and calls message.reply()",
+        ? `the request was published, but its reply may be queued behind replies for other clients in ${replyTopic}; set a dedicated "replyTopic"`
+        : "the request was published; check that a consumer is running and calls message.reply()",
     };
     return new DanubeError("TIMEOUT", `no reply from ${topic} within ${timeoutMs} ms: ${reasons[stage]}`);
   }
@@ -89,7 +89,7 @@ export async function request<T, R>(
     const reply = await new Promise<Message>((answer, fail) => {
       stops.push(
         onAbort(closed, () => fail(closedError(`the requester of ${topic}`))),
-        onAbort(signal, () => fail(new DanubeError("CANCELED", "the request was given up", { cause: signal?.reason }))),
+        onAbort(signal, () => fail(new DanubeError("CANCELED", "the request was aborted", { cause: signal?.reason }))),
         expireAfter(timeoutMs, () => fail(timedOut())),
       );
       send(inbox.add(id, { topic, tasks: tasksOf(attributes), answer, fail })).catch(fail);
@@ -104,7 +104,7 @@ export async function request<T, R>(
   }
 }
 
-/** The given attributes. A request has a deadline and a reply address of its own, so only a forwarded task is worth a warning. */
+/** A request sets its own deadline and reply address, so only a forwarded task attribute warrants a warning. */
 function inherited(options: RequestOptions, events: EventLog): SendOptions["attributes"] {
   const { [attribute.deadline]: _, [attribute.replyTo]: __, ...attributes } = options.attributes ?? {};
   return givenAttributes({ ...options, attributes }, events);
@@ -115,14 +115,14 @@ function replyOf<T, R>(
   { attributes, bytes, text, json }: Message,
 ): Reply<R> {
   if (attribute.error in attributes) {
-    throw new DanubeError("HANDLER_FAILED", `the handler of ${topic} has failed: ${attributes[attribute.error]}`);
+    throw new DanubeError("HANDLER_FAILED", `the handler for ${topic} failed: ${attributes[attribute.error]}`);
   }
   try {
     return { payload: decode ? decode(bytes) : (bytes as R), attributes, bytes, text, json };
   } catch (cause) {
     throw new DanubeError(
       "SCHEMA_REJECTED",
-      `the reply from ${topic} does not fit "replySchema": ${errorText(cause)}`,
+      `the reply from ${topic} does not match "replySchema": ${errorText(cause)}`,
       { cause },
     );
   }

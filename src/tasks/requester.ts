@@ -2,46 +2,68 @@ import type { Contents } from "../consumer/tasks/contents.ts";
 import type { SendOptions } from "../producer/options.ts";
 import type { PayloadDecoder, Schema } from "../schema/schema.ts";
 
-/** Options of `createRequester`. `T`: the type of requests; `R`: that of replies. */
+/** Options for `createRequester`. `T` is the request payload type, and `R` is the reply payload type. */
 export interface RequesterOptions<T = unknown, R = Uint8Array> {
-  /** Where requests go. One that does not exist is created, reliable. */
+  /** The topic to send requests to. If it does not exist, it is created as a reliable topic. */
   topic: string;
-  /** Encodes requests, as in `createProducer`. Default: bytes and strings as they are, other values as JSON. */
+  /**
+   * The schema used to encode requests, as in `createProducer`. By default, bytes and strings are sent unchanged and
+   * other values are encoded as JSON.
+   */
   schema?: Schema<T, unknown> | undefined;
-  /** Decodes the `payload` of replies. Nothing is registered. Default: bytes. */
+  /** The schema used to decode replies. It is not registered with the broker. By default, payloads are raw bytes. */
   replySchema?: PayloadDecoder<R> | undefined;
-  /** Where replies come. Each client that uses it reads all of them. Default: `_replies` in the namespace of `topic`. */
+  /**
+   * The topic to receive replies on. Every client that uses this topic reads all of its replies. Default: `_replies` in
+   * the namespace of `topic`.
+   */
   replyTopic?: string | undefined;
-  /** The client's subscription there, which no other process may use at the same time. Default: a random name. */
+  /**
+   * The name of this client's subscription to the reply topic. No other process may use it at the same time. Default: a
+   * random name.
+   */
   replySubscription?: string | undefined;
 }
 
-/** Options of `request`. */
+/** Options for {@link Requester.request}. */
 export interface RequestOptions
   extends Pick<SendOptions, "key" | "attributes" | "controlAttributes" | "task" | "parent"> {
-  /** How long to wait for the reply, in milliseconds. After that, consumers skip the request. Default 30,000. */
+  /** How long to wait for the reply, in milliseconds. Consumers skip the request after this time. Default: 30,000. */
   timeoutMs?: number | undefined;
-  /** Ends the wait with `CANCELED`. */
+  /** Stops waiting for the reply and rejects with `CANCELED`. A request that was already sent may still be handled. */
   signal?: AbortSignal | undefined;
 }
 
-/** The answer to a request. */
+/** The reply to a request. */
 export interface Reply<R = Uint8Array> extends Contents {
-  /** As `replySchema` decodes it. */
+  /** The payload decoded with `replySchema`, or the raw bytes if no reply schema is set. */
   readonly payload: R;
-  /** The attributes that came with it. */
+  /** The attributes sent with the reply. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** Sends requests to a topic, and waits for their replies. Its functions do not use `this`, so you can destructure it. */
+/** Sends requests to a topic and waits for replies. Its methods do not use `this`, so you can destructure them. */
 export interface Requester<T = unknown, R = Uint8Array> {
   /**
-   * Resolves with the first reply. Rejects as `send` does, and with `TIMEOUT`, with `HANDLER_FAILED` if the handler has failed each time, with
-   * `SCHEMA_REJECTED` for a reply that does not fit, and with `CANCELED` when this client cancels its task.
+   * Sends a request and resolves with the first reply. A request may be handled more than once.
+   *
+   * Rejects with the same errors as `send`, and with:
+   *
+   * - `TIMEOUT` if no reply arrives within `timeoutMs`.
+   * - `HANDLER_FAILED` if the handler failed every attempt.
+   * - `SCHEMA_REJECTED` if the reply does not match `replySchema`.
+   * - `CANCELED` if `signal` aborts or this client cancels the request's task.
+   *
+   * @example
+   * ```ts
+   * const prices = await danube.createRequester({ topic: "/default/prices" });
+   * const reply = await prices.request({ sku: 1 }, { timeoutMs: 5_000 });
+   * console.log(reply.json());
+   * ```
    */
   readonly request: (payload: T, options?: RequestOptions) => Promise<Reply<R>>;
-  /** Rejects the requests that wait, with `CLOSED`. You can call it again. */
+  /** Closes the requester and rejects pending requests with `CLOSED`. Idempotent. */
   readonly close: () => Promise<void>;
-  /** `close()`, for `await using`. */
+  /** Calls {@link Requester.close}. Supports `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }

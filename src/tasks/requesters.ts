@@ -16,7 +16,7 @@ import type { Requester, RequesterOptions } from "./requester.ts";
 
 const anyValue: Schema<unknown, unknown> = { subject: undefined, encode: (value) => bytesOf("request", value) };
 
-/** Clusters look for owners by parts of names, so neither name may contain the other. */
+/** Clusters look up topic owners by substring, so neither name may contain the other. */
 function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "replyTopic">): string {
   const usual = ["_replies", "0-replies"].map((name) => `/${topic.split("/")[1]}/${name}`);
   const found = (replyTopic === undefined ? usual : [replyTopic]).find((name) => {
@@ -24,7 +24,9 @@ function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "r
     return !name.includes(topic) && !topic.includes(name);
   });
   if (!found) {
-    throw new TypeError(`"replyTopic" must neither contain ${topic} nor be a part of it: clusters would mistake them`);
+    throw new TypeError(
+      `"replyTopic" must not contain or be a substring of ${topic}: a cluster may confuse the topics`,
+    );
   }
   return found;
 }
@@ -38,7 +40,7 @@ export interface Requesters {
   close(): Promise<unknown> | undefined;
 }
 
-/** `subscribe` opens the subscriptions for replies, which outlive the application's own during `close()`. */
+/** `subscribe` opens the reply subscriptions, which outlive the application's subscriptions during `close()`. */
 export function createRequesters(
   client: ClientContext,
   createProducer: CreateProducer,
@@ -55,7 +57,7 @@ export function createRequesters(
     const limits = { name: `createRequester for ${topic}`, timeoutMs: client.options.createTimeoutMs, closing };
     const { kind } = await withinTime(cluster, limits, (signal) => findShape(cluster, topic, signal));
     const dispatch = kind === "none" ? "reliable" : undefined;
-    // A request that has to be resent keeps its ID, and a service handles it once.
+    // With `deduplicate`, a resent request keeps its ID, so the service can discard the duplicate.
     return createProducer({ topic, schema, order: "none", dispatch, deduplicate: true });
   }
 

@@ -6,8 +6,8 @@ import { hasRegistry } from "../../protocol/has-registry.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
 
 /**
- * The schema as these brokers have it: before 0.6 some are encoded in another way, and nothing in a message tells. Asks a broker, for as long as it takes,
- * if the schema is one of those.
+ * Returns the decoder that matches the broker version. Before Danube 0.6 some schemas use a different encoding, which
+ * messages do not indicate. For those schemas, this queries a broker and retries until `signal` aborts.
  */
 export async function schemaAsWritten(
   { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs }: Cluster,

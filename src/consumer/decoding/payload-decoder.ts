@@ -5,10 +5,10 @@ import type { PayloadDecoder, Schema, Warn } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
 
-/** `id` names the message in errors and warnings. */
+/** `id` identifies the message in errors and warnings. */
 export type DecodePayload<T> = (id: string, message: DeliveredMessage, bytes: Uint8Array) => T;
 
-/** Decodes payloads, and throws `SCHEMA_REJECTED` for what the schema cannot decode. `undefined` without a schema. */
+/** Creates a decoder that throws `SCHEMA_REJECTED` for undecodable payloads. Returns `undefined` without a schema. */
 export function createPayloadDecoder<T>(
   schema: PayloadDecoder<unknown> | undefined,
   writers: WriterSchemas | undefined,
@@ -26,7 +26,7 @@ export function createPayloadDecoder<T>(
       return (writers?.decodeOf(message) ?? decode)(bytes) as T;
     } catch (cause) {
       const what = schema.subject === undefined ? "the schema" : `schema ${schema.subject}`;
-      const problem = `message ${id} does not fit ${what}`;
+      const problem = `message ${id} does not match ${what}`;
       throw isStackOverflow(cause)
         ? new DanubeError("SCHEMA_REJECTED", `${problem}: ${stackLimit}`)
         : new DanubeError("SCHEMA_REJECTED", `${problem}: ${errorMessage(cause)}`, { cause });
@@ -37,7 +37,7 @@ export function createPayloadDecoder<T>(
 export function checkDecoder(schema: unknown, name: string = "schema"): void {
   const { decode, prepare } = (typeof schema === "object" && schema !== null ? schema : {}) as PayloadDecoder<unknown>;
   if (typeof decode !== "function") {
-    throw new TypeError(`"${name}" must have a function "decode" to read messages`);
+    throw new TypeError(`"${name}" must have a "decode" function to read messages`);
   }
   if (prepare !== undefined && typeof prepare !== "function") {
     throw new TypeError(`"${name}.prepare" must be a function`);

@@ -9,17 +9,20 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 type Decode = (bytes: Uint8Array) => unknown;
 
-/** The definitions that messages were written with, of schemas whose bytes cannot be read without. */
+/** Fetches and caches writer schemas, for formats that cannot be decoded without them. */
 export interface WriterSchemas {
-  /** Calls `then` when the definition of the message is known, or cannot be had: at once if possible, and in the order of the calls. */
+  /**
+   * Calls `then` once the message's writer schema has loaded or failed to load, synchronously if possible. Callbacks
+   * run in call order.
+   */
   whenKnown(message: DeliveredMessage, then: () => void): void;
-  /** What decodes the message. Throws a `DanubeError` where its definition could not be had. */
+  /** Returns the decoder for the message. Throws a `DanubeError` if its writer schema failed to load. */
   decodeOf(message: DeliveredMessage): Decode;
 }
 
 const patienceMs = 10_000;
 
-/** `undefined` for schemas that read every version of themselves. */
+/** Returns `undefined` for schemas that can decode any version without the writer schema. */
 export function createWriterSchemas(
   cluster: Cluster,
   schema: PayloadDecoder<unknown> | undefined,
@@ -32,7 +35,7 @@ export function createWriterSchemas(
   const withOther = decodeWith;
   const registry = createRegistry(cluster);
   const decoders = new Map<string, Decode>();
-  // Each message of such a definition asks for it again.
+  // A failed load is retried for each message that uses the schema.
   const failures = new Map<string, DanubeError>();
   let waiting = 0;
   let last = Promise.resolve();
@@ -46,7 +49,7 @@ export function createWriterSchemas(
       decoders.set(key, sameDefinition(writer.definition, definition) ? own : withOther(writer.definition));
       failures.delete(key);
     } catch (cause) {
-      const words = `the definition that it was written with (schema ${schemaId}, version ${schemaVersion}) cannot be had: ${errorText(cause)}`;
+      const words = `cannot load the writer schema (ID ${schemaId}, version ${schemaVersion}): ${errorText(cause)}`;
       failures.set(key, new DanubeError("SCHEMA_REJECTED", words, { cause }));
     } finally {
       limit.end();

@@ -8,8 +8,8 @@ import type { Explanation, SubscriptionStatus } from "../subscription.ts";
 
 const askMs = 3_000;
 const feature: NewFeature = {
-  name: "the diagnosis",
-  instead: "`danube subscriptions backlog` reads the brokers' metrics",
+  name: "subscription diagnosis",
+  instead: "use `danube subscriptions backlog` to read the broker metrics instead",
 };
 
 /** See `Subscription.explain`. */
@@ -21,14 +21,14 @@ export async function explain(
   const { subscription, received } = status;
   const reasons = new Set(known);
   if (reasons.size === 0) {
-    const early = received === 0 ? '; a new subscription gets none that was published before it, except by "from"' : "";
-    reasons.add(`the client waits for messages${early}`);
+    const early = received === 0 ? '; a new subscription does not receive earlier messages unless "from" is set' : "";
+    reasons.add(`the client is waiting for messages${early}`);
   }
   const limit = timeLimit(askMs);
   const diagnose = (topic: string) =>
     askOwner(cluster, feature, topic, limit.signal, (ask) => ask(explainConsumerStall, { topic, subscription })).then(
       (response) => toDiagnosis(response, subscription),
-      (error) => void reasons.add(`the broker does not tell: ${errorText(error)}`),
+      (error) => void reasons.add(`no diagnosis available from the broker: ${errorText(error)}`),
     );
   const partitions = await Promise.all(
     status.partitions.map(async (one) => ({ ...one, broker: await diagnose(one.topic) })),
@@ -38,14 +38,15 @@ export async function explain(
   return { reasons: [...reasons, ...said], partitions };
 }
 
-/** What a broker's diagnosis means for the user of this client. */
+/** Translates a broker's diagnosis into advice for users of this client. */
 export function adviceOf(topic: string, { status, backlog, consumers, open, diagnosis }: BrokerDiagnosis): string {
   const advice: Record<string, string> = {
-    subscription_not_found: "has no such subscription, and keeps nothing for it: check the name, or start a consumer",
-    unknown: `has no diagnosis. ${diagnosis}`,
-    caught_up: "has no backlog: if you miss messages, check that producers publish to this topic",
-    no_active_consumers: `has a backlog of up to ${backlog}, and no consumer: start one`,
-    backlogged_or_stalled: `has a backlog of up to ${backlog} (Danube 0.17 still counts the last acknowledged messages), about ${open} open, consumers: ${consumers}. If that stays so, a consumer does not acknowledge (its explain() says why), or a message that failed too often blocks the subscription (admin.subscriptions.seek() frees it)`,
+    subscription_not_found:
+      "has no such subscription, so no messages are retained for it; check the name or start a consumer",
+    unknown: `could not be diagnosed. ${diagnosis}`,
+    caught_up: "has no backlog; if messages are missing, check that producers publish to this topic",
+    no_active_consumers: `has a backlog of up to ${backlog} and no active consumer; start a consumer`,
+    backlogged_or_stalled: `has a backlog of up to ${backlog} (Danube 0.17 includes the most recently acknowledged messages), about ${open} unacknowledged, and ${consumers} consumer(s). If this persists, either a consumer is not acknowledging (call its explain() for details) or a message that failed too often is blocking the subscription (unblock it with admin.subscriptions.seek())`,
   };
-  return `${topic} ${advice[status] ?? `is ${status}: ${diagnosis}`}`;
+  return `${topic} ${advice[status] ?? `has status ${status}: ${diagnosis}`}`;
 }

@@ -3,7 +3,7 @@ import { errorMessage } from "../../lib/user-callbacks.ts";
 import type { Dispatcher } from "../dispatcher.ts";
 import type { PartitionConsumer } from "../partition/ports.ts";
 
-/** Something that keeps messages from a program, as the client sees it. */
+/** A client-side reason why the application is not receiving messages. */
 export interface Finding {
   /** `health()` reports `"standby"` and `"degraded"` without failing, and omits `"note"`. */
   readonly level: "dead" | "unready" | "degraded" | "standby" | "note";
@@ -17,51 +17,51 @@ export function findingsOf<T>(
 ): Finding[] {
   const { failure, reader, queue, inFlight, counts } = dispatcher;
   if (failure) {
-    return [{ level: "dead", text: `it has failed, and has to be subscribed again: ${failure.message}` }];
+    return [{ level: "dead", text: `the subscription failed: ${failure.message}; subscribe again` }];
   }
   const found: Finding[] = [];
   const add = (level: Finding["level"], text: string) => found.push({ level, text });
   const partitions = consumers.map((one) => ({ ...one.status(), isFull: one.isFull() }));
   for (const { topic, state, error } of partitions) {
     if (state === "recovering") {
-      add("unready", `the client is looking for the broker of ${topic}${error ? `: ${error.message}` : ""}`);
+      add("unready", `reconnecting to the broker for ${topic}${error ? `: ${error.message}` : ""}`);
     } else if (state === "standby") {
-      add("standby", `it stands by: another consumer of its name has ${topic}, until that one is closed`);
+      add("standby", `on standby until the active consumer of ${topic} with the same name closes`);
     }
   }
   if (dispatcher.isStopped()) {
-    add("unready", "stop() or close() has ended the reading");
+    add("unready", "consumption was stopped by stop() or close()");
   } else if (dispatcher.runFailure) {
-    add("unready", `run() has failed, and nothing reads it: ${errorMessage(dispatcher.runFailure.error)}`);
+    add("unready", `not consuming because run() failed: ${errorMessage(dispatcher.runFailure.error)}`);
   } else if (!reader) {
-    add("note", `no loop or run() reads it, and ${queue.size()} messages wait for one`);
+    add("note", `no loop or run() is consuming the subscription; ${queue.size()} message(s) queued`);
   }
   const oldest = [...inFlight].find(({ throughAt }) => throughAt === undefined);
   const waiting = partitions.reduce((sum, one) => sum + one.unacknowledged, 0) - inFlight.size;
   if (oldest) {
     const ms = Math.round(now() - oldest.handedAt);
-    const words = `a handler or loop has had message ${oldest.message.id} for ${ms} ms, and ${Math.max(0, waiting)} others are open`;
+    const words = `a handler or loop has been processing message ${oldest.message.id} for ${ms} ms, with ${Math.max(0, waiting)} more unacknowledged`;
     add(
       ms >= stuckAfterMs ? "dead" : "note",
-      `${words}: if it is stuck, give what it awaits a time limit; if it is slow, raise "concurrency"`,
+      `${words}; if it is stuck, add a timeout to the operation it awaits; if it is slow, increase "concurrency"`,
     );
   }
   const unanswered = [...inFlight].filter(({ throughAt, outcome }) => throughAt !== undefined && !outcome).length;
   if (unanswered > 0) {
     add(
       "note",
-      `${unanswered} messages wait for message.ack(): call it or nack() for each, also for those that you skip`,
+      `${unanswered} message(s) waiting for message.ack(); call ack() or nack() for every message, including skipped ones`,
     );
   }
   if (reader && waiting > 0 && counts.setAside > 0) {
-    add("note", 'messages whose handler kept failing were set aside: the next run() or "deadLetter" takes them');
+    add("note", 'messages were parked after repeated handler failures; call run() again or set "deadLetter"');
   } else if (reader && waiting > 0 && inFlight.size === 0) {
-    add("note", `${waiting} messages wait for another attempt: the event "handler-failed" has the errors`);
+    add("note", `${waiting} message(s) waiting for a retry; see the "handler-failed" event for the errors`);
   }
   for (const { topic, unacknowledged } of partitions.filter(({ isFull }) => isFull)) {
     add(
       "note",
-      `the window of ${topic} is full: the broker sends no more until one of ${unacknowledged} messages is acknowledged`,
+      `the delivery window for ${topic} is full: the broker pauses delivery until one of ${unacknowledged} outstanding messages is acknowledged`,
     );
   }
   return found;

@@ -7,7 +7,7 @@ import type { PartitionConsumer } from "../partition/ports.ts";
 
 type Found = Pick<StallReport, "code" | "level" | "message">;
 
-/** The stalls of a subscription: of each code, the first one among its partitions. */
+/** Returns the stalls of a subscription, with at most one per code across its partitions. */
 export function stallsOf<T>(
   dispatcher: Dispatcher<T>,
   consumers: readonly PartitionConsumer[],
@@ -17,7 +17,7 @@ export function stallsOf<T>(
     return [];
   }
   const found = [
-    failedRun(dispatcher, `the subscription ${subscription} of ${topic}`),
+    failedRun(dispatcher, `subscription ${subscription} on ${topic}`),
     missingAcks(dispatcher),
     ...consumers.flatMap((consumer) => [
       blockedWindow(dispatcher, consumer, subscription),
@@ -34,12 +34,12 @@ function failedRun<T>({ runFailure, failure }: Dispatcher<T>, what: string): Fou
   if (!runFailure || now() - runFailure.at < stalledAfterMs) {
     return undefined;
   }
-  const fix = failure ? "subscribe again" : "fix the cause, and call run() again";
-  const message = `nothing has read ${what} since run() failed (${errorMessage(runFailure.error)}); ${fix}, or exit the process`;
+  const fix = failure ? "subscribe again" : "fix the cause and call run() again";
+  const message = `${what} has not been consumed since run() failed (${errorMessage(runFailure.error)}); ${fix}, or exit the process`;
   return { code: "RUN_FAILED", level: "dead", message };
 }
 
-/** An application with `ack: "manual"` may forget it in one branch. */
+/** An application with `ack: "manual"` may forget to acknowledge in one code path. */
 function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
   if (host.options.ack !== "manual") {
     return undefined;
@@ -49,17 +49,17 @@ function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
   );
   for (const source of new Set(left.map(({ delivery }) => delivery.source))) {
     const count = left.filter(({ delivery }) => delivery.source === source).length;
-    // The newest message may be acknowledged already, which brokers are told last.
+    // The application may already have acknowledged the newest message, whose Ack is always sent last.
     if (count >= source.window() - 1 && source.isReliable()) {
-      const problem = `${count} messages of ${source.topic} wait for message.ack(), and the broker sends few more, or none, until then`;
-      const message = `${problem}; call ack() or nack() for each, also for those that you skip`;
+      const problem = `${count} messages from ${source.topic} are waiting for message.ack(), so the delivery window is full or nearly full`;
+      const message = `${problem}; call ack() or nack() for every message, including skipped ones`;
       return { code: "ACK_MISSING", level: "degraded", message };
     }
   }
   return undefined;
 }
 
-/** A full window alone is no stall: that is how long jobs look. */
+/** A full window alone is not a stall, because long-running jobs also fill it. */
 function blockedWindow<T>(
   dispatcher: Dispatcher<T>,
   consumer: PartitionConsumer,
@@ -70,18 +70,18 @@ function blockedWindow<T>(
   if (!cause) {
     return undefined;
   }
-  const problem = `the subscription ${subscription} of ${consumer.status().topic} is blocked: ${blocking.length} unacknowledged messages fill its window`;
+  const problem = `subscription ${subscription} on ${consumer.status().topic} is blocked: ${blocking.length} unacknowledged messages fill its delivery window`;
   return { code: "WINDOW_BLOCKED", level: "unready", message: `${problem}, ${cause}` };
 }
 
 function retriesIn<T>({ failedAt, inFlight, queue }: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
   const failed = blocking.filter((delivery) => failedAt?.has(delivery));
-  // Beside a running handler, a message that has failed once may only be waiting for its turn.
+  // While a handler is running, a message that has failed once may just be queued behind it.
   const keepsFailing = (delivery: Delivery) =>
     delivery.attempts > 1 && now() - (failedAt?.get(delivery) ?? 0) < stalledAfterMs;
   const culprit = failed.find(keepsFailing) ?? (inFlight.size + queue.size() === 0 ? failed[0] : undefined);
-  const fix = 'limit "retries" or the delay of nack(), and set "deadLetter"';
-  return culprit && `and ${failed.length} of them wait for a retry, such as ${publicId(culprit)}; ${fix}`;
+  const fix = 'reduce "retries" or the nack() delay, and set "deadLetter"';
+  return culprit && `with ${failed.length} waiting for a retry (for example ${publicId(culprit)}); ${fix}`;
 }
 
 function stuckKeyIn<T>({ reader }: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
@@ -91,6 +91,6 @@ function stuckKeyIn<T>({ reader }: Dispatcher<T>, blocking: readonly Delivery[])
     return undefined;
   }
   const key = JSON.stringify(waiting.at(-1)?.message.routingKey);
-  const fix = 'set "handlerTimeoutMs" in run(), or raise max_unacked_messages on the brokers';
-  return `and ${waiting.length} of them wait for a handler of their key, such as ${key}, while other keys get nothing; ${fix}`;
+  const fix = 'set "handlerTimeoutMs" in run(), or increase max_unacked_messages on the brokers';
+  return `with ${waiting.length} queued behind a handler for the same key (for example ${key}), which delays other keys; ${fix}`;
 }

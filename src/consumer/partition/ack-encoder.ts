@@ -5,10 +5,10 @@ import { prefixed } from "../../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../../wire/bytes.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
-// There is an acknowledgement for every message, and a general encoder would take most of what it costs. This one knows the request;
-// test/unit/protocol holds it against protobuf-es.
+// Every message needs an Ack, and a generic encoder would dominate its cost, so this one is specialized.
+// test/unit/protocol compares its output with protobuf-es.
 
-/** What the messages of a producer have in common in their `msg_id`: all but the offset. */
+/** The `msg_id` fields that a producer's messages share: all except the offset. */
 interface Origin {
   readonly topicName: string;
   readonly brokerAddr: string;
@@ -18,7 +18,7 @@ interface Origin {
 /** Most topics have few producers. */
 const maxOrigins = 100;
 
-/** Gives the request of Ack for a message, behind its gRPC prefix. */
+/** Returns a function that encodes the Ack request for a message, including the gRPC frame prefix. */
 export function createAckEncoder(subscriptionName: string): (message: DeliveredMessage) => Uint8Array {
   const name = ack.input.encode({ subscriptionName });
   const origins = new Map<bigint, Origin>();
@@ -58,7 +58,7 @@ export function createAckEncoder(subscriptionName: string): (message: DeliveredM
   };
 }
 
-/** A number behind its tag; 0 is left out. */
+/** Writes a tagged varint field. Protobuf omits fields whose value is 0. */
 function writeField(bytes: Uint8Array, at: number, tag: number, value: number): number {
   if (value === 0) {
     return at;

@@ -15,12 +15,12 @@ import type { OnEnd } from "../hooks.ts";
 import { createAckEncoder } from "./ack-encoder.ts";
 import type { Session } from "./session.ts";
 
-/** By then the broker sends the message again. */
+/** Retries stop after the broker's default ack timeout, when it redelivers the message anyway. */
 const giveUpMs = 30_000;
 const firstRetryMs = 100;
 const lastRetryMs = 2_000;
 
-/** Sends the acknowledgements of a session, and repeats those that get no answer. */
+/** Sends the acknowledgements of a session, and retries those that get no response. */
 export class Acknowledger {
   readonly #cluster: Cluster;
   readonly #session: Session;
@@ -42,7 +42,7 @@ export class Acknowledger {
     call.number = ++this.#count;
     call.onEnd = onEnd;
     this.#underWay++;
-    // Not at once: a loop takes some steps from one message to the next, and each would have a write of its own.
+    // Deferred to batch writes: a loop takes several microtasks per message, so each Ack would be written separately.
     if (this.#unsent.push(call) === 1) {
       endOfTurn(() => {
         for (const ack of this.#unsent.splice(0)) {
@@ -52,7 +52,7 @@ export class Acknowledger {
     }
   }
 
-  /** Resolves when all that were sent so far are answered, or given up. */
+  /** Resolves when all acknowledgements sent so far have completed or been abandoned. */
   async flush(): Promise<void> {
     if (this.#underWay > 0) {
       await new Promise<void>((resolve) => this.#flushes.push({ last: this.#count, left: this.#underWay, resolve }));
@@ -77,7 +77,10 @@ export class Acknowledger {
     }
   };
 
-  /** Most answers say that the broker has nothing to acknowledge. Then, and after a move, the message comes again. */
+  /**
+   * Whether a retry may succeed. Most error responses mean that the broker has nothing to acknowledge. In that case,
+   * and after a topic move, the message is redelivered.
+   */
   #mayPass({ target, since }: AckCall, reason: unknown): boolean {
     const isUnanswered = reason instanceof CallFailure && (reason.kind !== "status" || reason.status === Unavailable);
     const isOwner = targetKey(this.#session.stream?.owner.target ?? target) === targetKey(target);
@@ -85,7 +88,7 @@ export class Acknowledger {
   }
 }
 
-/** By callbacks, because there is one for every message. */
+/** Uses callbacks instead of promises, because one is allocated per message. */
 class AckCall implements BrokerCallRequest<unknown> {
   readonly target: Target;
   readonly timeoutMs: number;

@@ -5,45 +5,45 @@ import type { Owner } from "../../cluster/ownership.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { type DeliveredMessage, receiveMessages } from "../../wire/delivered-message.ts";
 
-/** The time that a broker needs to see that a stream has ended. */
+/** The time a broker needs to notice that a stream has ended. */
 export const endedMs = 50;
 
 export type StreamEnd =
-  /** The broker ended it: another consumer has taken over, or the topic leaves this broker. */
+  /** The broker ended the stream, because another consumer took over or the topic is moving. */
   | { why: "ended" }
   | { why: "failed"; reason: unknown }
-  /** The broker does not know the consumer any more. */
+  /** The broker no longer knows the consumer. */
   | { why: "moved" }
-  /** The same consumer is to open another one. */
+  /** The same consumer should open a new stream. */
   | { why: "renew" }
-  /** The consumer is to subscribe again: at once, or when `after` is aborted. */
+  /** The consumer should resubscribe, immediately or when `after` aborts. */
   | { why: "resubscribe"; after?: AbortSignal }
-  /** A standby has had to subscribe again, and leaves the stream to the consumer that has the messages. */
+  /** A standby had to resubscribe, and yields the stream to the active consumer. */
   | { why: "offered" };
 
-/** A consumer as its broker knows it. */
+/** Identifies a consumer on its broker. */
 export interface ConsumerRef {
   readonly owner: Owner;
   readonly consumerId: bigint;
-  /** Its ReceiveMessages, if it has had one. */
+  /** The consumer's ReceiveMessages call, if any. */
   readonly call?: BrokerStream | undefined;
 }
 
 export interface ConsumerStream extends ConsumerRef {
-  /** Set when it is over. */
+  /** Set when the stream has ended. */
   readonly result: StreamEnd | undefined;
   end(why: StreamEnd): void;
 }
 
 export interface ConsumerStreamListener {
-  /** Before the first message. */
+  /** Called before the first message. */
   onOpen?(stream: ConsumerStream): void;
   onMessage?(message: DeliveredMessage, bytes: number): void;
-  /** A stream that was open is over. */
+  /** Called when a stream that had opened ends. */
   onOver?(stream: ConsumerStream, end: StreamEnd): void;
 }
 
-/** Calls ReceiveMessages, which ends the stream that the consumer had, in whichever process. */
+/** Calls ReceiveMessages. This ends the consumer's previous stream, even if it belongs to another process. */
 export function openConsumerStream(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   { owner, consumerId }: ConsumerRef,
@@ -98,7 +98,7 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
   }
 
   onEnd(): void {
-    this.#opening?.reject(new CallFailure("lost", `${this.owner.target.url} ended the stream before it began`));
+    this.#opening?.reject(new CallFailure("lost", `${this.owner.target.url} closed the stream while it was opening`));
     this.end({ why: "ended" });
   }
 

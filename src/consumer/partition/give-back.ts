@@ -5,23 +5,24 @@ import { type Delivery, offsetOf } from "../delivery.ts";
 import { endedMs } from "./consumer-stream.ts";
 import type { SessionView } from "./ports.ts";
 
-/** Most programs have closed the subscription by then, which gives all messages back, at once and in order. */
+/** Most applications close the subscription within this time, which releases all messages together and in order. */
 const lookMs = 250;
-/** How long brokers keep a message after its first, second and third Nack. The strictest of their own policies allows no more. */
+/** Redelivery delays for the first, second and third Nack. The strictest built-in broker policy allows no more. */
 const delaysMs = [1_000, 2_000, 4_000];
 
 /**
- * Leaves the messages of a shared subscription to other consumers while the program does not read. The end of the stream gives all of them back,
- * also those that handlers have. So while the program is busy, the others go back by Nack. Gives a function to call before the stream ends.
+ * Releases a shared subscription's messages to other consumers while the application is not reading. Ending the stream
+ * would also release messages that are being handled, so queued messages are nacked while handlers are busy. Returns a
+ * function to call before the stream ends.
  */
 export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () => boolean): () => Promise<unknown> {
   const { driver } = session;
   const nacks = new Map<string, number>();
   let dueAt = 0;
   const waiting = () => session.messages?.ledger.current().filter(isWaiting) ?? [];
-  // The Nack of a message that was delivered often would make it a dead letter, or stop the subscription.
+  // Nacking a message that was already delivered many times would dead-letter it or stop the subscription.
   const fresh = () => waiting().filter((one) => !nacks.has(one.id) && session.messages?.ledger.isFirstDelivery(one));
-  // Asked by the Nack of no message, which also has the broker send those that are due.
+  // The probe nacks a nonexistent message, which also makes the broker send any redeliveries that are due.
   const askForNack = () => session.stream && driver.knows(session.stream.owner, "Nack", resumed).catch(() => undefined);
 
   async function refuse(deliveries: Delivery[], delayMs: number): Promise<void> {
@@ -38,8 +39,9 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
   }
 
   /**
-   * The broker deals messages out in turn, to this consumer too. The newest has to leave last (`redelivery-waits-for-publish`): alone, or behind
-   * the message that came back last, whose next turn is another consumer's.
+   * The broker dispatches round-robin, including to this consumer. The newest message must be released last
+   * (`redelivery-waits-for-publish`): alone, or behind the message that returned last, whose next turn goes to another
+   * consumer.
    */
   async function refuseInRounds(rest: Delivery[]): Promise<void> {
     const { stream } = session;
@@ -56,7 +58,7 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
       await sleep(endedMs, resumed);
       const back = waiting().filter(({ id }) => nacks.has(id));
       if (back.length >= round.length && (round.length > 1 || isLastBack) && !resumed.aborted) {
-        // No other consumer is there. The rest follows, so that the next reader gets all in order.
+        // No other consumer is connected. Nack the rest too, so that the next reader receives everything in order.
         return refuse(fresh(), 1_000);
       }
       isLastBack = back.at(-1)?.id === round.at(-1)?.id;
@@ -67,9 +69,9 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
 
   async function watch(): Promise<void> {
     let hasNack: boolean | undefined;
-    // Not those that come later: they may be from another consumer that stops.
+    // Excludes later arrivals, which may have been released by another consumer that is stopping.
     let first: Delivery[] | undefined;
-    // Brokers without Nack keep nothing for a shared subscription that has no stream.
+    // Brokers without Nack retain no messages for a shared subscription that has no stream.
     for (await sleep(lookMs, resumed); hasNack !== false && !resumed.aborted; await sleep(lookMs, resumed)) {
       const { stream, messages } = session;
       const hasOpen = messages?.ledger.isReliable() && messages.ledger.unhandled() > 0;
@@ -87,7 +89,7 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
     }
   }
 
-  /** The messages that are still here must not overtake those that the broker keeps. */
+  /** Messages still queued here must not overtake the nacked ones that the broker is delaying. */
   const refuseRest = async () => now() < dueAt && fresh().length > 0 && refuse(fresh(), dueAt - now());
   onAbort(resumed, refuseRest);
   void watch();

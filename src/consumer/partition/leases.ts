@@ -3,46 +3,47 @@ import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
 import type { Delivery } from "../delivery.ts";
 
 /**
- * Keeps messages that take long. A broker waits for an acknowledgement (30 s, unless it is told otherwise), and then delivers the message again, which counts as a
- * failure. From 0.17 on it waits longer if it is asked to, message by message. Whether it does is found out by the first answer, and holds for one stream:
- * an upgrade or a proxy may put another broker behind a URL.
+ * Extends the ack timeout of long-running messages. When that timeout (30 s by default) expires, the broker redelivers
+ * the message and counts a failure. Danube 0.17 or later can extend it per message. Support is detected from the first
+ * response and cached per stream, because an upgrade or a proxy may put a different broker behind a URL.
  */
 export interface Leases {
   /**
-   * Called several times a second, with the messages that came on the stream and that the broker waits for. Asks for more time where it is due. Gives
-   * whether that of one is nearly over and cannot be extended.
+   * Called several times per second with the current stream's unacknowledged messages. Extends the leases that are due.
+   * Returns whether any lease is about to expire and cannot be extended.
    */
   tick(open: readonly Delivery[]): boolean;
   nextStream(): void;
-  /** Whether the broker may have given up waiting, so that an acknowledgement may not count. */
+  /** Whether the lease may have expired, in which case the broker may ignore an acknowledgement. */
   isOver(delivery: Delivery): boolean;
 }
 
 export interface LeasesOptions {
-  /** How long the broker waits after a delivery. */
+  /** The broker's ack timeout, measured from each delivery. */
   ackTimeoutMs: number;
-  /** Asks the broker to wait for so much longer. Rejects when it has not answered within `timeoutMs`, or may answer otherwise the next time. */
+  /** Extends a lease by `extensionMs`. Rejects on a transient failure, or if no response arrives within `timeoutMs`. */
   extend(delivery: Delivery, extensionMs: number, timeoutMs: number): Promise<LeaseAnswer>;
-  /** The broker does not wait for this message any more: it was acknowledged, given up or taken back, or the topic has moved. */
+  /** Called when the broker no longer tracks a message: it was acknowledged, dropped or revoked, or its topic moved. */
   onGone(delivery: Delivery): void;
 }
 
 /**
- * In parts of the time that a broker waits after a delivery. With 30 s: it is asked when a message has been open for 20 s, and then after 40 s, 80 s and
- * every 120 s. An extension lasts 10 s longer than until the next question, which leaves time for repetitions. Nothing was achieved when 5 s are left.
+ * Fractions of the ack timeout. With 30 s, the first extension is requested after 20 s, and further ones at intervals
+ * of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request, which leaves time for retries. A
+ * lease with 5 s left counts as expiring.
  */
 const firstAfter = 2 / 3;
 const longestInterval = 4;
 const spare = 1 / 3;
 const atLast = 1 / 6;
-/** So many questions are under way at once: a subscription may have 10,000 messages open, which came together. */
+/** Limits concurrent requests, because a subscription may have 10,000 unacknowledged messages that arrived together. */
 const maxCalls = 64;
 const firstRetryMs = 250;
 const lastRetryMs = 2_000;
 
-/** The time for which the broker waits for one delivery. */
+/** The period during which the broker waits for the acknowledgement of one delivery. */
 interface Lease {
-  /** Of the delivery: the next one of the same message begins anew. */
+  /** Identifies the delivery. A redelivery of the same message starts a new lease. */
   readonly sentAt: number;
   endsAt: number;
   askAt: number;
@@ -53,7 +54,7 @@ interface Lease {
 
 export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): Leases {
   const leases = new WeakMap<Delivery, Lease>();
-  /** `due`: the messages whose turn has not come, as the latest tick found them. */
+  /** `due`: the messages that the latest tick found due and that have not been extended yet. */
   let stream: { isSupported?: boolean; firstAskedAt?: number; due?: Iterator<Delivery> } = {};
   let calls = 0;
 
@@ -66,7 +67,7 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
   }
 
   function askNext(): void {
-    // One is enough to learn whether there is any use in it.
+    // Send one request at a time until the broker is known to support extensions.
     while (stream.isSupported !== false && calls < (stream.isSupported ? maxCalls : 1)) {
       const delivery = stream.due?.next().value;
       if (!delivery) {
@@ -89,7 +90,8 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
     const answer = await extend(delivery, extensionMs, Math.ceil((spare * ackTimeoutMs) / 3)).catch(() => undefined);
     calls--;
     if (answer === "extended") {
-      // Brokers of 0.17 add it to what was left. If later ones count from now on, it ends here. A lease that was over stays so.
+      // Danube 0.17 adds the extension to the remaining time. Later versions may count from now, so assume the earlier
+      // end. An expired lease stays expired.
       if (at < lease.endsAt) {
         lease.endsAt = Math.max(lease.endsAt, at + extensionMs);
       }
@@ -115,12 +117,12 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
     tick(open) {
       const at = now();
       const isExpiring = open.map(leaseOf).some(
-        // If its time is over, a broker that extends messages is about to deliver it again.
+        // If the lease has already expired, a broker that supports extensions is about to redeliver the message.
         ({ endsAt, isGone }) => endsAt - at <= atLast * ackTimeoutMs && !isGone && (!stream.isSupported || endsAt > at),
       );
       stream.due = open.filter((delivery) => at >= leaseOf(delivery).askAt).values();
       askNext();
-      // After a pause of the whole process, the first answer may be on its way.
+      // After the whole process was paused, the first response may still be in flight.
       const { isSupported, firstAskedAt = at } = stream;
       return isExpiring && (isSupported !== undefined || at - firstAskedAt >= atLast * ackTimeoutMs);
     },

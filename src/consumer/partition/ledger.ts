@@ -4,24 +4,24 @@ import { readDeduplicationId, readGivenId } from "../../producer/deduplication-i
 import { type DeliveredMessage, idOf } from "../../wire/delivered-message.ts";
 import { type Delivery, type DeliverySource, offsetOf } from "../delivery.ts";
 
-/** The outputs of a ledger, and its questions. */
+/** The callbacks through which a ledger reports changes and queries its session. */
 export interface LedgerListener {
-  /** The program is to get this message. */
+  /** Called for each new message that the application should receive. */
   onDelivery(delivery: Delivery): void;
   /** The message was handled, or forgotten. */
   onSettled?(delivery: Delivery): void;
-  /** Whether the acknowledgement has to wait. The ledger asks again after each change. */
+  /** Whether the acknowledgement must be delayed. Re-evaluated after each change. */
   holdsAck?(delivery: Delivery): boolean;
-  /** Tells the broker that the message was handled. Returns whether that is in time, and so will count. */
+  /** Sends the acknowledgement. Returns whether it was sent before the lease expired. */
   acknowledge?(delivery: Delivery): boolean;
-  /** Whether its time at the broker still runs; `undefined` between two streams. */
+  /** Whether the message's lease is still valid; `undefined` between streams. */
   isLeased?(delivery: Delivery): boolean | undefined;
   onAbandoned?(delivery: Delivery): void;
-  /** The broker may send so many bytes more. */
+  /** Grants the broker more flow-control credit. */
   onRoom?(bytes: number): void;
 }
 
-/** A class: V8 takes literals that outlive a collection for long-lived, and makes all later ones so. */
+/** A class, because V8 pretenures all later objects from a literal once some survive a garbage collection. */
 class Entry implements Delivery {
   readonly id: string;
   readonly sentId: string | undefined;
@@ -31,9 +31,9 @@ class Entry implements Delivery {
   sentAt: number = Number.NaN;
   isHandled = false;
   isLost = false;
-  /** It came on the stream that is open. For other messages the broker has no clock, and takes no acknowledgement. */
+  /** Received on the current stream. For other messages, the broker runs no timeout and ignores acknowledgements. */
   isCurrent = true;
-  /** It came once, newer than all before, into the room that an acknowledgement had just made. */
+  /** Delivered once, with a new highest offset, right after an acknowledgement freed a slot in the window. */
   isRefill = false;
   bytes = 0;
   attempts = 0;
@@ -50,36 +50,37 @@ class Entry implements Delivery {
   }
 }
 
-/** Messages that a broker sends before it waits for an acknowledgement, unless it is configured otherwise. */
+/** The broker's default limit on unacknowledged messages. */
 const usualWindow = 10;
-/** Up to here a stream is read as fast as it comes: a consumer that does not read holds up its broker's other clients. */
+/** Streams are read eagerly up to this limit, because a consumer that stops reading blocks other clients. */
 const maxHeldBytes = 64 * 1024 * 1024;
-/** Brokers deliver a message sooner than this when it is published, or when the window has room. */
+/** Brokers deliver a message within this time after it is published or a window slot becomes free. */
 const promptMs = 1_000;
 
 /**
- * The messages of one partition, each from its arrival to its acknowledgement. It makes no calls.
+ * Tracks the messages of one partition from arrival to acknowledgement. Performs no I/O.
  *
- * A broker sends open messages again on every new stream, and when their time is over. The ledger drops the copy of a message that it has, and
- * acknowledges that of one that was handled. An acknowledgement that is due between two streams waits for the copy.
+ * A broker redelivers unacknowledged messages on every new stream and when their ack timeout expires. The ledger drops
+ * a redelivery of a message that it still holds, and acknowledges a redelivery of one that was handled. An
+ * acknowledgement that becomes due between streams waits for the redelivery.
  */
 export class Ledger implements DeliverySource {
   readonly topic: string;
   readonly partition: number | undefined;
   readonly subscription: string;
   readonly #listener: LedgerListener;
-  /** The messages that the broker waits for, in the order of arrival. */
+  /** Unacknowledged messages, in arrival order. */
   #open = new Map<string, Entry>();
   #added = 0;
-  /** The open ones that were handled. */
+  /** Handled messages whose acknowledgement is being delayed. */
   readonly #held: Entry[] = [];
   readonly #acknowledged = new RecentSet<string>(1_000);
-  /** Acknowledged too late. Their copies may come after many other messages, so there is room for the largest window. */
+  /** Acknowledged too late. Sized for the largest window, because redeliveries may follow many other messages. */
   readonly #uncertain = new RecentSet<string>(10_000);
   #acknowledgedAt = Number.NEGATIVE_INFINITY;
   #receivedAt = Number.NEGATIVE_INFINITY;
   #window = usualWindow;
-  // Only reliable topics have offsets, which begin with 0: one message of that offset tells nothing, and two on one stream do.
+  // Only reliable topics have offsets, starting at 0. Two messages with offset 0 on one stream mean non-reliable.
   #highest = 0;
   #first: string | undefined;
   #isReliable = true;
@@ -118,7 +119,7 @@ export class Ledger implements DeliverySource {
     }
   }
 
-  /** `keepsOpen`: the broker still waits for the messages of the stream before, and does not send them again. */
+  /** `keepsOpen`: the broker still expects acknowledgements for the previous stream and will not redeliver. */
   nextStream(keepsOpen: boolean): void {
     this.#first = undefined;
     this.#owedBytes = 0;
@@ -127,7 +128,7 @@ export class Ledger implements DeliverySource {
     }
   }
 
-  /** Another consumer has these messages now, or will get them. */
+  /** Marks messages that have been, or will be, reassigned to another consumer. */
   lose(deliveries: Iterable<Delivery> = this.#open.values()): void {
     for (const delivery of deliveries) {
       (delivery as Entry).isLost = true;
@@ -159,9 +160,9 @@ export class Ledger implements DeliverySource {
     this.#settled(entry);
   }
 
-  /** Sends the acknowledgements, and grants the room, that need not wait any longer. */
+  /** Sends any acknowledgements and flow-control credit that no longer need to be delayed. */
   release(): void {
-    // The latest first, since the others have waited for it.
+    // Latest first, because the others were waiting for it.
     for (let i = this.#held.length - 1; i >= 0; i--) {
       const entry = this.#held[i] as Entry;
       if (!this.#isReliable || !this.#listener.holdsAck?.(entry)) {
@@ -172,7 +173,7 @@ export class Ledger implements DeliverySource {
         (counts ? this.#acknowledged : this.#uncertain).add(entry.id);
       }
     }
-    // Of a non-reliable topic the dispatcher drops the oldest messages instead.
+    // For a non-reliable topic, the dispatcher drops the oldest messages instead of applying backpressure.
     if (this.#owedBytes > 0 && !(this.isBehind() && this.#isReliable)) {
       const bytes = this.#owedBytes;
       this.#owedBytes = 0;
@@ -184,18 +185,18 @@ export class Ledger implements DeliverySource {
     return this.#isReliable;
   }
 
-  /** Whether the topic is reliable for certain. */
+  /** Whether the topic is known to be reliable. */
   hasOffsets(): boolean {
     return this.#highest > 0;
   }
 
-  /** Whether no consumer can have had the message before. Brokers do not tell, but the time of its arrival may. */
+  /** Whether this is the message's first delivery. Brokers do not report that, so it is inferred from timing. */
   isFirstDelivery(delivery: Delivery): boolean {
     const { isRefill, sentAt, message } = delivery as Entry;
     return isRefill || Math.abs(Date.now() - (now() - sentAt) - message.publishTime) < promptMs;
   }
 
-  /** For how long no new message was received, and none acknowledged. */
+  /** Time since a new message was last received or a message was last acknowledged. */
   quietMs(): number {
     return now() - Math.max(this.#receivedAt, this.#acknowledgedAt);
   }
@@ -212,7 +213,7 @@ export class Ledger implements DeliverySource {
     return this.#open;
   }
 
-  /** The open messages that came on the stream that is open. */
+  /** The unacknowledged messages received on the current stream. */
   current(): Delivery[] {
     return [...this.#open.values()].filter(({ isCurrent }) => isCurrent);
   }
@@ -224,7 +225,7 @@ export class Ledger implements DeliverySource {
   #add(id: string, message: DeliveredMessage, mayBeCopy: boolean): Entry {
     const entry = new Entry(id, message, this);
     entry.isHandled = mayBeCopy && (this.#acknowledged.has(id) || this.#uncertain.has(id));
-    // V8 keeps all that a long-lived map has held until its next full collection.
+    // V8 retains deleted entries of a long-lived map until the next full collection.
     if (++this.#added % (4 * this.#window) === 0) {
       this.#open = new Map(this.#open);
     }

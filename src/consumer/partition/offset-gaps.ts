@@ -1,11 +1,11 @@
 import { delay } from "../../lib/sleep.ts";
 
-/** Messages that are published at the same time may come in another order. */
+/** Messages that are published concurrently may arrive out of order. */
 const lateMs = 1_000;
 
-/** Sees by the offsets whether a consumer that gets all messages has got them. */
+/** Detects missed messages from gaps in the offsets. Valid only for a consumer that receives all messages. */
 export class OffsetGaps {
-  /** The offset after the newest message, where there was one. */
+  /** The offset after the newest message, if any. */
   next: number | undefined;
   readonly #open = new Set<{ first: number; last: number; missed: number }>();
   readonly #onMissed: (count: number, first: number, last: number) => void;
@@ -15,7 +15,7 @@ export class OffsetGaps {
     this.#onMissed = onMissed;
   }
 
-  /** The first `window` messages may be those that another consumer left open, with acknowledged ones between them. */
+  /** Ignores gaps in the first `window` messages, which may be ones that another consumer left unacknowledged. */
   came(offset: number, window: number): void {
     for (const gap of this.#open) {
       gap.missed -= offset >= gap.first && offset <= gap.last ? 1 : 0;
@@ -25,11 +25,11 @@ export class OffsetGaps {
       this.#open.add(gap);
       delay(() => this.#open.delete(gap) && gap.missed > 0 && this.#onMissed(gap.missed, gap.first, gap.last), lateMs);
     }
-    // Offsets begin anew when the broker was lost.
+    // Offsets restart from 0 after the broker is lost.
     this.next = Math.max(offset + 1, offset === 0 ? 0 : (this.next ?? 0));
   }
 
-  /** Another consumer gets the messages, also those that are late. The next one may have any offset. */
+  /** Resets after a takeover: another consumer receives any late messages, and the next offset is unpredictable. */
   forget(): void {
     this.#open.clear();
     this.next = undefined;

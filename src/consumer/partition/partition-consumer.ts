@@ -33,14 +33,14 @@ export function createPartitionConsumer(cluster: Cluster, options: PartitionOpti
   return new BrokerDriver(cluster, options).session;
 }
 
-/** Makes the calls that a session asks for, and decides nothing. */
+/** Performs the broker calls for a session. All decisions are made by the session. */
 class BrokerDriver implements Driver {
   readonly session: Session;
   readonly events: Driver["events"];
   readonly #cluster: Cluster;
   readonly #stopNeeding: () => void;
   #acknowledger: Acknowledger | undefined;
-  /** The call under way, by which the error table judges a failure. */
+  /** The call in flight, which the error table needs to classify a failure. */
   #call: ConsumerCall = "Subscribe";
 
   constructor(cluster: Cluster, options: PartitionOptions) {
@@ -56,12 +56,12 @@ class BrokerDriver implements Driver {
     const call = async (owner: Owner) => {
       this.#call = "Subscribe";
       if (!owner.assigned) {
-        throw new CallFailure("refused", `no broker serves ${topic} at the moment`);
+        throw new CallFailure("refused", `no broker is currently serving ${topic}`);
       }
-      // An older broker refuses the type only for a new subscription: one that is there would be shared, without a word.
+      // Older brokers reject the type only for a new subscription. An existing one would silently behave as shared.
       if (type === "key-shared" && !(await knowsKeyShared(brokers, owner.target, this.#limits(signal)))) {
-        const words = `${owner.target.url} has no key-shared subscriptions, as brokers before 0.12`;
-        const message = `${words}: use "type" exclusive, and give each process a share of the "partitions"`;
+        const words = `${owner.target.url} does not support key-shared subscriptions (requires Danube 0.12 or later)`;
+        const message = `${words}; set "type" to exclusive and use "partitions" to give each process a share`;
         throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["type", "partitions"] });
       }
       return work(owner);

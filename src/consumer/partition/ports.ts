@@ -1,4 +1,4 @@
-// The three sides of a session: the subscription above it, the driver that makes its calls, and the rules for brokers' faults.
+// The interfaces between a session and its subscription, its I/O driver, and its workarounds for broker bugs (rules).
 
 import type { CallOptions } from "../../cluster/broker-client.ts";
 import type { Owner } from "../../cluster/ownership.ts";
@@ -17,20 +17,20 @@ import type { Leases } from "./leases.ts";
 import type { Ledger, LedgerListener } from "./ledger.ts";
 import type { OffsetGaps } from "./offset-gaps.ts";
 
-/** The consumer of one partition, or of a topic without any, wherever its owner is. */
+/** The consumer of one partition or non-partitioned topic. Follows the topic across brokers. */
 export interface PartitionConsumer {
   /** Resolves when the stream is open. After that it is kept open. */
   open(signal: AbortSignal): Promise<void>;
   status(): SubscribedPartition;
-  /** Whether the broker sends no more until something is acknowledged, as far as is known. */
+  /** Whether the delivery window appears to be full. */
   isFull(): boolean;
-  /** The messages that fill the window, if it has not moved for `ms`. Otherwise none. */
+  /** Returns the messages that fill the window if it has been stalled for `ms`, otherwise an empty array. */
   blockingFor(ms: number): Delivery[];
-  /** What a known issue of brokers may have done to it. */
+  /** Stalls or losses that a known broker issue may have caused. */
   suspicions(): Suspicion[];
-  /** Resolves when the broker has answered the acknowledgements. */
+  /** Resolves when pending acknowledgements have completed. */
   flush(): Promise<void>;
-  /** The program stops reading, until `resumed` is aborted. Resolves when no further message is worth waiting for. Never rejects. */
+  /** Signals a pause in reading until `resumed` aborts. Resolves when no more messages are expected. Never rejects. */
   leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
   /** Ends the stream. The next consumer gets the messages that were not acknowledged. */
   close(): Promise<void>;
@@ -43,7 +43,7 @@ export interface Suspicion {
 }
 
 export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partition"> {
-  /** The topic, or the partition, as brokers know it. */
+  /** The broker-side name of the topic or partition. */
   topicName: string;
   subscription: string;
   type: SubscriptionType;
@@ -53,10 +53,10 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   /** Its owner replaces the subscription with a new one if it fails with `isStranded`. */
   isDisposable?: boolean | undefined;
   keys?: readonly string[] | undefined;
-  /** Has the consumers of one name in a client open their streams one after the other. */
+  /** Serializes stream opening among a client's consumers that share a name. */
   lock: KeyedLock;
   clientClosing: AbortSignal;
-  /** How long the broker waits for an acknowledgement, where that is known. */
+  /** The broker's ack timeout, if known. */
   ackTimeoutMs?: number | undefined;
   onAcknowledge?: AcknowledgeHook | undefined;
   listener: PartitionListener;
@@ -68,60 +68,60 @@ export interface PartitionListener extends Pick<LedgerListener, "onDelivery" | "
 
 export type PartitionEvent =
   | { type: "attached" | "standby" }
-  /** The ledger has marked messages as lost. Unless that is certain, their handlers go on. */
+  /** The ledger has marked messages as lost. Their handlers continue unless the loss is certain. */
   | { type: "lost"; source: DeliverySource; isCertain: boolean }
-  /** The broker has left messages out. */
+  /** The broker skipped messages. */
   | { type: "missed"; count: number }
-  /** An attempt to open a stream has failed; `"failed"`: the last one. */
+  /** An attempt to open a stream failed. `"failed"` means that it will not be retried. */
   | { type: "retry" | "failed"; error: DanubeError };
 
-/** The two calls by which a consumer gets a stream. */
+/** The two calls that a consumer makes to open a stream. */
 export interface JoinCalls {
   subscribe(owner: Owner, name: string, signal?: AbortSignal): Promise<ConsumerRef>;
   receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream>;
 }
 
-/** All I/O of a session. Questions reject where no broker answers them. */
+/** All I/O of a session. Queries reject if no broker responds. */
 export interface Driver extends JoinCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
-  /** Does `work` at the topic's owner, and again until it succeeds or its failure is final. Calls `onRetry` of the session. */
+  /** Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry`. */
   atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
-  /** Whether the broker says OK of the consumer (HealthCheck). */
+  /** Whether HealthCheck reports OK for the consumer. */
   isAlive(consumer: ConsumerRef, signal: AbortSignal): Promise<boolean>;
-  /** Whether any consumer of the subscription has a stream; `undefined` where the broker does not tell this client. */
+  /** Whether any consumer of the subscription has a stream; `undefined` if this client cannot query that. */
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   /** Whether the owner has had a consumer of the subscription since it loaded the topic; `undefined` before 0.10. */
   isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
-  /** The offset of the next message, and the backlog; `undefined` where the broker does not tell this client. */
+  /** The next offset to be written, and the backlog; `undefined` if this client cannot query them. */
   position(owner: Owner, signal: AbortSignal): Promise<{ end: number; backlog: number | undefined } | undefined>;
-  /** Whether the broker has the call: Nack came with 0.10, ExtendVisibility with 0.17. */
+  /** Whether the broker supports the call. Nack requires Danube 0.10 or later, ExtendVisibility 0.17 or later. */
   knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
   extend(owner: Owner, message: DeliveredMessage, ms: number, limits: Partial<CallOptions>): Promise<LeaseAnswer>;
   nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;
   acknowledge(owner: Owner, message: DeliveredMessage): void;
-  /** Resolves when the broker has answered the acknowledgements so far. */
+  /** Resolves when all acknowledgements sent so far have completed. */
   flush(): Promise<void>;
-  /** Calls `tick` and `check` of the session from now on, or no more. */
+  /** Starts or stops periodic calls to the session's `tick` and `check`. */
   monitor(isOn: boolean): void;
   close(): void;
 }
 
-/** A session, as its rules and its procedures see it. */
+/** The view of a session that rules and helper functions use. */
 export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   readonly options: PartitionOptions;
   readonly driver: Driver;
   readonly closing: EndSignal;
   /** The stream that was opened last. */
   readonly stream: ConsumerStream | undefined;
-  /** Made for the first message: programs may have thousands of sessions that get none for hours. */
+  /** Created on the first message, because applications may have thousands of sessions that are idle for hours. */
   readonly messages: { ledger: Ledger; leases: Leases; gaps: OffsetGaps | undefined } | undefined;
-  /** `undefined` where the broker does not answer. */
+  /** Resolves with `undefined` if the broker does not respond. */
   isAlive(consumer: ConsumerRef): Promise<boolean | undefined>;
-  /** Replaces the stream that is open. */
+  /** Replaces the current stream. */
   renew(): void;
-  /** Another consumer has these messages, by default all. */
+  /** Marks messages as lost to another consumer. Defaults to all unacknowledged messages. */
   lose(isCertain: boolean, deliveries?: Delivery[]): void;
 }

@@ -17,10 +17,10 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
   const stream = () => session.stream as ConsumerStream;
 
   function onMissed(count: number, from: number, to: number): void {
-    const words = `${topicName}: the broker did not deliver ${count} messages (offsets ${from} to ${to})`;
-    const older = "a consumer that is away or behind";
-    const newer = "what has expired or was cancelled";
-    const why = `brokers up to 0.15.1 keep the newest 256 for ${older}, and those from 0.17 on leave out ${newer}`;
+    const words = `the broker skipped ${count} message(s) on ${topicName} (offsets ${from} to ${to})`;
+    const older = "a disconnected or lagging consumer";
+    const newer = "expired and cancelled messages";
+    const why = `Danube 0.15.1 and earlier retain only the newest 256 for ${older}, and 0.17 or later skips ${newer}`;
     driver.events.warn("MESSAGES_MISSED", `${words}; ${why}`);
     listener.onEvent?.({ type: "missed", count });
   }
@@ -31,7 +31,7 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
     extend: ({ message }, ms, timeoutMs) =>
       closing.during((signal) => driver.extend(stream().owner, message, ms, { signal, timeoutMs })),
     onGone(delivery) {
-      // A consumer that gets all messages gets the copy, if there is one. Of a non-reliable topic the answer means nothing.
+      // An exclusive consumer receives any redelivery itself. For a non-reliable topic, the response is meaningless.
       if (!getsAll(type) && ledger.hasOffsets() && !delivery.isHandled && !continuesExpired(delivery, driver.events)) {
         session.lose(true, [delivery]);
       }
@@ -41,8 +41,11 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
     onDelivery(delivery) {
       gaps?.came(offsetOf(delivery.message), ledger.window());
       if (ledger.isBehind() && ledger.isReliable()) {
-        const words = `${topicName}: 64 MiB of messages wait to be handled, and no more are read until then`;
-        driver.events.warn("SUBSCRIPTION_BEHIND", `${words}; producers of the topic will have to wait`);
+        const words = `paused reading from ${topicName}: 64 MiB of messages are waiting to be handled`;
+        driver.events.warn(
+          "SUBSCRIPTION_BEHIND",
+          `${words}; the topic's producers will block until the consumer catches up`,
+        );
       }
       listener.onDelivery(delivery);
     },

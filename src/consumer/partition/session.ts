@@ -16,14 +16,15 @@ import type { Rule } from "./rules/rule.ts";
 import { createMessages } from "./session-messages.ts";
 import { type Contest, onceSettled, standBy } from "./standby.ts";
 
-/** A stream that was lost sooner was taken by a consumer that wants it, too. */
+/** A stream that is lost within this time was taken by a competing consumer. */
 const contestedMs = 1_000;
-/** So long after the beginning of a stream, the copies of all open messages have come. */
+/** All unacknowledged messages are redelivered within this time after a stream opens. */
 const copiesMs = 500;
 
 /**
- * Keeps a stream of one partition open until it is closed, from one owner to the next. It makes no calls: it hears what happened (`onOpen`,
- * `onMessage`, `onOver`, `onRetry`, `tick`, `check`), and tells its driver what to do. `#after` has what follows the end of a stream.
+ * Keeps a stream open for one partition, across owners, until it is closed. Performs no I/O: it reacts to events
+ * (`onOpen`, `onMessage`, `onOver`, `onRetry`, `tick`, `check`) and instructs its driver. `#after` decides what happens
+ * when a stream ends.
  */
 export class Session implements PartitionConsumer, SessionView {
   readonly options: PartitionOptions;
@@ -34,7 +35,7 @@ export class Session implements PartitionConsumer, SessionView {
   readonly #rules: readonly Rule[];
   readonly #subscribedAt = now();
   #state: SubscribedPartition["state"] = "recovering";
-  /** The stream whose end is waited for. It becomes `stream` when the attempt that opened that one is over. */
+  /** The stream whose end triggers recovery. Set to `stream` once the attempt that opened it has completed. */
   #kept: ConsumerStream | undefined;
   #openedAt = 0;
   #losses = 0;
@@ -83,7 +84,7 @@ export class Session implements PartitionConsumer, SessionView {
 
   async flush(): Promise<void> {
     await Promise.all([this.driver.flush(), this.#giveBackRest?.()]);
-    // Between two streams acknowledgements do not count. The ledger repeats them with the copies that come on the next one.
+    // Acknowledgements between streams are ignored. The ledger resends them on redelivery over the next stream.
     while (this.messages && this.#state === "attached" && !this.closing.isOver && this.#awaitsCopies()) {
       await sleep(endedMs);
       await this.driver.flush();
@@ -113,11 +114,11 @@ export class Session implements PartitionConsumer, SessionView {
     for (const rule of this.#rules) {
       rule.onOpen?.(this);
     }
-    // A key-shared subscription leaves its messages with their consumer, whatever becomes of the stream.
+    // A key-shared subscription keeps messages assigned to their consumer, even across streams.
     this.messages?.ledger.nextStream(isSame && this.options.type === "key-shared");
     this.messages?.leases.nextStream();
     if (!isSame && this.#state === "standby") {
-      // The topic has moved, and so has the consumer that had the messages.
+      // The topic has moved, and the active consumer has followed it.
       opened.end({ why: "offered" });
     }
   }
@@ -183,7 +184,7 @@ export class Session implements PartitionConsumer, SessionView {
       kept?.end({ why: "renew" });
       return;
     }
-    // Its open messages do not come again. So the stream stays open, and the broker ends it when it has sent what it had for it.
+    // Key-shared messages are not redelivered, so keep the old stream open until the broker has drained and ended it.
     this.#overlapping ??= this.closing.during(async (signal) => {
       for (const rule of this.#rules) {
         rule.onAlive?.(now());
@@ -222,7 +223,7 @@ export class Session implements PartitionConsumer, SessionView {
     return this.#rules.find((rule) => rule.attach)?.attach?.(this, attach, signal) ?? attach(this.driver, signal);
   }
 
-  /** Does `work` while no other consumer of this client and this name opens a stream. */
+  /** Runs `work` while no other consumer with this name in this client is opening a stream. */
   #named<T>(signal: AbortSignal, work: (name: string) => Promise<T>): Promise<T> {
     const { topicName, subscription, lock } = this.options;
     const name = this.#rules.reduce((given, rule) => rule.name?.(given) ?? given, this.options.name);
@@ -264,14 +265,14 @@ export class Session implements PartitionConsumer, SessionView {
     }
   }
 
-  /** Gives the stream that follows one that is over. */
+  /** Opens the successor of a stream that has ended. */
   async #after(before: ConsumerStream, end: StreamEnd, signal: AbortSignal): Promise<ConsumerStream> {
     const overlapping = await this.#overlapping;
     this.#overlapping = undefined;
     const next = overlapping ?? (await this.#atSameOwner(before, end, signal));
     signal.throwIfAborted();
     if (next === "moved") {
-      const moved = new CallFailure("refused", `${before.owner.target.url} does not serve it`);
+      const moved = new CallFailure("refused", `${before.owner.target.url} no longer serves the topic`);
       const reason = end.why === "failed" ? end.reason : moved;
       const { error } = judgeConsumer("ReceiveMessages", reason, this.options.topicName);
       this.onRetry(error);
@@ -280,7 +281,7 @@ export class Session implements PartitionConsumer, SessionView {
     return typeof next === "string" ? this.#attach(signal) : next;
   }
 
-  /** Gives the next stream of the same consumer; or that it has to subscribe again, and whether to look for the owner first. */
+  /** Returns the consumer's next stream, `"subscribe"` to resubscribe, or `"moved"` to look up the owner first. */
   async #atSameOwner(before: ConsumerStream, end: StreamEnd, signal: AbortSignal): Promise<Sequel> {
     if (end.why === "moved") {
       return "moved";
@@ -291,7 +292,8 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (end.why === "renew") {
       await sleep(endedMs, signal);
-      // Alive: the broker has not noticed the end, or another consumer has subscribed. Its messages would not come on a new stream.
+      // If the consumer is still alive, the broker has not noticed the end or another consumer has subscribed. A new
+      // stream would not receive its messages.
       const reopen = async () =>
         (await this.isAlive(before)) ? "subscribe" : this.driver.receive(before, this, signal);
       return this.#named<Sequel>(signal, reopen).catch(() => "moved");
@@ -303,7 +305,7 @@ export class Session implements PartitionConsumer, SessionView {
     if (end.why !== "ended" || this.#state !== "attached" || signal.aborted) {
       return "moved";
     }
-    // The other one has had the stream for a moment only, if the topic is still there. The program need not hear of it.
+    // If the topic is still here, the other consumer held the stream only briefly, so the application is not notified.
     const again = isKnown && (await contest.take(onceSettled(this)));
     return again || ((await this.driver.isOwner(before.owner, signal).catch(() => false)) ? "subscribe" : "moved");
   }

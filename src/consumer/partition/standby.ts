@@ -1,5 +1,6 @@
-// Several consumers can have one name. The broker gives the messages to the one that opened its stream last, and ends the stream of the one before.
-// That one has to see whether another consumer reads it: the other client may have died after its Subscribe, or its call may have arrived late.
+// Several consumers can share a name. The broker delivers to the one that opened its stream last and ends the previous
+// stream. The displaced consumer must check that the other one is really reading: that client may have died after its
+// Subscribe, or its call may have arrived late.
 
 import { untilAborted } from "../../lib/on-abort.ts";
 import { delay, sleep } from "../../lib/sleep.ts";
@@ -13,32 +14,35 @@ import type { Driver } from "./ports.ts";
 export interface Contest {
   readonly consumer: ConsumerRef;
   readonly signal: AbortSignal;
-  /** It stands by already, and its program knows it. */
+  /** The session is already on standby, and the application has been notified. */
   readonly isStandby: boolean;
   /** Another consumer may have the stream. */
   readonly mayBeTaken: boolean;
-  /** How long ago the program has subscribed. */
+  /** Time since the application subscribed. */
   readonly ageMs: number;
-  /** How often in a row it has lost a stream that it had for a moment only, this time included. */
+  /** Number of consecutive streams lost shortly after opening, including this one. */
   readonly losses: number;
-  /** Opens the stream. A consumer that had it takes it back at once, and its handlers go on meanwhile. `undefined` where that fails. */
+  /**
+   * Opens the stream, or resolves with `undefined` on failure. An active consumer reclaims it immediately, without
+   * interrupting its handlers.
+   */
   take(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
-  /** Another consumer has the messages, or seems to. */
+  /** Yields to another consumer that is, or appears to be, active. */
   concede(isCertain: boolean): void;
 }
 
 const pollMs = 500;
-/** How long a consumer that is there needs at most to take its stream back, also on a slow line. */
+/** The maximum time a live consumer needs to reclaim its stream, even on a slow connection. */
 const returnMs = 2_000;
-/** How long the stream may be away when another consumer only looks whether it is read. */
+/** How long another consumer may hold the stream when it is only probing for an active reader. */
 export const borrowedMs = 1_000;
-/** A standby takes over after this long without a stream: later than a consumer that has only checked. */
+/** A standby takes over after this long without an open stream, which is longer than a probe lasts. */
 const goneMs = 3_000;
 /** Random jitter, so that standbys do not all take over together. */
 const spreadMs = 2_000;
 const about = (ms: number) => ms * (0.5 + Math.random());
 
-/** Resolves when the session is to open a stream again, with whether the broker has known its consumer. */
+/** Resolves when the session should reopen its stream, with whether the broker knew its consumer. */
 export async function standBy(driver: Driver, contest: Contest): Promise<boolean> {
   const { consumer, signal } = contest;
   const isConnected = () => driver.isConnected(consumer.owner, signal);
@@ -47,15 +51,15 @@ export async function standBy(driver: Driver, contest: Contest): Promise<boolean
   if (answer === "none" || !((await isKnown()) || contest.isStandby)) {
     return false;
   }
-  // Without an answer, the other consumer may still be there: only a broker that no longer knows ours ends the wait.
+  // Without a response, the other consumer may still be active. Stop waiting only if the broker no longer knows ours.
   const isOpen = async () => (await isConnected().catch(() => undefined)) ?? (await isKnown());
   await (answer === undefined ? claim(driver, contest, isKnown) : watch(contest, isOpen));
   return true;
 }
 
 /**
- * Stands by for as long as the broker says that a stream is open. `isRead`: for brokers that may say so wrongly. It is told for how long they had said
- * no before, and whether the session has conceded for certain.
+ * Stands by while the broker reports an open stream. `isRead` verifies that report for brokers that can get it wrong.
+ * It receives how long the stream was previously reported closed, and whether the session has conceded with certainty.
  */
 export async function watch(
   { isStandby, mayBeTaken, concede, signal }: Contest,
@@ -70,7 +74,7 @@ export async function watch(
   while (!signal.aborted) {
     if (!(await isOpen())) {
       closedMs += pollMs;
-      // A consumer that has subscribed has no stream for a moment.
+      // A consumer briefly has no stream just after it subscribes.
       const isOpening = !isRead && mayBeTaken && now() - since < returnMs;
       if (isDoubted ? closedMs >= (isCertain ? goneAfterMs : returnMs) : !isOpening) {
         return;
@@ -86,17 +90,17 @@ export async function watch(
       }
       closedMs = 0;
     } else if (now() - since >= goneMs) {
-      // A broker that does not see a connection end (a network that drops packets) takes the stream for open until it sends something.
+      // If the network drops packets, the broker considers a dead stream open until it next writes to it.
       return;
     }
-    // At first often: a consumer that only looks is gone in a moment.
+    // Poll frequently at first, because a probing consumer holds the stream only briefly.
     await sleep(isDoubted ? pollMs : Math.max(endedMs, (now() - since) / 4), signal);
   }
 }
 
 /**
- * So often a consumer takes its stream back before it concedes, and one that is younger than `newMs`: so the one that came last wins. Standbys that
- * ask at the same moment do not, since the last time is a little later.
+ * How many times a consumer reclaims its stream before it concedes. Consumers younger than `newMs` try more often, so
+ * the newest one wins. The last attempt is slightly delayed, so that standbys that probe simultaneously do not win.
  */
 const claims = 2;
 const claimsOfNew = 4;
@@ -107,10 +111,10 @@ const askFirstMs = 5_000;
 const askEveryMs = 60_000;
 /** How long it waits for the other consumer to react. */
 const answerMs = 4_000;
-/** Each time counts as two deliveries of the open messages. So one message that takes long is a reason to ask less often. */
+/** Each probe counts as two deliveries of unacknowledged messages, so probe less often during a long-running one. */
 const askPatientlyMs = 300_000;
 
-/** Stands by without the right ManageTopic: the broker only says whether it knows the consumer. */
+/** Stands by without the ManageTopic permission, in which case the broker only reports if it knows the consumer. */
 async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<boolean>): Promise<void> {
   const { consumer, isStandby, mayBeTaken, ageMs, losses, concede, take, signal } = contest;
   if (!isStandby) {
@@ -126,7 +130,7 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
   let askAt = now() + about(askFirstMs);
   let seen: DeliveredMessage | undefined;
   const goneAfterMs = goneMs + spreadMs * Math.random();
-  // Unknown for long: the topic has moved, and the consumer that has the messages has followed it.
+  // If the consumer stays unknown, the topic has moved and the active consumer has followed it.
   for (let unknownMs = 0; unknownMs < goneAfterMs && !signal.aborted; ) {
     await sleep(pollMs, signal);
     unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;
@@ -152,10 +156,10 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
   }
 }
 
-/** The time that a consumer which has come later needs to take its stream back. */
+/** The time a newer consumer needs to reclaim its stream. */
 const settledMs = 300;
 
-/** Passes on the messages of a stream that was taken back only when it stays. Otherwise another consumer gets the same ones. */
+/** Buffers a reclaimed stream's messages until it is stable, because another consumer may receive the same ones. */
 export function onceSettled(listener: Required<ConsumerStreamListener>): ConsumerStreamListener {
   const held: [message: DeliveredMessage, bytes: number][] = [];
   let stopWaiting: (() => void) | undefined;
@@ -165,7 +169,7 @@ export function onceSettled(listener: Required<ConsumerStreamListener>): Consume
       stopWaiting = delay(() => {
         stopWaiting = undefined;
         for (const [message, bytes] of held.splice(0)) {
-          // The first one may be the reason to end it.
+          // Delivering the first message may end the stream.
           if (!stream.result) {
             listener.onMessage(message, bytes);
           }

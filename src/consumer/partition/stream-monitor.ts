@@ -1,11 +1,11 @@
 import { clearInterval, now, setInterval } from "../../lib/time.ts";
 import { unrefTimer } from "../../lib/unref-timer.ts";
 
-/** A consumer with an open stream, which has to be looked after. */
+/** A consumer with an open stream that needs periodic checks. */
 interface Monitored {
-  /** Called several times a second; makes no calls by itself. */
+  /** Called several times per second. Performs no I/O itself. */
   tick(): void;
-  /** Asks the broker how it is. */
+  /** Runs a health check against the broker. */
   check(): Promise<void>;
 }
 
@@ -21,8 +21,8 @@ export function monitorOf(client: object): StreamMonitor {
 }
 
 /**
- * Looks after the subscriptions of a client: one timer for all, and so many calls a second, however many there are. With up to fifty consumers
- * each is checked once a second, so that a topic that moved is found within two.
+ * Monitors a client's subscriptions with a single timer and a fixed limit on checks per second. With up to 50
+ * consumers, each is checked once per second, so a topic move is detected within two seconds.
  */
 class StreamMonitor {
   readonly #all = new Map<Monitored, { dueAt: number }>();
@@ -31,7 +31,7 @@ class StreamMonitor {
   add(one: Monitored): void {
     this.#all.set(one, { dueAt: now() + checkEveryMs });
     this.#timer ??= setInterval(() => this.#tick(now()), tickMs);
-    // The open streams keep the process, and so does a session that waits for one.
+    // Open streams, and sessions waiting for one, already keep the process alive.
     unrefTimer(this.#timer);
   }
 
@@ -44,7 +44,7 @@ class StreamMonitor {
 
   #tick(at: number): void {
     let checks = Math.ceil((maxChecksPerSecond * tickMs) / 1_000);
-    // Those that have waited the longest come first: each goes to the end when it was checked.
+    // Least recently checked first: each consumer moves to the end of the map when it is checked.
     for (const [one, next] of [...this.#all]) {
       one.tick();
       if (checks > 0 && at >= next.dueAt && this.#all.delete(one)) {

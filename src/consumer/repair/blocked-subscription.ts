@@ -8,13 +8,14 @@ import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
 const answerMs = 3_000;
 
 /**
- * Recreates a subscription that executes no commands, as one whose cursor is beyond the log on Danube up to 0.16. This must
- * precede its Subscribe: the broker would never answer that, and would count it as a consumer that prevents the deletion.
+ * Recreates a subscription that no longer processes commands, such as one whose cursor is past the end of the log on
+ * Danube 0.16 and earlier. This must precede Subscribe: the broker would never respond to that call, but would count it
+ * as a consumer, which prevents the deletion.
  */
 export async function unblock(context: RepairContext, signal: AbortSignal): Promise<void> {
   const { admin } = context;
   const { topicName: topic, subscription } = context.options;
-  // A broker that answers another call between two unanswered ones is not merely slow.
+  // A broker that responds to another call between two timeouts is not merely slow.
   const isBlocked =
     (await isUnanswered(context, signal)) &&
     (await needsRepairs(context, signal)) &&

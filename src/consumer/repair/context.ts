@@ -7,11 +7,11 @@ export interface RepairContext {
   readonly cluster: Cluster;
   readonly options: PartitionOptions;
   readonly admin: Admin;
-  /** Warns that the client could not do something. */
+  /** Emits an `ADMIN_FAILED` warning. `what` is the operation that failed, as a verb phrase. */
   failed(what: string, error: unknown): void;
 }
 
-/** Brokers from 0.17 on skip messages that are expired or cancelled: there, neither a gap in the offsets nor a probe proves a loss. */
+/** Danube 0.17 or later skips expired and cancelled messages, so neither an offset gap nor a probe proves a loss. */
 export async function needsRepairs({ cluster, options }: RepairContext, signal: AbortSignal): Promise<boolean> {
   const { target } = await cluster.ownership.owner(options.topicName, signal);
   return !(await knowsExtendVisibility(cluster.brokers, target, { timeoutMs: cluster.attemptTimeoutMs, signal }));

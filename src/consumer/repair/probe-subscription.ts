@@ -12,30 +12,30 @@ import type { RepairContext } from "./context.ts";
 /** The subscription that a probe is compared with. */
 export interface Probed {
   hasCome(id: string): boolean;
-  /** For how long it could have got a message, and has not. */
+  /** How long the subscription has been able to receive a message without receiving one. */
   quietMs(): number;
   /** Resolves when the broker has everything that the consumer has sent. Rejects if the broker is unreachable. */
   sync(): Promise<unknown>;
-  /** It gets nothing. The probe stays until this resolves. `missing`: the messages that only the probe has got. */
+  /** Called on a stall. The probe runs until this resolves. `missing`: the messages that only the probe received. */
   onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
-/** How long the messages of one subscription may come later than those of another one. */
+/** The maximum expected delay between deliveries of one message to two subscriptions. */
 const lateMs = 2_000;
 const confirmMs = 1_000;
 const lookMs = 250;
-/** After so many messages that came on both, the subscription works. */
+/** The subscription is considered healthy once it and the probe have both received this many messages. */
 const enough = 50;
-/** A consumer that is slow gets its messages long after the probe. */
+/** A slow consumer receives its messages long after the probe. */
 const maxKept = 10_000;
 const maxKeptBytes = 16 * 1024 * 1024;
 /** In a shared subscription one or two messages may have gone to other consumers. */
 const fewestOfShared = 3;
-/** Brokers take a moment to see that a consumer has gone. */
+/** Brokers take a moment to notice that a consumer has disconnected. */
 const deleteTries = 20;
 const deleteWaitMs = 100;
 
-/** Reads the topic by a second subscription, until that has shown whether the first one works. */
+/** Reads the topic through a second subscription until it is clear whether the first one is working. */
 export async function probe(context: RepairContext, probed: Probed, signal: AbortSignal): Promise<void> {
   const { cluster, options, admin, failed } = context;
   const { topic, partition, topicName, lock, clientClosing } = options;
@@ -83,10 +83,10 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
     unseen.push(delivery);
   }
 
-  // Of processes that ended without a word. Brokers refuse to delete those of others.
+  // Remove probes left by processes that crashed. Brokers refuse to delete those that are still in use.
   const left = (await admin.subscriptions.list(topicName)).filter((one) => one.startsWith(prefix));
   await Promise.allSettled(left.map((one) => admin.subscriptions.unsubscribe(topicName, one)));
-  // The program has not asked for this subscription, and hears nothing of it.
+  // The probe is internal, so its events are not reported to the application.
   const unheard: Cluster = { ...cluster, events: { ...cluster.events, emit() {}, warn() {} } };
   const own = { subscription: name, name, type: "exclusive", isNameUnique: true, listener: { onDelivery } } as const;
   const consumer = createPartitionConsumer(unheard, { topic, partition, topicName, lock, clientClosing, ...own });
@@ -96,8 +96,8 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
       if (seemsStalled() && (await isConfirmed())) {
         await probed.onStalled(missing);
         if (discarded > 0) {
-          const problem = `${topicName}: the subscription ${options.subscription} has missed ${discarded} messages`;
-          cluster.events.warn("MESSAGES_MISSED", `${problem}; its repair keeps ${maxKept} messages or 16 MiB at most`);
+          const problem = `subscription ${options.subscription} on ${topicName} missed ${discarded} message(s)`;
+          cluster.events.warn("MESSAGES_MISSED", `${problem}: a repair recovers at most ${maxKept} messages or 16 MiB`);
         }
         return;
       }
@@ -109,7 +109,7 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
   }
 }
 
-/** Deletes a subscription whose consumer was closed. Gives whether it is gone: not while others consume it. */
+/** Deletes a subscription whose consumer was closed. Returns `false` if other consumers still use it. */
 export async function unsubscribe(context: RepairContext, name: string, signal?: AbortSignal): Promise<boolean> {
   for (let i = 0; i < deleteTries && !signal?.aborted; i++) {
     try {

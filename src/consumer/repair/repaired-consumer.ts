@@ -20,14 +20,14 @@ import { createSubscriptionWatcher } from "./subscription-watcher.ts";
 import { topicMover } from "./topic-mover.ts";
 
 const remembered = 10_000;
-/** The messages that the probe has seen arrive in one turn of the broker's. */
+/** The broker sends the messages for the probe in a single burst. */
 const settleMs = 100;
-/** How long a subscription that was deleted may take to be there again when the program is about to go. */
+/** The time limit for recreating a deleted subscription while the application is shutting down. */
 const lastMs = 5_000;
 
 /**
- * A partition's consumer with the means of an administrator, for Danube up to 0.16. Against `resumed-subscription-stops`, it deletes a subscription
- * that gets nothing more and makes it anew, without losing the messages that are published meanwhile.
+ * A partition consumer that uses the admin API to work around `resumed-subscription-stops` on Danube 0.16 and earlier.
+ * It deletes and recreates a stalled subscription, and backfills the messages that are published meanwhile.
  */
 export function createRepairedConsumer(
   cluster: Cluster,
@@ -38,12 +38,12 @@ export function createRepairedConsumer(
   const { events } = cluster;
   const { topicName: topic, subscription, listener } = options;
   const failed = (what: string, error: unknown) =>
-    events.warn("ADMIN_FAILED", `${topic}: could not ${what}: ${errorText(error)}`);
+    events.warn("ADMIN_FAILED", `${topic}: failed to ${what}: ${errorText(error)}`);
   const context: RepairContext = { cluster, options, admin, failed };
   const closing = new AbortController();
   const move = topicMover(context, closing.signal);
   const backfilled = new RecentSet<string>(remembered);
-  /** Messages that the program gets from the probe. No broker waits for their acknowledgement. */
+  /** Messages recovered by the probe. No broker expects acknowledgements for them. */
   const backfill = new Ledger(options, listener);
   /** Messages of the new subscription, which wait for the backfill. */
   let early: Delivery[] | undefined;
@@ -74,9 +74,9 @@ export function createRepairedConsumer(
     if (event.type === "attached" || event.type === "standby") {
       void watcher.stop();
     } else if (event.type === "missed" && sharedStorage) {
-      move().catch((error) => failed("move it, so that missed messages come", error));
+      move().catch((error) => failed("move the topic to recover missed messages", error));
     }
-    // A key-shared consumer gets nothing for as long as no message has its keys.
+    // A key-shared consumer legitimately receives nothing while no message matches its keys.
     if (event.type === "attached" && !closing.signal.aborted && options.type !== "key-shared") {
       watcher.start();
     }
@@ -84,10 +84,11 @@ export function createRepairedConsumer(
   }
 
   async function renew(missing: () => Delivery[]): Promise<void> {
-    // The policy goes with the subscription. Read first: a broker may not let a closed consumer of a dead subscription back.
+    // The policy is deleted with the subscription. Read it first, while failing is still safe: a broker may not let a
+    // closed consumer rejoin a stalled subscription.
     const policy = await admin.subscriptions.failurePolicy(topic, subscription);
     await consumer.close();
-    // If the broker does not answer, it may be gone.
+    // If the broker does not respond, the subscription may still have been deleted.
     let isGone = true;
     let isRenewed = false;
     try {
@@ -97,7 +98,7 @@ export function createRepairedConsumer(
       }
       isRenewed = isGone;
     } catch (error) {
-      failed(`make the subscription ${subscription} anew`, error);
+      failed(`recreate subscription ${subscription}`, error);
     }
     watcher.onRepair(isRenewed);
     const stoppedAt = nextOffset;
@@ -119,7 +120,7 @@ export function createRepairedConsumer(
     early = undefined;
   }
 
-  /** Resolves with the missing messages once the probe has reached those of the new subscription, or receives no more. */
+  /** Resolves with the missing messages once the probe catches up with the new subscription or goes idle. */
   async function whenProbeCaughtUp(missing: () => Delivery[]): Promise<Delivery[]> {
     for (let previous = missing().at(-1); ; ) {
       await sleep(settleMs, closing.signal);
@@ -133,7 +134,10 @@ export function createRepairedConsumer(
     }
   }
 
-  /** Gives whether there is a stream again. `isGone`: also for a program that is about to go, which would miss all messages until it runs again. */
+  /**
+   * Returns whether a stream was opened. If the subscription was deleted (`isGone`), it is recreated even during
+   * shutdown, because the application would otherwise miss all messages until its next start.
+   */
   async function reopen(isGone: boolean): Promise<boolean> {
     if (closing.signal.aborted && !isGone) {
       return false;
@@ -154,13 +158,13 @@ export function createRepairedConsumer(
 
   return {
     async open(signal) {
-      const what = `set the failure policy of the subscription ${subscription}`;
-      // An administration that does not answer may take longer than the caller waits.
+      const what = `set the failure policy of subscription ${subscription}`;
+      // An unresponsive admin API may take longer than the caller's timeout.
       const preparing = watcher.prepare(signal).catch((error) => failed(what, error));
       const hasExisted = await Promise.race([preparing, untilAborted(signal)]);
       if (hasExisted === true && options.type !== "key-shared") {
         await unlessAborted(unblock(context, signal), signal).catch(
-          (error) => signal.aborted || failed(`unblock the subscription ${subscription}`, error),
+          (error) => signal.aborted || failed(`unblock subscription ${subscription}`, error),
         );
       }
       await consumer.open(signal);
@@ -177,11 +181,11 @@ export function createRepairedConsumer(
     async close() {
       closing.abort();
       await Promise.all([watcher.stop(), consumer.close()]);
-      // A repair may have made another one.
+      // A repair may have created a new consumer in the meantime.
       await consumer.close();
       if (backfill.unhandled() > 0) {
-        const words = `${topic}: the subscription ${subscription} was closed before ${backfill.unhandled()} messages were handled`;
-        events.warn("MESSAGES_MISSED", `${words}; they were published while it was repaired, and do not come again`);
+        const words = `subscription ${subscription} on ${topic} was closed with ${backfill.unhandled()} unhandled message(s)`;
+        events.warn("MESSAGES_MISSED", `${words}; they were published during a repair and will not be redelivered`);
       }
     },
   };

@@ -12,10 +12,7 @@ export function reportRenewal({ cluster, options }: RepairContext, { late, isCom
   const { topicName: topic, subscription } = options;
   cluster.events.emit({ type: "subscription-repaired", topic, subscription, how: "renewed", late });
   if (!isComplete) {
-    const problem = `subscription ${subscription} of ${topic} had stopped and was recreated, so its backlog may be lost`;
-    cluster.events.warn(
-      "MESSAGES_MISSED",
-      `${problem}; publish those messages again, and upgrade to Danube 0.18 or later`,
-    );
+    const problem = `subscription ${subscription} on ${topic} stalled and was recreated, so its backlog may be lost`;
+    cluster.events.warn("MESSAGES_MISSED", `${problem}; republish those messages and upgrade to Danube 0.18 or later`);
   }
 }

@@ -2,12 +2,15 @@ import type { FailurePolicy } from "../../admin/admin.ts";
 import { isDanubeError } from "../../errors.ts";
 import type { RepairContext } from "./context.ts";
 
-/** Danube, all releases: the sixth failed delivery of a message stops its subscription. Up to 0.16 long handlers use those up, unless it has this policy. */
+/**
+ * In all Danube releases, the sixth failed delivery of a message stops its subscription. On 0.16 and earlier,
+ * long-running handlers exhaust those deliveries unless the subscription has this policy.
+ */
 const patient = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
 
 /**
- * Sets the failure policy of a new subscription, which brokers read when its first consumer comes. Gives how long they wait for an acknowledgement;
- * `undefined` for a non-reliable topic.
+ * Sets the failure policy of a new subscription, which brokers read when its first consumer connects. Returns the ack
+ * timeout, or `undefined` for a non-reliable topic.
  */
 export async function setPolicy(
   { admin, options }: RepairContext,

@@ -10,9 +10,9 @@ import { probe } from "./probe-subscription.ts";
 import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
 
 const rememberedIds = 10_000;
-/** A subscription that others consume is not given up more often than this, to see whether it can be deleted. */
+/** The minimum interval between repair attempts while other consumers prevent the subscription's deletion. */
 const tryAgainMs = 60_000;
-/** What is published between a stop and the next probe is lost, and each probe costs the brokers two writes. */
+/** Messages published between a stall and the next probe are lost, but each probe costs the brokers two writes. */
 const probeAgainMs = 2_000;
 
 /** The subscription that is watched. */
@@ -21,7 +21,7 @@ interface WatchedSubscription {
   consumer(): PartitionConsumer;
   /** The options of its consumers. The watcher sets the ack timeout of the failure policy. */
   readonly consumerOptions: { ackTimeoutMs?: number | undefined };
-  /** It receives nothing. `missing`: the messages that only the probe has received. */
+  /** Called when the subscription has stalled. `missing`: the messages that only the probe has received. */
   onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
@@ -35,7 +35,7 @@ export interface SubscriptionWatcher {
   stop(): Promise<unknown>;
   onDelivery(delivery: Delivery): void;
   onRepair(hasSucceeded: boolean): void;
-  /** A consumer that has released its messages receives none until `resumed`, which is no reason for a repair. */
+  /** Suspends stall detection until `resumed` aborts, because a paused consumer is expected to receive nothing. */
   pauseUntil(resumed: AbortSignal): void;
   suspicions(): Suspicion[];
 }
@@ -47,7 +47,7 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
   const received = new RecentSet<string>(rememberedIds);
   let activeAt = now();
   let repairFailedAt = Number.NEGATIVE_INFINITY;
-  /** The latest repair has failed, and no message has come since. */
+  /** The latest repair failed, and no message has arrived since. */
   let isBeyondRepair = false;
   let pause: AbortSignal | undefined;
   /** The subscription may have existed before its topic was loaded. */
@@ -67,14 +67,14 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     return mayBeResumed;
   }
 
-  /** The admin API may be down just when it is needed: with the broker whose death has stopped the subscription. */
+  /** Retries, because the admin API may have gone down with the same broker whose failure stalled the subscription. */
   async function keepWatching(signal: AbortSignal): Promise<void> {
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         return await watch(signal);
       } catch (error) {
         if (!signal.aborted) {
-          failed(`see whether the subscription ${subscription} works`, error);
+          failed(`check the health of subscription ${subscription}`, error);
         }
         if (isDanubeError(error) && !error.retryable) {
           return;
@@ -84,7 +84,7 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     }
   }
 
-  /** A subscription that was resumed after a move can stop at any time, so it is probed again whenever it falls quiet. */
+  /** A subscription that resumed after a move can stall at any time, so it is probed again whenever it goes idle. */
   async function watch(signal: AbortSignal): Promise<void> {
     if (!isPrepared) {
       await unlessAborted(prepare(signal), signal);
@@ -151,8 +151,8 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     },
     suspicions() {
       if (isBeyondRepair) {
-        const problem = `the subscription ${subscription} receives nothing from ${topic}, though messages are published`;
-        const fix = "it could not be recreated: stop all of its consumers, and start one";
+        const problem = `subscription ${subscription} is not receiving the messages published to ${topic} and could not be recreated`;
+        const fix = "stop all of its consumers, then start one";
         return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
       }
       // The probe knows better than the session whether the subscription is dead.

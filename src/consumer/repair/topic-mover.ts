@@ -3,7 +3,10 @@ import { needsRepairs, type RepairContext } from "./context.ts";
 
 const moveEveryMs = 60_000;
 
-/** Danube up to 0.16 leaves messages out for a consumer that is behind. With shared storage the next owner delivers them: gives a function that moves the topic. */
+/**
+ * Returns a function that moves the topic to another broker. Danube 0.16 and earlier skip messages for a lagging
+ * consumer, but with shared storage the next owner delivers them.
+ */
 export function topicMover(context: RepairContext, closing: AbortSignal): () => Promise<void> {
   const { topicName: topic, subscription } = context.options;
   let movedAt = Number.NEGATIVE_INFINITY;

@@ -11,10 +11,10 @@ import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
 const askEveryMs = 2_000;
 const maxCalls = 64;
 
-/** Brokers do not tell consumers of a task that was cancelled. So the client asks whether its messages are still open, by extending them by nothing. */
+/** Brokers do not notify consumers of cancelled tasks, so this polls each task message with a zero-length extension. */
 export class CancelWatch {
   readonly #client: ClientContext;
-  /** With whether the broker has said no the last time. */
+  /** The value is whether the broker reported the message as gone in the previous poll. */
   readonly #open = new Map<Delivery, boolean>();
   #isRunning = false;
 
@@ -46,7 +46,7 @@ export class CancelWatch {
   }
 
   async #askAll(): Promise<void> {
-    // The newest first: a handler that is aborted must not go on with the next message of the same task.
+    // Newest first, so that aborting a handler does not start the next message of the same task.
     for (const left = [...this.#open.keys()]; left.length > 0; ) {
       const some = left.splice(-maxCalls);
       const answers = await Promise.all(some.map((one) => this.#isGone(one).catch(() => false)));
@@ -71,7 +71,7 @@ export class CancelWatch {
     const limits = { timeoutMs: askEveryMs, signal };
     const answer = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits).catch(
       (reason) => {
-        // A blocked subscription does not respond, and only this process' own cancellations are known.
+        // A blocked subscription does not respond, so only cancellations made by this process are known.
         if (isTimeout(reason) && wasCancelledHere(message)) {
           return "gone" as const;
         }
@@ -85,7 +85,7 @@ export class CancelWatch {
     if (wasGone !== undefined) {
       this.#open.set(delivery, answer === "gone");
     }
-    // A new owner may not have come to the message yet.
+    // A new owner may not have dispatched the message yet.
     return answer === "gone" && (holds || wasGone === true) && !continuesExpired(delivery, cluster.events);
   }
 }

@@ -21,12 +21,16 @@ import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
 import { limitsOfCall } from "./handler-calls.ts";
 
 const maxBytes = 65_536;
-const feature: NewFeature = { name: "checkpoint()", permission: "Consume", instead: "the work would begin anew" };
-/** This long after a new stream has opened, the broker has redelivered the messages that are still this consumer's. */
+const feature: NewFeature = {
+  name: "checkpoint()",
+  permission: "Consume",
+  instead: "without a checkpoint, a redelivered job restarts from the beginning",
+};
+/** Within this time after a stream opens, the broker has redelivered all messages that this consumer still owns. */
 const copiesMs = 3_000;
 const lookMs = 50;
 
-/** The checkpoints that no broker keeps, the oldest first, for subscriptions that this process opens later. */
+/** Checkpoints that no broker stores, oldest first. Shared with subscriptions that this process opens later. */
 const inProcess = new Map<string, string>();
 const maxInProcess = 1_000;
 const keyOf = ({ id, source }: Delivery) => `${epochOf(source.topic, source.subscription)} ${id}`;
@@ -38,7 +42,7 @@ export function checkpointOf(delivery: Delivery): Contents | undefined {
   try {
     return text === undefined ? undefined : contentsOf(fromBase64(text));
   } catch {
-    // A producer has set the attribute.
+    // A producer set the attribute to invalid base64.
     return undefined;
   }
 }
@@ -49,7 +53,7 @@ export function forgetCheckpoint(delivery: Delivery): void {
   }
 }
 
-/** Whether no broker waits for the message, since its topic is non-reliable. The very first one does not show that. */
+/** Whether the topic is non-reliable. Queries the broker for offset 0, which looks the same on both kinds of topic. */
 export async function isUnkept(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   target: Target,
@@ -74,7 +78,7 @@ export function createCheckpoints({
   closing,
 }: ClientContext): (delivery: Delivery, handler: AbortSignal, value: unknown) => Promise<void> {
   const inOrder = createKeyedLock();
-  /** When the broker last left a checkpoint of each message unanswered. */
+  /** When a checkpoint request for each message last timed out. */
   const blockedAt = new WeakMap<Delivery, number>();
   let hasWarnedUnsupported = false;
 
@@ -101,7 +105,7 @@ export function createCheckpoints({
     }).catch((error) => (isDanubeError(error) && error.code === "UNSUPPORTED" ? "unsupported" : Promise.reject(error)));
   }
 
-  /** Resolves with whether the broker has accepted it. Brokers take a checkpoint from any consumer, so the client checks that the message is its own. */
+  /** Resolves with whether the broker accepted the checkpoint. Checks ownership first, because brokers do not. */
   async function offer(
     delivery: Delivery,
     checkpoint: Uint8Array,
@@ -122,7 +126,7 @@ export function createCheckpoints({
       if (delivery.isLost || delivery.isHandled) {
         return false;
       }
-      // A blocked subscription extends no lease and opens no stream, but neither does it pass the message to another consumer.
+      // A blocked subscription cannot extend leases or open streams, but it cannot reassign the message either.
       const answer = await unlessBlocked(cluster, call, (limits) =>
         extendLease(cluster.brokers, call.target, message, source.subscription, 0, limits),
       );
@@ -137,9 +141,9 @@ export function createCheckpoints({
 
   function onBlocked(delivery: Delivery): void {
     if (!blockedAt.has(delivery)) {
-      const problem = `the checkpoints of message ${publicId(delivery)} are kept only in this process: the broker does not respond to them`;
-      const cause = "a subscription of an idle topic can block until the next publish";
-      cluster.events.warn("CHECKPOINT_NOT_KEPT", `${problem}, as ${cause}`);
+      const problem = `checkpoints for message ${publicId(delivery)} are stored only in this process: the broker is not responding to checkpoint requests`;
+      const cause = "a subscription on an idle topic can block until the next publish";
+      cluster.events.warn("CHECKPOINT_NOT_KEPT", `${problem} (${cause})`);
     }
     blockedAt.set(delivery, now());
   }
@@ -149,15 +153,15 @@ export function createCheckpoints({
       return "expired";
     }
     delivery.source.abandon(delivery);
-    const words = `message ${publicId(delivery)} has gone to another consumer, or was cancelled or acknowledged`;
-    throw new DanubeError("CANCELED", `${words}: the checkpoint was not kept`);
+    const words = `message ${publicId(delivery)} was reassigned to another consumer, cancelled or already acknowledged`;
+    throw new DanubeError("CANCELED", `checkpoint not saved: ${words}`);
   }
 
   return async (delivery, handler, value) => {
     const bytes = bytesOf("checkpoint", value);
     if (bytes.length > maxBytes) {
-      const words = `the checkpoint has ${bytes.length} bytes, and brokers keep ${maxBytes}`;
-      throw new DanubeError("MESSAGE_TOO_LARGE", `${words}: store it elsewhere, and keep its key`);
+      const words = `checkpoint size ${bytes.length} exceeds the limit of ${maxBytes} bytes`;
+      throw new DanubeError("MESSAGE_TOO_LARGE", `${words}; store the data elsewhere and checkpoint a reference to it`);
     }
     const key = keyOf(delivery);
     const text = toBase64(bytes);
@@ -172,13 +176,14 @@ export function createCheckpoints({
     }
     if (unkept === "unsupported" && !hasWarnedUnsupported) {
       hasWarnedUnsupported = true;
-      const words = "checkpoints last as long as this process: only reliable topics of Danube 0.17 and later keep them";
+      const words =
+        "checkpoints are stored only in this process: persisting them requires a reliable topic and Danube 0.17 or later";
       cluster.events.warn("CHECKPOINT_NOT_KEPT", words);
     }
   };
 }
 
-/** Waits until the copies on a new stream have come. `undefined`: there has been no stream for a while. */
+/** Whether this consumer owns the message, allowing time for redelivery. `undefined` if no stream opened in time. */
 async function isOwn(delivery: Delivery, signal: AbortSignal): Promise<boolean | undefined> {
   let missingMs = 0;
   let detachedMs = 0;

@@ -3,13 +3,17 @@ import { bytesIn } from "../../lib/cross-realm.ts";
 import { checkNothingEmptied, parseJson } from "../../lib/json.ts";
 import { utf8 } from "../../lib/utf8.ts";
 
-/** A checkpoint or a reply, in the form that you need. */
+/** The contents of a checkpoint or a reply, readable as bytes, text or JSON. */
 export interface Contents {
-  /** As it was written. */
+  /** The raw bytes. */
   readonly bytes: Uint8Array;
-  /** As UTF-8. */
+  /** Decodes the bytes as UTF-8 text. */
   readonly text: () => string;
-  /** Parsed as JSON. Throws `SyntaxError` for what is none. */
+  /**
+   * Parses the bytes as JSON.
+   *
+   * @throws `SyntaxError` if the bytes are not valid JSON.
+   */
   readonly json: <J = unknown>() => J;
 }
 
@@ -22,7 +26,7 @@ export function contentsOf(bytes: Uint8Array): Contents {
   ) as Contents;
 }
 
-/** Bytes and strings as they are, other values as JSON. */
+/** Copies bytes, encodes strings as UTF-8, and serializes other values as JSON. */
 export function bytesOf(name: string, value: unknown): Uint8Array {
   const bytes = bytesIn(value);
   if (bytes) {

@@ -13,24 +13,24 @@ export function remainingMs({ message: { attributes, publishTime }, sentAt }: De
   if (deadline === undefined || !/^\d+$/.test(deadline)) {
     return Number.POSITIVE_INFINITY;
   }
-  // A message that has spent all of its time here is over, whatever the clocks say.
+  // A message that has spent its whole time to live in this process has expired, regardless of clock skew.
   const byStay = Number(deadline) - publishTime - (now() - sentAt);
   const byClock = Number(deadline) + skewMs - Date.now();
-  // The deadline of a reply is by the clock of a third machine.
+  // A reply's deadline was set by a different clock than its publish time, so the two cannot be compared.
   return isReply(attributes) ? byClock : Math.min(byClock, byStay);
 }
 
 const isReply = (attributes: object) => attribute.correlation in attributes && !(attribute.replyTo in attributes);
 
-/** Acknowledges a message whose time is over, unless work on it has begun. Gives whether it did. */
+/** Acknowledges an expired message, unless work on it has begun. Returns whether it did. */
 export function skipExpired(delivery: Delivery, events: EventLog, counts: { expired: number }): boolean {
   if (delivery.attempts > 0 || remainingMs(delivery) > 0 || checkpointOf(delivery)) {
     return false;
   }
   const { source, message } = delivery;
   if (counts.expired++ === 0 && !isReply(message.attributes)) {
-    const words = `messages of ${source.topic} are skipped, since their time to live is over: status().expired counts them`;
-    events.warn("MESSAGES_EXPIRED", `${words}; if they are fresh, compare the clocks of producer and consumer`);
+    const words = `skipping messages from ${source.topic} whose time to live has expired (see status().expired)`;
+    events.warn("MESSAGES_EXPIRED", `${words}; if they are recent, check for clock skew between producer and consumer`);
   }
   source.handled(delivery);
   return true;

@@ -1,7 +1,7 @@
-/** How long a call may take that a handler makes after its signal has aborted, such as a last checkpoint. */
+/** The timeout for a call that a handler makes after its signal has aborted, such as a final checkpoint. */
 const lastCallMs = 1_000;
 
-/** The limits of a call that is made for a message: it ends with the signal of its handler. */
+/** Returns the signal and timeout for a call made on behalf of a handler. */
 export function limitsOfCall(
   signal: AbortSignal,
   timeoutMs: number,

@@ -17,13 +17,13 @@ import { replyProducers } from "./reply-producers.ts";
 
 const maxErrorLength = 1_000;
 
-/** Answers the requests that the subscriptions of a client get. `signal` is that of the handler. */
+/** Sends replies for all subscriptions of a client. `signal` is the handler's signal. */
 export interface Replies {
   /** See `Message.reply`. */
   send<R>(request: Delivery, signal: AbortSignal, payload: R, options?: ReplyOptions<R>): Promise<void>;
-  /** Reports that the handler has failed for good, if the requester understands that. `undefined`: no requester waits for this message. */
+  /** Reports a permanent handler failure, if the requester accepts errors. `undefined`: no requester is waiting. */
   fail(request: Delivery, signal: AbortSignal, error: unknown): Promise<"notified" | "unanswered" | undefined>;
-  /** Whether the request's reply topic has rejected a reply for good. */
+  /** Whether a reply to the request has failed permanently because of its reply topic. */
   isUnreachable(request: Delivery): boolean;
 }
 
@@ -52,7 +52,7 @@ export function createReplies(createProducer: CreateProducer): Replies {
     const bytes = schema ? encode(schema, payload) : bytesOf("reply", payload);
     const topic = request.message.attributes[attribute.replyTo];
     if (!topic) {
-      throw new DanubeError("TOPIC_NOT_FOUND", `message ${publicId(request)} is no request: it names no reply topic`);
+      throw new DanubeError("TOPIC_NOT_FOUND", `cannot reply to message ${publicId(request)}: it has no reply topic`);
     }
     try {
       await publish(request, signal, topic, bytes, replyAttributes(request, attributes));
@@ -73,7 +73,8 @@ export function createReplies(createProducer: CreateProducer): Replies {
     attributes: Record<string, string>,
   ): Promise<void> {
     if (topic === request.source.topic) {
-      throw new DanubeError("TOPIC_CONFLICT", `request ${publicId(request)} names its own topic for the reply`);
+      const message = `cannot reply to request ${publicId(request)}: its reply topic is the same as its request topic`;
+      throw new DanubeError("TOPIC_CONFLICT", message);
     }
     const leftMs = remainingMs(request);
     if (leftMs <= 0) {
@@ -87,10 +88,10 @@ export function createReplies(createProducer: CreateProducer): Replies {
       );
     } catch (error) {
       if (limit.isOver() && timeoutMs === leftMs) {
-        // The requester has given up.
+        // The request has timed out, so the requester is no longer waiting.
         return;
       }
-      const message = `the reply to ${publicId(request)} was aborted with its handler`;
+      const message = `the reply to request ${publicId(request)} was cancelled because its handler was aborted`;
       throw limit.signal.aborted ? new DanubeError("CANCELED", message, { cause: handler.reason }) : error;
     } finally {
       limit.end();
@@ -102,16 +103,16 @@ export function createReplies(createProducer: CreateProducer): Replies {
     if (unreachable.has(request)) {
       return "unanswered";
     }
-    // After its reply, a handler fails at work of its own, which must not be lost.
+    // A failure after the reply concerns the handler's remaining work, so the message must not be dropped.
     if (!attributes[attribute.replyTo] || answered.has(request)) {
       return undefined;
     }
     if (!(attribute.acceptsError in attributes)) {
-      // A job that only has an address for its result can wait for the next run.
+      // A job with a reply topic but no correlation ID or deadline can wait for the next run.
       return attribute.correlation in attributes || attribute.deadline in attributes ? "unanswered" : undefined;
     }
     const text = errorMessage(error).slice(0, maxErrorLength).toWellFormed();
-    // The span of the handler is over.
+    // The handler's span has ended, so continue the request's trace.
     const { traceparent } = attributes;
     return send(request, signal, "", {
       attributes: { ...(traceparent && { traceparent }), [attribute.error]: text },
@@ -124,7 +125,7 @@ export function createReplies(createProducer: CreateProducer): Replies {
   return { send, fail, isUnreachable: (request) => unreachable.has(request) };
 }
 
-/** `given` may be the request's own attributes, of which the reply must not have the reply address or the task. */
+/** `given` may be the request's attributes, whose reply address and task must not be copied to the reply. */
 function replyAttributes({ message }: Delivery, given: Readonly<Record<string, string>> = {}): Record<string, string> {
   const { [attribute.correlation]: id, [attribute.deadline]: deadline } = message.attributes;
   const own = Object.entries(given).filter(

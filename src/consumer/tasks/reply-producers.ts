@@ -1,7 +1,7 @@
 import { unlessAborted } from "../../lib/single-flight.ts";
 import type { CreateProducer, Producer } from "../../producer/producer.ts";
 
-/** Requests name their reply topics, so there may be any number. Those in use are never closed. */
+/** Requests can specify any number of reply topics. Producers that are in use are never evicted. */
 const maxProducers = 100;
 
 type WithProducer = <T>(topic: string, signal: AbortSignal, use: (producer: Producer) => Promise<T>) => Promise<T>;

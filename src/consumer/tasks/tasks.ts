@@ -5,11 +5,11 @@ import { CancelWatch } from "./cancel-watch.ts";
 import { createCheckpoints } from "./checkpoint.ts";
 import { createReplies, type Replies } from "./replies.ts";
 
-/** What the subscriptions of a client need for long-running jobs and for requests. */
+/** Support for long-running jobs and request/reply, shared by the subscriptions of a client. */
 export interface Tasks {
   checkpoint(delivery: Delivery, signal: AbortSignal, value: unknown): Promise<void>;
   readonly replies: Replies;
-  /** Each subscription has its own. */
+  /** Called once per subscription. */
   createCancelWatch(): CancelWatch;
 }
 

@@ -1,8 +1,8 @@
 import type { Rule } from "./rule.ts";
 
 /**
- * Danube up to 0.16 has no ExtendVisibility, and counts a message that takes 30 s as failed. A new stream starts that time anew. This is also the
- * last resort where a later broker does not answer the call.
+ * Danube 0.16 and earlier lack ExtendVisibility and count a message as failed after 30 s. Opening a new stream restarts
+ * that timeout. This is also the fallback when a newer broker does not respond to ExtendVisibility.
  */
 export const ackTimeoutIsFixed: Rule = {
   onTick: (session, isExpiring) => isExpiring && session.renew(),

@@ -17,9 +17,9 @@ const minSkipped = 10;
 const ownerLost: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
 
 /**
- * Danube up to 0.17 starts a new log after a failover, and keeps the stored cursor. The subscription receives nothing until the
- * log reaches that cursor, and up to 0.15 it blocks its topic. The session reports that it may be stranded like this. A
- * disposable one fails before it subscribes again, so that it can be replaced.
+ * Danube 0.17 and earlier start a new log after a failover but keep the stored cursor. The subscription receives
+ * nothing until the log reaches that cursor, and on 0.15 and earlier it also blocks its topic. The session reports that
+ * it may be stranded. A disposable session fails before it resubscribes, so that it can be replaced.
  */
 export class CursorIsStoredLate implements Rule {
   suspicion: Suspicion | undefined;
@@ -28,9 +28,9 @@ export class CursorIsStoredLate implements Rule {
   #consumerId: bigint | undefined;
   #highest = -1;
   #mayHaveCursor = false;
-  /** By the wall clock, to compare with publish times. */
+  /** Wall-clock time, for comparison with publish times. */
   #ownerLostAt: number | undefined;
-  /** From the first stream at the next owner to its first message. */
+  /** Set from the first stream on the new owner until its first message. */
   #failover: { readonly lostAt: number; checkAt: number } | undefined;
   #forgetAt = Number.POSITIVE_INFINITY;
 
@@ -53,7 +53,7 @@ export class CursorIsStoredLate implements Rule {
       (await this.#mayBeStranded(session, owner, signal))
     ) {
       const { topicName, subscription } = session.options;
-      const message = `the cursor of the subscription ${subscription} may be beyond the log of ${topicName} after a failover`;
+      const message = `the cursor of subscription ${subscription} may be past the end of ${topicName} after a failover`;
       throw withDetails(new DanubeError("UNAVAILABLE", message, { retryable: false }), { isStranded: true });
     }
   }
@@ -105,7 +105,7 @@ export class CursorIsStoredLate implements Rule {
     }
   }
 
-  /** Danube 0.17 cannot be told from later versions, but these can show that the log has survived. */
+  /** Danube 0.17 is indistinguishable from later versions, but their end offset can show that the log survived. */
   async #mayBeStranded({ driver, messages }: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
     if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
       return false;
@@ -118,18 +118,18 @@ export class CursorIsStoredLate implements Rule {
 }
 
 function stranded({ topicName, subscription }: SessionView["options"]): Suspicion {
-  const problem = `the subscription ${subscription} has received nothing from ${topicName} since its broker was lost, and may be dead`;
-  const cause = "Danube 0.17 and earlier can leave its cursor beyond the new log";
+  const problem = `subscription ${subscription} may be stalled: it has received no messages from ${topicName} since a broker failover`;
+  const cause = "Danube 0.17 and earlier can leave the cursor past the end of the new log";
   const fix =
-    'if messages are being published, delete the subscription and subscribe again; up to 0.16, "admin" in subscribe() does that';
-  return { code: "SUBSCRIPTION_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
+    'if messages are being published, delete the subscription and subscribe again (on 0.16 and earlier, pass "admin" to subscribe() to automate this)';
+  return { code: "SUBSCRIPTION_SUSPECT", message: `${problem} (${cause}); ${fix}` };
 }
 
 function skipped({ topicName, subscription }: SessionView["options"], count: number): Suspicion {
-  const problem = `the subscription ${subscription} may have lost its backlog and the next ${count} messages of ${topicName}`;
-  const cause = "the log began again when its broker was lost";
+  const problem = `subscription ${subscription} may have lost its backlog and the next ${count} messages from ${topicName}`;
+  const cause = "the log restarted after a broker failover";
   return {
     code: "BACKLOG_SUSPECT",
-    message: `${problem}: ${cause}; publish them again, and upgrade to Danube 0.18 or later`,
+    message: `${problem}: ${cause}; republish the messages and upgrade to Danube 0.18 or later`,
   };
 }

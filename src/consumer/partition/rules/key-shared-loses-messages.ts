@@ -6,16 +6,17 @@ import { endedMs } from "../consumer-stream.ts";
 import type { SessionView } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
-/** When a consumer that gets no messages subscribes again: the first time is about when the broker has forgotten some. */
+/** Initial delay before an idle consumer resubscribes: roughly when the broker may have started to drop messages. */
 const firstMs = 4_000;
 const longestMs = 60_000;
-/** How long a consumer that leaves waits for a message to leave open. */
+/** How long a departing consumer waits for a message that it can leave unacknowledged. */
 const lastMessageMs = 1_000;
 
 /**
- * Danube up to 0.18 gives the open messages of a key-shared consumer that has gone to no other one. If it had none open, the broker forgets the
- * next ones of its keys, until any consumer subscribes. So an idle consumer subscribes again, and one that goes leaves one finished message open. It
- * acknowledges the others after the end of the stream, since the broker would send the next ones of their keys.
+ * Danube 0.18 and earlier do not reassign the unacknowledged messages of a key-shared consumer that disconnects. If it
+ * had none, the broker drops later messages for its keys until any consumer subscribes. An idle consumer therefore
+ * resubscribes, and a departing one leaves one handled message unacknowledged. It acknowledges the others after the
+ * stream ends, because the broker would otherwise send it the next messages for their keys.
  */
 export class KeySharedLosesMessages implements Rule {
   #waitMs = firstMs;
@@ -33,9 +34,8 @@ export class KeySharedLosesMessages implements Rule {
     this.#waiting?.abort();
     if (!this.#hasWarned && offsetOf(message) > 0) {
       this.#hasWarned = true;
-      const words = `the subscription ${options.subscription} of the reliable topic ${options.topic} is key-shared: brokers up to 0.18 lose messages of it, or hold them back`;
-      const how =
-        '"type" exclusive, with a share of the "partitions" for each process, keeps the order of keys without that';
+      const words = `key-shared subscription ${options.subscription} on reliable topic ${options.topic} can lose or delay messages on Danube 0.18 and earlier`;
+      const how = 'for per-key ordering, set "type" to exclusive and use "partitions" to give each process a share';
       driver.events.warn("KEY_SHARED_UNRELIABLE", `${words}; ${how}`, { options: ["type", "partitions"] });
     }
   }
@@ -63,8 +63,11 @@ export class KeySharedLosesMessages implements Rule {
   async close({ messages, driver, options }: SessionView): Promise<void> {
     this.#waiting?.abort();
     if (messages?.ledger.hasOffsets() && messages.ledger.unhandled() > 0) {
-      const words = `${options.topicName}: the key-shared subscription ${options.subscription} was closed before ${messages.ledger.unhandled()} messages were handled`;
-      driver.events.warn("MESSAGES_MISSED", `${words}; brokers up to 0.18 give them to no other consumer`);
+      const words = `key-shared subscription ${options.subscription} on ${options.topicName} was closed with ${messages.ledger.unhandled()} unhandled message(s)`;
+      driver.events.warn(
+        "MESSAGES_MISSED",
+        `${words}; Danube 0.18 and earlier do not redeliver them to other consumers`,
+      );
     }
     await sleep(endedMs);
     const finished = messages?.ledger.current().filter(({ isHandled }) => isHandled) ?? [];

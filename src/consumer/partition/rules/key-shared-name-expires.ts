@@ -4,8 +4,9 @@ import type { Rule } from "./rule.ts";
 const keptMs = 2_000;
 
 /**
- * Danube up to 0.17 never gives a message again to a key-shared consumer that was away for 3 s. So it comes back under a new name, and each run of
- * a program has its own. Before that time it has to keep its name, or the messages that were on their way to it are lost.
+ * Danube 0.17 and earlier never deliver again to a key-shared consumer that was disconnected for 3 s. The consumer
+ * therefore rejoins under a new name, and each process uses a different one. After a shorter gap it must keep its name,
+ * or its in-flight messages are lost.
  */
 export class KeySharedNameExpires implements Rule {
   #suffix = "";
@@ -14,7 +15,7 @@ export class KeySharedNameExpires implements Rule {
   name(given: string): string {
     if (now() > this.#expiresAt) {
       this.#suffix = crypto.randomUUID().slice(0, 8);
-      // A name stays until it has had a stream.
+      // Keep the name until a stream has opened with it.
       this.#expiresAt = Number.POSITIVE_INFINITY;
     }
     return `${given}-${this.#suffix}`;

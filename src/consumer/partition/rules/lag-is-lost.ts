@@ -5,31 +5,31 @@ import { offsetOf } from "../../delivery.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
 import { lossReportedMs, type Rule } from "./rule.ts";
 
-/** Brokers keep 256 messages. The tolerance is for other consumers, and for the time that messages travel. */
+/** Brokers keep 256 messages. The tolerance allows for other consumers and for network latency. */
 const keptLag = { min: 251, max: 290 };
 /** Other consumers of a shared subscription explain smaller jumps in the offsets. */
 const largeJump = 32;
-/** Small jumps count if the lag is at the limit so many times in a row. */
+/** Small jumps count only if the lag is at the limit this many times in a row. */
 const pinnedTimes = 3;
-/** A consumer that has had nothing to do for this long has caught up. */
+/** A consumer that has been idle for this long has caught up. */
 const caughtUpMs = 2_000;
-/** Below the limit it takes longer, because a pause of the process or the broker would hide a loss. */
+/** Used while the lag is below the limit, because a pause of the process or the broker would hide a loss. */
 const longestPauseMs = 15_000;
 
-/** Measures how many messages had been published from `offset` on, at the time `at` of the wall clock. */
+/** Measures how many messages from `offset` onward had been published at wall-clock time `at`. */
 interface LagMeasurement {
   readonly after: "start" | "small jump" | "large jump";
   readonly offset: number;
   readonly at: number;
-  /** The newest message so far that was published by then. */
+  /** The newest message seen so far that was published by `at`. */
   lastOffset: number;
   lastPublishTime: number;
 }
 
 /**
- * Danube up to 0.16 keeps the newest 256 messages for a subscription that is behind, and skips the rest. A gap in the offsets
- * does not show that at the start of a stream, or in a shared subscription. But delivery then resumes just 256 messages behind
- * the newest one, which publish times reveal. The session reports that the backlog may be lost.
+ * Danube 0.16 and earlier keep the newest 256 messages for a lagging subscription and skip the rest. Offset gaps do not
+ * reveal this at the start of a stream or in a shared subscription. However, delivery then resumes 256 messages behind
+ * the newest one, which publish times do reveal. The session reports that the backlog may be lost.
  */
 export class LagIsLost implements Rule {
   suspicion: Suspicion | undefined;
@@ -104,9 +104,10 @@ export class LagIsLost implements Rule {
 
   async #report({ driver, stream, options }: SessionView, offset: number, signal: AbortSignal): Promise<void> {
     if (stream && !(await driver.knows(stream.owner, "ExtendVisibility", signal))) {
-      const problem = `the subscription ${options.subscription} may have lost messages of ${options.topicName} before offset ${offset}`;
-      const cause = "it was 256 messages behind, and Danube 0.16 and earlier keep no more";
-      const fix = "keep consumers running and fast, raise max_unacked_messages, or upgrade to Danube 0.18 or later";
+      const problem = `subscription ${options.subscription} may have lost messages from ${options.topicName} before offset ${offset}`;
+      const cause = "it was 256 messages behind, the most that Danube 0.16 and earlier retain";
+      const fix =
+        "keep consumers running and caught up, increase max_unacked_messages, or upgrade to Danube 0.18 or later";
       this.suspicion = { code: "BACKLOG_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
       this.#forgetAt = now() + lossReportedMs;
     }

@@ -10,15 +10,15 @@ const minOffsets = 240;
 const quietMs = 15_000;
 
 /**
- * Danube, after 0.16 and up to 0.17, delivers the next 256 messages to a subscription that is further behind, and then nothing more. A session that
- * has become quiet after that many asks the broker whether the log has newer messages, and reports it.
+ * Danube versions after 0.16, up to and including 0.17, deliver 256 messages to a subscription that is further behind
+ * and then stop. A session that goes idle after that many checks whether the log has newer messages, and reports it.
  */
 export class LagStopsSubscription implements Rule {
   suspicion: Suspicion | undefined;
   #first: number | undefined;
   #highest = -1;
   #checkAfterMs = quietMs;
-  /** The broker does not tell this client, or is too old to have the fault. */
+  /** This client cannot query the position, or the broker is too old to have the bug. */
   #isUntold = false;
 
   onMessage(_: SessionView, message: DeliveredMessage): undefined {
@@ -48,10 +48,10 @@ export class LagStopsSubscription implements Rule {
     const ofOthers = getsAll(options.type) ? 0 : 2 * messages.ledger.window();
     // Later versions skip expired messages too, but report no backlog then.
     if (ahead > ofOthers && position.backlog !== 0) {
-      const problem = `the subscription ${options.subscription} receives nothing, though ${options.topicName} has ${ahead} newer messages, and may have stopped`;
-      const cause = "Danube 0.17 stops one that is more than 256 messages behind";
+      const problem = `subscription ${options.subscription} may be stalled: it is receiving no messages although ${options.topicName} has ${ahead} newer ones`;
+      const cause = "Danube 0.17 stops delivering to subscriptions that are more than 256 messages behind";
       const fix = "unload the topic (danube topics unload), or upgrade to Danube 0.18 or later";
-      this.suspicion = { code: "SUBSCRIPTION_SUSPECT", message: `${problem}: ${cause}; ${fix}` };
+      this.suspicion = { code: "SUBSCRIPTION_SUSPECT", message: `${problem} (${cause}); ${fix}` };
     }
   }
 }

@@ -4,8 +4,8 @@ import type { Ledger } from "../ledger.ts";
 import type { Rule } from "./rule.ts";
 
 /**
- * Danube, all releases as far as is known: where the newest message of an idle topic is acknowledged while an older one is open, the broker sends
- * the older one no more, whatever happens to the consumer. So the newest is acknowledged last.
+ * In all known Danube releases, if the newest message of an idle topic is acknowledged before an older one, the broker
+ * stops redelivering the older one, even if the consumer disconnects. The newest is therefore acknowledged last.
  */
 export class RedeliveryWaitsForPublish implements Rule {
   #newest = -1;

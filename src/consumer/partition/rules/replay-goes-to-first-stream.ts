@@ -4,9 +4,10 @@ import type { SessionView } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
 /**
- * Danube up to 0.16 sends the open messages to the first stream after a Subscribe. If another consumer of the same name opens that one, the next
- * begins with newer messages, and the older ones come half a minute later. So this replay check subscribes again where a stream begins too late. If
- * the second stream does, too, the broker has lost the messages.
+ * Danube 0.16 and earlier replay unacknowledged messages only to the first stream after a Subscribe. If another
+ * consumer of the same name opens that stream, the next one starts with newer messages and the older ones arrive 30 s
+ * later. The session therefore resubscribes if a stream starts at too high an offset. If the second stream does too,
+ * the broker has lost the messages.
  */
 export class ReplayGoesToFirstStream implements Rule {
   /** The highest offset that the stream may begin with. */

@@ -9,31 +9,31 @@ import type { Contest } from "../standby.ts";
 
 export type Attach = (calls: JoinCalls, signal: AbortSignal) => Promise<ConsumerStream>;
 
-/** For how long a possible loss stays among the stalls. Nothing that happens later can clear it. */
+/** How long a possible loss is reported as a stall. It expires because no later event can clear it. */
 export const lossReportedMs = 300_000;
 
-/** The client's remedy for one fault of brokers. A session works without any. */
+/** A workaround for one broker bug. A session also works without any. */
 export interface Rule {
-  /** What the fault may have done to the session, for as long as that is worth reporting. */
+  /** The stall or loss that the bug may have caused, while it is worth reporting. */
   readonly suspicion?: Suspicion | undefined;
   /** The name to subscribe as. */
   name?(given: string): string;
-  /** Gets the session its stream, by `attach`. For one rule only. */
+  /** Wraps `attach`, which opens the session's stream. At most one rule may define this. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
-  /** Rejects to prevent the Subscribe. For one rule only. */
+  /** Rejects to prevent the Subscribe. At most one rule may define this. */
   beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
-  /** Resolves with whether it has stood by in place of the session. For one rule only. */
+  /** Resolves with whether the rule replaced the session's standby logic. At most one rule may define this. */
   standBy?(session: SessionView, contest: Contest): Promise<boolean>;
   onRetry?(session: SessionView, error: DanubeError): void;
   onOpen?(session: SessionView): void;
-  /** The broker had the consumer at that time. */
+  /** The broker is known to have had the consumer at time `at`. */
   onAlive?(at: number): void;
-  /** Before the ledger gets the message, which `"skip"` prevents. */
+  /** Called before the ledger receives the message. Returning `"skip"` discards it. */
   onMessage?(session: SessionView, message: DeliveredMessage): "skip" | undefined;
-  /** `isExpiring`: the time of a message is nearly over, and was not extended. */
+  /** `isExpiring`: a message's lease is about to expire and could not be extended. */
   onTick?(session: SessionView, isExpiring: boolean): void;
   holdsAck?(delivery: Delivery, ledger: Ledger): boolean;
   leave?(session: SessionView): Promise<void>;
-  /** After the end of the stream. */
+  /** Called after the stream has ended. */
   close?(session: SessionView): Promise<void>;
 }

@@ -7,28 +7,29 @@ import type { SessionView } from "../ports.ts";
 import { borrowedMs, type Contest, watch } from "../standby.ts";
 import type { Rule } from "./rule.ts";
 
-/** When the session takes the stream back after losing it. */
+/** Delay before the session takes the stream back after losing it. */
 const takeAfterMs = 3_000;
-/** When a standby takes it, after a time in which no consumer had it. */
+/** Delay before a standby takes the stream, following a period in which no consumer had it. */
 const takeAgainMs = 10_000;
 /** How long a Subscribe without a response may still reach the broker. */
 const lateMs = 60_000;
-/** How often the session checks whether it has. */
+/** How often the session checks for such a late Subscribe. */
 const lookMs = 1_000;
 
 /**
- * Danube up to 0.16 tells by HealthCheck whether a stream is open, but also says OK, and for good, of a client that has subscribed and then died. So
- * the session takes the stream for a moment, and sees whether another consumer comes back for it. A Subscribe that arrives after its
- * consumer has left brings that back, too: the session opens and ends its stream, if no other consumer can have the name.
+ * On Danube 0.16 and earlier, HealthCheck shows whether a stream is open, but it also reports OK indefinitely for a
+ * client that subscribed and then died. The session therefore takes the stream briefly to see whether another consumer
+ * reclaims it. A Subscribe that arrives after its consumer has left also revives that consumer. In that case the
+ * session opens and ends its stream, provided that no other consumer can have the same name.
  */
 export class SubscribeCountsAsConnected implements Rule {
-  /** The consumers that a late Subscribe may be for, by their ids. */
+  /** The consumers that a late Subscribe may revive, by ID. */
   #late: { until: number; consumers: Map<bigint, ConsumerRef> } | undefined;
 
   async standBy(session: SessionView, contest: Contest): Promise<boolean> {
     const { consumer, isStandby, signal } = contest;
     const isOpen = () => session.isAlive(consumer);
-    // Both at once: standbys take a consumer that is slow to come back for one that has gone.
+    // Run both concurrently, because standbys assume that a consumer that is slow to reconnect has died.
     const asked = session.driver.knows(consumer.owner, "ExtendVisibility", signal).catch(() => undefined);
     const [isNewer, wasOpen] = await Promise.all([asked, isOpen()]);
     if (isNewer === false && (wasOpen || isStandby)) {

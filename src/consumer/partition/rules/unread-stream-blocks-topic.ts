@@ -9,14 +9,15 @@ import { type ConsumerRef, type ConsumerStream, endedMs } from "../consumer-stre
 import type { JoinCalls, SessionView } from "../ports.ts";
 import type { Attach, Rule } from "./rule.ts";
 
-/** How long the session goes on for a caller that has given up. */
+/** How long the session keeps trying to open a stream after the caller has cancelled. */
 const releaseMs = 60_000;
-/** The subscriptions whose client may read streams: asked once for all their partitions. */
+/** Subscriptions whose permission to read streams has been verified. The check runs once for all partitions. */
 const entitled = new WeakSet<object>();
 
 /**
- * Danube up to 0.15 takes no more messages for a topic that has a consumer without a stream, and soon answers no Subscribe either. Only a stream
- * frees it. So every Subscribe that may have arrived is followed by one, also when the caller has given up.
+ * On Danube 0.15 and earlier, a topic that has a consumer without a stream stops accepting messages, and soon stops
+ * responding to Subscribe. Only opening a stream unblocks it. Every Subscribe that may have reached the broker is
+ * therefore followed by a stream, even if the caller has cancelled.
  */
 export class UnreadStreamBlocksTopic implements Rule {
   #released: Promise<unknown> | undefined;
@@ -41,7 +42,7 @@ export class UnreadStreamBlocksTopic implements Rule {
 
 function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { mayBlock(): boolean } {
   const keyOf = ({ target }: Owner, name: string) => `${targetKey(target)} ${name}`;
-  /** A consumer that may be there, and has no stream. `answer`: of its Subscribe, unless that has failed. */
+  /** A consumer that may exist on the broker without a stream. `answer` is its Subscribe, unless that failed. */
   let streamless: { key: string; name: string; answer?: Promise<ConsumerRef>; isTried?: boolean } | undefined;
   /** A consumer that subscribes again under its name keeps its id. */
   const ids = new Map(stream && [[keyOf(stream.owner, options.name), stream.consumerId]]);
@@ -58,7 +59,7 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
     }
   };
 
-  /** Opens the stream, if the broker knows the consumer, and ends it. Its messages come again after the next Subscribe. */
+  /** Opens and ends the stream, if the broker knows the consumer. The next Subscribe redelivers its messages. */
   async function free(consumer: ConsumerRef, signal: AbortSignal): Promise<void> {
     try {
       (await receive(consumer, {}, signal)).end({ why: "ended" });
@@ -75,15 +76,15 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
     const consumerId = ids.get(key);
     if (streamless?.key === key && consumerId !== undefined) {
       if (streamless.isTried || (!streamless.answer && isHeard)) {
-        // The broker may have opened a stream whose beginning was lost. Or it answers other calls, and still no Subscribe.
+        // The broker may have opened a stream whose response was lost, or it responds to other calls but not Subscribe.
         await free({ owner, consumerId }, signal);
       } else if (!streamless.answer) {
-        // Not before that is known: another process may be about to open its stream.
+        // First confirm that the broker responds, because another process may be about to open its stream.
         await driver.isAlive({ owner, consumerId }, signal);
         isHeard = true;
       }
     }
-    // Without the signal: a Subscribe that is broken off may leave half of a consumer, which has no id and blocks the topic for good.
+    // No signal: a cancelled Subscribe may leave a partial consumer that has no ID and blocks the topic permanently.
     const answer = (streamless?.key === key && streamless.answer) || driver.subscribe(owner, name);
     streamless = { key, name, answer };
     answer.catch((reason) => {
@@ -102,7 +103,7 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
   return {
     async subscribe(owner, name, signal: AbortSignal) {
       if (!entitled.has(options.listener)) {
-        // Subscribe wants a right on the topic, and ReceiveMessages one on the cluster. No consumer has the id 0.
+        // Subscribe requires a topic permission, but ReceiveMessages a cluster permission. No consumer has ID 0.
         await free({ owner, consumerId: 0n }, signal);
         entitled.add(options.listener);
       }
