@@ -56,7 +56,7 @@ class BrokerDriver implements Driver {
     const call = async (owner: Owner) => {
       this.#call = "Subscribe";
       if (!owner.assigned) {
-        throw new CallFailure("refused", `no broker is currently serving ${topic}`);
+        throw new CallFailure("refused", `no broker currently serves ${topic}`);
       }
       // Older brokers reject the type only for a new subscription. An existing one would silently behave as shared.
       if (type === "key-shared" && !(await knowsKeyShared(brokers, owner.target, this.#limits(signal)))) {
