@@ -22,7 +22,7 @@ export function createAdminRoles({ call }: AdminCalls): AdminRoles {
       return roles.map(({ name, permissions, system }) => ({ name, permissions: permissions as Permission[], system }));
     },
     async put(role) {
-      checkOptions("a role", role, ["name", "permissions"]);
+      checkOptions("the role", role, ["name", "permissions"]);
       checkNonEmptyString("name", role.name);
       checkList("permissions", role.permissions);
       for (const [i, permission] of role.permissions.entries()) {
@@ -41,13 +41,13 @@ export function createAdminBindings({ call }: AdminCalls): AdminBindings {
   return {
     async list() {
       const { bindings } = await call(listAllBindings, {}, "the cluster");
-      // Brokers give those of the whole cluster twice.
+      // Brokers list cluster-wide bindings twice.
       return [
         ...new Map(bindings.map((one) => [`${one.scope} ${one.resourceName} ${one.id}`, fromWire(one)])).values(),
       ];
     },
     async put(binding) {
-      checkOptions("a binding", binding, ["id", "principal", "principalType", "roles", "namespace", "resource"]);
+      checkOptions("the binding", binding, ["id", "principal", "principalType", "roles", "namespace", "resource"]);
       const { id, principal, principalType = "service_account", roles } = binding;
       checkNonEmptyString("id", id);
       checkNonEmptyString("principal", principal);
@@ -60,7 +60,7 @@ export function createAdminBindings({ call }: AdminCalls): AdminBindings {
       await call(createBinding, { binding: request }, id);
     },
     async delete(binding) {
-      checkOptions("a binding", binding, ["id", "principal", "principalType", "roles", "namespace", "resource"]);
+      checkOptions("the binding", binding, ["id", "principal", "principalType", "roles", "namespace", "resource"]);
       checkNonEmptyString("id", binding.id);
       return found(call(deleteBinding, { bindingId: binding.id, ...placeOf(binding) }, binding.id));
     },
@@ -69,7 +69,7 @@ export function createAdminBindings({ call }: AdminCalls): AdminBindings {
 
 function checkList(name: string, list: unknown): asserts list is readonly unknown[] {
   if (!Array.isArray(list) || list.length === 0) {
-    throw optionError(name, "must be an array that is not empty");
+    throw optionError(name, "must be a non-empty array");
   }
 }
 
@@ -80,7 +80,7 @@ function placeOf({ namespace, resource }: Pick<Binding, "namespace" | "resource"
   if (namespace !== undefined && resource !== undefined) {
     throw optionError(
       "namespace",
-      'and "resource" exclude each other: a topic has its namespace in its name',
+      'and "resource" are mutually exclusive: a topic name already includes its namespace',
       "resource",
     );
   }
@@ -111,7 +111,7 @@ function fromWire({
   };
 }
 
-/** Whether there was something to delete. */
+/** Resolves with `false` if there was nothing to delete. */
 async function found(work: Promise<unknown>): Promise<boolean> {
   try {
     await work;

@@ -3,292 +3,397 @@ import type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
 import type { Position } from "./seek.ts";
 
 /**
- * The administration of a cluster, made by `connectAdmin`. Calls reject with a `DanubeError`: `UNAVAILABLE`, `TIMEOUT`,
- * `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED`, `UNSUPPORTED` for what brokers cannot do in standalone mode, and the
- * codes that each function names. Wrong arguments are a `TypeError`.
+ * A client for the admin API of a cluster. Create one with `connectAdmin`.
  *
- * A `topic` is `"/namespace/topic"`. If it is partitioned, a call is about all of its partitions; `"/namespace/topic-part-0"`
- * is one of them.
+ * Methods reject with a `TypeError` for invalid arguments, and otherwise with a `DanubeError`. In addition to the codes
+ * that each method documents, expect `UNAVAILABLE`, `TIMEOUT`, `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED`, and
+ * `UNSUPPORTED` for operations that are not available in standalone mode.
+ *
+ * Topic names have the form `"/namespace/topic"`. A call on a partitioned topic applies to all of its partitions. Use
+ * `"/namespace/topic-part-0"` to address a single partition.
  */
 export interface Admin {
-  /** Topics. */
+  /** Creates, inspects and deletes topics. */
   readonly topics: AdminTopics;
-  /** The subscriptions of topics. */
+  /** Inspects, configures and deletes subscriptions. */
   readonly subscriptions: AdminSubscriptions;
-  /** Namespaces. */
+  /** Creates, lists and deletes namespaces. */
   readonly namespaces: AdminNamespaces;
-  /** The brokers of the cluster. */
+  /** Lists, drains and reactivates brokers. */
   readonly brokers: AdminBrokers;
-  /** Roles: named sets of permissions. */
+  /** Manages roles, which are named sets of permissions. */
   readonly roles: AdminRoles;
-  /** Bindings: who has which roles, and where. */
+  /** Manages bindings, which grant roles to principals. */
   readonly bindings: AdminBindings;
-  /** Tokens for clients. */
+  /** Creates authentication tokens for clients. */
   readonly tokens: AdminTokens;
-  /** Ends the connections, and the calls that are under way. You can call it again. */
+  /** Closes all connections. In-flight calls reject with `CLOSED`. Idempotent. */
   close(): Promise<void>;
-  /** `close()`, for `await using`. */
+  /** Calls `close()`. Supports `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** `admin.topics`. */
+/** Topic operations, available as {@link Admin.topics}. */
 export interface AdminTopics {
-  /** The topics of a namespace, or those that a broker serves. Partitions are listed one by one. */
+  /**
+   * Lists the topics in a namespace or on a broker. Each partition is a separate entry.
+   *
+   * @example
+   * ```ts
+   * for (const { topic, dispatch } of await admin.topics.list({ namespace: "default" })) {
+   *   console.log(topic, dispatch);
+   * }
+   * ```
+   */
   list(of: { namespace: string } | { broker: string }): Promise<TopicSummary[]>;
-  /** Rejects with `TOPIC_NOT_FOUND`. */
+  /**
+   * Returns a topic's dispatch mode, partitions and subscriptions. Rejects with `TOPIC_NOT_FOUND` if the topic does not
+   * exist.
+   *
+   * @example
+   * ```ts
+   * const { partitions, subscriptions } = await admin.topics.describe("/default/orders");
+   * ```
+   */
   describe(topic: string): Promise<TopicDescription>;
   /**
-   * Creates a topic. Resolves with `false` if it exists already, as it is asked for. Of a partitioned topic, those
-   * partitions are created that are missing. Rejects with `NAMESPACE_NOT_FOUND`, and if the topic exists
-   * otherwise, with `TOPIC_CONFLICT` or `DISPATCH_MISMATCH`. A cluster serves the topic about half a second later. A
-   * schema is set with `schemas.configureTopic` of the client.
+   * Creates a topic, or the missing partitions of a partitioned topic. Resolves with `false` if the topic already
+   * exists with the requested settings. In a cluster, the topic becomes available about half a second later. To attach
+   * a schema, use the client's `schemas.configureTopic`.
+   *
+   * Rejects with `NAMESPACE_NOT_FOUND` if the namespace does not exist, and with `TOPIC_CONFLICT` or
+   * `DISPATCH_MISMATCH` if the topic exists with a different partition layout or dispatch mode.
+   *
+   * @example
+   * ```ts
+   * await admin.topics.create("/default/orders", { dispatch: "reliable", partitions: 4 });
+   * ```
    */
   create(topic: string, options: CreateTopicOptions | IntentTopicOptions): Promise<boolean>;
   /**
-   * Deletes a topic with its messages and subscriptions, and of a partitioned one what brokers have in
-   * `{topic}-part-0-dlq` and so on. Resolves with `false` if there is none. Clusters delete by a part of the name: where
-   * another topic would go with it, the call rejects with `TOPIC_CONFLICT`.
+   * Deletes a topic with its messages and subscriptions. For a partitioned topic, also deletes the dead-letter topics
+   * that brokers created (`{topic}-part-0-dlq` and so on). Resolves with `false` if the topic does not exist.
+   *
+   * Clusters match topic names by prefix when deleting. Rejects with `TOPIC_CONFLICT` if that would affect another
+   * topic.
+   *
+   * @example
+   * ```ts
+   * const deleted = await admin.topics.delete("/default/orders");
+   * ```
    */
   delete(topic: string): Promise<boolean>;
   /**
-   * Has a reliable topic served by another broker. Producers and consumers follow it. A cluster needs at least two brokers for
-   * that. Rejects with `TOPIC_NOT_FOUND`; and with `UNSUPPORTED` in standalone mode, and for topics that are not reliable:
-   * brokers would leave them without an owner.
+   * Moves a reliable topic to another broker. Producers and consumers reconnect automatically. Requires a cluster with
+   * at least two brokers.
+   *
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `UNSUPPORTED` in standalone mode and for
+   * non-reliable topics, which brokers would leave without an owner.
    */
   unload(topic: string): Promise<void>;
   /**
-   * Messages of a reliable topic, without a subscription: up to `limit` (default 10) of each partition, from the offset `from` (default: the oldest).
-   * From Danube 0.17 on.
+   * Reads stored messages from a reliable topic without a subscription. Returns up to `limit` messages (default 10) per
+   * partition, starting at offset `from` (default: the oldest message). Requires Danube 0.17 or later.
+   *
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist, with `DISPATCH_MISMATCH` if it is non-reliable, and
+   * with `TOPIC_CONFLICT` if `from` is set for a topic with several partitions.
+   *
+   * @example
+   * ```ts
+   * for (const message of await admin.topics.peek("/default/orders", { limit: 5 })) {
+   *   console.log(message.offset, message.text());
+   * }
+   * ```
    */
   peek(topic: string, options?: { from?: number | undefined; limit?: number | undefined }): Promise<PeekedMessage[]>;
-  /** The oldest and the newest message that a reliable topic keeps, for each partition. From Danube 0.17 on. */
+  /**
+   * Returns the offset and publish time of the oldest and newest stored message in each partition of a reliable topic.
+   * Requires Danube 0.17 or later.
+   */
   timeRange(topic: string): Promise<TimeRange[]>;
 }
 
-/** A message, in `topics.peek`. */
+/** A stored message returned by {@link AdminTopics.peek}. */
 export interface PeekedMessage {
-  /** The topic, or the partition. */
+  /** Name of the topic or partition. */
   topic: string;
-  /** Its position there. */
+  /** Offset of the message in the topic or partition. */
   offset: number;
-  /** The payload. */
+  /** The raw payload. */
   bytes: Uint8Array;
-  /** The payload as UTF-8. */
+  /** Decodes the payload as UTF-8. */
   text(): string;
-  /** The routing key. */
+  /** The routing key, if any. */
   key: string | undefined;
-  /** The attributes. */
+  /** The message attributes. */
   attributes: Record<string, string>;
-  /** The name of the producer that sent it. */
+  /** Name of the producer that published the message. */
   producer: string;
-  /** When it was sent, by the producer's clock. */
+  /** Publish time, according to the producer's clock. */
   publishedAt: Date;
 }
 
-/** A topic or a partition, in `topics.timeRange`. */
+/** The range of stored messages in a topic or partition, returned by {@link AdminTopics.timeRange}. */
 export interface TimeRange {
-  /** The topic, or the partition. */
+  /** Name of the topic or partition. */
   topic: string;
-  /** The oldest message, if there is any. */
+  /** The oldest stored message, or `undefined` if there are no messages. */
   first: { offset: number; publishedAt: Date } | undefined;
-  /** The newest one. */
+  /** The newest stored message, or `undefined` if there are no messages. */
   last: { offset: number; publishedAt: Date } | undefined;
 }
 
-/** A topic or a partition, in `topics.list`. */
+/** A topic or partition returned by {@link AdminTopics.list}. */
 export interface TopicSummary {
-  /** `"/namespace/topic"`, or `"/namespace/topic-part-0"`. */
+  /** Name of the topic or partition, such as `"/namespace/topic"` or `"/namespace/topic-part-0"`. */
   topic: string;
-  /** How its messages are delivered. */
+  /** The dispatch mode: reliable or non-reliable. */
   dispatch: Dispatch;
-  /** The id of the broker that serves it. `undefined` in standalone mode, and until a broker serves it. */
+  /** ID of the broker that serves the topic. `undefined` in standalone mode and while the topic is unassigned. */
   broker: string | undefined;
 }
 
-/** The result of `topics.describe`. */
+/** The result of {@link AdminTopics.describe}. */
 export interface TopicDescription {
-  /** The topic, as it was asked for. */
+  /** The requested topic name. */
   topic: string;
-  /** How its messages are delivered. */
+  /** The dispatch mode: reliable or non-reliable. */
   dispatch: Dispatch;
-  /** The partitions, in order. A topic without partitions has itself here. */
+  /** The partitions, in order. A non-partitioned topic has a single entry for the topic itself. */
   partitions: TopicSummary[];
-  /** The names of its subscriptions. */
+  /** Names of the topic's subscriptions. */
   subscriptions: string[];
 }
 
-/** Options of `topics.create`. */
+/** Options for {@link AdminTopics.create}. */
 export interface CreateTopicOptions {
-  /** `"reliable"`: the broker keeps messages until they are consumed. Cannot be changed later. */
+  /** The dispatch mode. With `"reliable"`, brokers store messages until they are consumed. Cannot be changed later. */
   dispatch: Dispatch;
-  /** How many partitions. Default: none, a plain topic. */
+  /** Number of partitions. By default, the topic is not partitioned. */
   partitions?: number | undefined;
 }
 
-/** Options of `topics.create`, from Danube 0.17 on. */
+/** Options for creating a topic by intent with {@link AdminTopics.create}. Requires Danube 0.17 or later. */
 export interface IntentTopicOptions extends Partial<CreateTopicOptions> {
-  /** What the topic is for, which also decides its dispatch. A topic that exists keeps its own. */
+  /** The purpose of the topic, which determines its dispatch mode. The intent of an existing topic is not changed. */
   intent: Intent;
 }
 
-/** `admin.subscriptions`. */
+/** Subscription operations, available as {@link Admin.subscriptions}. */
 export interface AdminSubscriptions {
-  /** The names of a topic's subscriptions, also of those that only have a failure policy yet. */
+  /** Lists the names of a topic's subscriptions, including those that so far have only a failure policy. */
   list(topic: string): Promise<string[]>;
   /**
-   * Whether a topic keeps messages for a subscription, in all of its partitions: it has had a consumer, or was created. Danube 0.17 and later
-   * also report one that only has a failure policy. Rejects with `TOPIC_NOT_FOUND`.
+   * Checks whether a subscription exists on every partition of a topic, so that messages are retained for it. A
+   * subscription exists once it has been created or has had a consumer. With Danube 0.17 or later, a subscription that
+   * has only a failure policy also counts. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
    */
   exists(topic: string, subscription: string): Promise<boolean>;
   /**
-   * Deletes a subscription, with its position in the topic. One of the same name begins anew, with the next message.
-   * Resolves with `false` if there is none. Rejects with `EXCLUSIVE_CONSUMER` while it has consumers.
+   * Deletes a subscription and its cursor. A new subscription with the same name starts at the next published message.
+   * Resolves with `false` if the subscription does not exist. Rejects with `EXCLUSIVE_CONSUMER` while it has consumers.
+   *
+   * @example
+   * ```ts
+   * await admin.subscriptions.unsubscribe("/default/orders", "billing");
+   * ```
    */
   unsubscribe(topic: string, subscription: string): Promise<boolean>;
   /**
-   * What happens to messages that are not acknowledged. `undefined`: nothing was set, and the subscription has never had
-   * a consumer.
+   * Returns the failure policy of a subscription, or `undefined` if none was set and the subscription has never had a
+   * consumer.
    */
   failurePolicy(topic: string, subscription: string): Promise<FailurePolicy | undefined>;
   /**
-   * Sets the failure policy of a subscription. Settings that are left out get their defaults. Brokers read the policy
-   * when the subscription gets its first consumer, so set it before that. Only for reliable topics: rejects with
-   * `DISPATCH_MISMATCH` for others, and with `TOPIC_NOT_FOUND`.
+   * Sets the failure policy of a subscription. Omitted settings are reset to their defaults. Call this before the first
+   * consumer connects, because that is when brokers read the policy.
+   *
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist, and with `DISPATCH_MISMATCH` if it is non-reliable.
+   *
+   * @example
+   * ```ts
+   * await admin.subscriptions.setFailurePolicy("/default/orders", "billing", {
+   *   maxRedeliveryCount: 3,
+   *   poisonPolicy: "dead-letter",
+   *   deadLetterTopic: "/default/failed-orders",
+   * });
+   * ```
    */
   setFailurePolicy(topic: string, subscription: string, policy: Partial<FailurePolicy>): Promise<void>;
-  /** How far a subscription is behind and why, for each partition. From Danube 0.17 on. */
+  /** Returns the backlog of a subscription and the broker's diagnosis, per partition. Requires Danube 0.17 or later. */
   explain(topic: string, subscription: string): Promise<(BrokerDiagnosis & { topic: string })[]>;
   /**
-   * Moves a subscription, or creates it there, and resolves with the offset that comes next in each partition. Rejects with `EXCLUSIVE_CONSUMER` while it
-   * has consumers, or may have: brokers cannot tell for a name with a slash. From Danube 0.17 on.
+   * Moves a subscription's cursor, creating the subscription if necessary. Resolves with the next offset to be
+   * delivered in each partition. Requires Danube 0.17 or later.
+   *
+   * Rejects with `EXCLUSIVE_CONSUMER` if the subscription has consumers or might have some: brokers cannot report the
+   * consumers of a subscription whose name contains a slash.
+   *
+   * @example
+   * ```ts
+   * // Reprocess the last hour.
+   * await admin.subscriptions.seek("/default/orders", "billing", new Date(Date.now() - 3_600_000));
+   * ```
    */
   seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
   /**
-   * Publishes the messages in the subscription's dead-letter topic to `topic` again, for all its subscriptions, with their keys and schemas. They also stay where they are: pass
-   * `next` as `from` the next time. From Danube 0.17 on.
+   * Republishes the messages in a subscription's dead-letter topic to `topic`, with their keys and schemas. Every
+   * subscription of `topic` receives them. The messages also remain in the dead-letter topic, so pass the returned
+   * `next` as `from` in a later call to avoid duplicates. Requires Danube 0.17 or later.
+   *
+   * @example
+   * ```ts
+   * for (const { replayed, next } of await admin.subscriptions.replayDeadLetters("/default/orders", "billing")) {
+   *   console.log(`replayed ${replayed} messages; next offset: ${next}`);
+   * }
+   * ```
    */
   replayDeadLetters(topic: string, subscription: string, options?: ReplayOptions): Promise<ReplayResult[]>;
 }
 
-/** Options of `subscriptions.replayDeadLetters`. */
+/** Options for {@link AdminSubscriptions.replayDeadLetters}. */
 export interface ReplayOptions {
-  /** Where they are. Default: where the subscription's failure policy sends them. */
+  /** The topic to read dead letters from. Default: the dead-letter topic of the subscription's failure policy. */
   deadLetterTopic?: string | undefined;
-  /** The offset of the first one. Default: the oldest. */
+  /** Offset of the first dead letter to replay. Default: the oldest. */
   from?: number | undefined;
-  /** How many of each partition, at most. Default: all that are there at the call. */
+  /** Maximum number of messages to replay per partition. Default: all that exist when the call starts. */
   limit?: number | undefined;
 }
 
-/** A topic or a partition, in `subscriptions.replayDeadLetters`. */
+/** The result of {@link AdminSubscriptions.replayDeadLetters} for one topic or partition. */
 export interface ReplayResult {
-  /** The topic, or the partition. */
+  /** Name of the topic or partition that the messages were republished to. */
   topic: string;
-  /** How many messages it has got. */
+  /** Number of messages replayed. */
   replayed: number;
-  /** The offset of the first dead letter that was not sent. */
+  /** Offset of the first dead letter that was not replayed. */
   next: number;
 }
 
-/** What a broker does with the messages of a subscription that are not acknowledged. */
+/** Controls how a broker handles the unacknowledged messages of a subscription. */
 export interface FailurePolicy {
-  /** Milliseconds until a message that is not acknowledged is delivered again. Default 30,000. */
+  /** Time in milliseconds before an unacknowledged message is redelivered. Default 30,000. */
   ackTimeoutMs: number;
-  /** How often a message is delivered again. Default 5. */
+  /** Maximum number of redeliveries per message. Default 5. */
   maxRedeliveryCount: number;
-  /** Milliseconds between a failure and the next delivery. Default 1,000. */
+  /** Delay in milliseconds between a failure and the redelivery. Default 1,000. */
   baseRedeliveryDelayMs: number;
-  /** The longest of these delays, with `"exponential"`. Default 60,000. */
+  /** Maximum redelivery delay in milliseconds with `"exponential"` backoff. Default 60,000. */
   maxRedeliveryDelayMs: number;
-  /** Whether the delay doubles from one delivery to the next. Default `"exponential"`. */
+  /** Whether the redelivery delay stays fixed or doubles after each attempt. Default `"exponential"`. */
   backoffStrategy: "fixed" | "exponential";
   /**
-   * What happens to a message after its last delivery. `"block"` (default): the subscription delivers nothing more until
-   * the message is acknowledged. `"drop"`: the message counts as acknowledged. `"dead-letter"`: the same, and it is
-   * published to `deadLetterTopic`.
+   * The action to take when a message exhausts its redeliveries.
+   *
+   * - `"block"` (default): stop delivering to the subscription until the message is acknowledged.
+   * - `"drop"`: treat the message as acknowledged.
+   * - `"dead-letter"`: publish the message to `deadLetterTopic` and treat it as acknowledged.
    */
   poisonPolicy: "block" | "drop" | "dead-letter";
-  /** The topic for `"dead-letter"`. If it is not reliable, the broker cannot write to it; if there is none, it is created. */
+  /** Destination topic for the `"dead-letter"` policy. Must be reliable. The broker creates it if it does not exist. */
   deadLetterTopic: string | undefined;
 }
 
-/** `admin.namespaces`. */
+/** Namespace operations, available as {@link Admin.namespaces}. */
 export interface AdminNamespaces {
-  /** The names of all namespaces. */
+  /** Lists the names of all namespaces. */
   list(): Promise<string[]>;
-  /** Creates a namespace. Resolves with `false` if it exists already. */
+  /**
+   * Creates a namespace. Resolves with `false` if it already exists.
+   *
+   * @example
+   * ```ts
+   * await admin.namespaces.create("shop");
+   * ```
+   */
   create(namespace: string): Promise<boolean>;
-  /** Deletes an empty namespace. Resolves with `false` if there is none. Rejects with `TOPIC_CONFLICT` if it has topics. */
+  /**
+   * Deletes an empty namespace. Resolves with `false` if it does not exist. Rejects with `TOPIC_CONFLICT` if it has
+   * topics.
+   */
   delete(namespace: string): Promise<boolean>;
-  /** The limits of a namespace, which its brokers' configuration sets. Rejects with `NAMESPACE_NOT_FOUND`. */
+  /**
+   * Returns the limits of a namespace, as set in the broker configuration. Rejects with `NAMESPACE_NOT_FOUND` if the
+   * namespace does not exist.
+   */
   policies(namespace: string): Promise<NamespacePolicies>;
 }
 
-/** The limits of a namespace. 0 means that there is none. */
+/** The limits of a namespace. A value of 0 means unlimited. */
 export interface NamespacePolicies {
-  /** Producers per topic. */
+  /** Maximum number of producers per topic. */
   maxProducersPerTopic: number;
-  /** Subscriptions per topic. */
+  /** Maximum number of subscriptions per topic. */
   maxSubscriptionsPerTopic: number;
-  /** Consumers per topic. */
+  /** Maximum number of consumers per topic. */
   maxConsumersPerTopic: number;
-  /** Consumers per subscription. */
+  /** Maximum number of consumers per subscription. */
   maxConsumersPerSubscription: number;
-  /** Messages per second that producers can publish to a topic. */
+  /** Maximum publish rate per topic, in messages per second. */
   maxPublishRate: number;
-  /** Messages per second that a subscription gets. */
+  /** Maximum delivery rate per subscription, in messages per second. */
   maxSubscriptionDispatchRate: number;
-  /** The largest payload, in bytes. */
+  /** Maximum payload size, in bytes. */
   maxMessageSize: number;
 }
 
-/** `admin.brokers`. */
+/** Broker operations, available as {@link Admin.brokers}. */
 export interface AdminBrokers {
-  /** The brokers that are registered in the cluster. */
+  /** Lists the brokers that are registered in the cluster. */
   list(): Promise<BrokerSummary[]>;
   /**
-   * Hands the reliable topics of a broker over to others, before it is stopped. It gets no new ones until it is activated.
-   * It serves those that are not reliable until it stops; then another one takes them. Resolves when the brokers have begun
-   * with it. Rejects with `UNAVAILABLE` if there is no other active broker.
+   * Drains a broker before shutdown by moving its reliable topics to other brokers. The broker is assigned no new
+   * topics until it is reactivated. It keeps serving its non-reliable topics, which are reassigned when it stops.
+   *
+   * Resolves once the move has started. Rejects with `UNAVAILABLE` if there is no other active broker.
+   *
+   * @example
+   * ```ts
+   * const [broker] = await admin.brokers.list();
+   * if (broker) {
+   *   const { failed } = await admin.brokers.unload(broker.id);
+   * }
+   * ```
    */
   unload(broker: string, options?: UnloadBrokerOptions): Promise<UnloadResult>;
-  /** Lets a broker that was unloaded have topics again. */
+  /** Reactivates an unloaded broker, so that it can be assigned topics again. */
   activate(broker: string): Promise<void>;
 }
 
-/** A broker, in `brokers.list`. */
+/** A broker returned by {@link AdminBrokers.list}. */
 export interface BrokerSummary {
-  /** The broker's id. */
+  /** The broker ID. */
   id: string;
-  /** The URL for clients, as the broker has it. */
+  /** The client URL that the broker advertises. */
   url: string;
-  /** The URL for administration, as the broker has it. */
+  /** The admin API URL that the broker advertises. */
   adminUrl: string;
-  /** Host and port of its metrics for Prometheus. Empty if it has none. */
+  /** Host and port of the Prometheus metrics endpoint. Empty if metrics are disabled. */
   metricsAddress: string;
-  /** Whether it leads the cluster. `false` in standalone mode. */
+  /** Whether the broker is the cluster leader. `false` in standalone mode. */
   leader: boolean;
-  /** `"active"`, `"draining"` while its topics are handed over, or `"drained"`. */
+  /** The broker's state: `"active"`, `"draining"` while its topics are being moved, or `"drained"`. */
   status: string;
 }
 
-/** Options of `brokers.unload`. */
+/** Options for {@link AdminBrokers.unload}. */
 export interface UnloadBrokerOptions {
-  /** Only the topics of these namespaces. Default: all. */
+  /** Moves only the topics in these namespaces. Default: all namespaces. */
   namespaces?: readonly string[] | undefined;
-  /** Only counts the topics. Default `false`. */
+  /** Counts the topics without moving them. Default `false`. */
   dryRun?: boolean | undefined;
 }
 
-/** The result of `brokers.unload`. */
+/** The result of {@link AdminBrokers.unload}. */
 export interface UnloadResult {
-  /** How many topics the broker had. */
+  /** Number of topics that the broker served. */
   topics: number;
-  /** Those that could not be handed over, each with the reason. */
+  /** The topics that could not be moved, each with the reason. */
   failed: string[];
 }
 
-/** What a role can allow. */
+/** A permission that a role can grant. */
 export type Permission =
   | "Lookup"
   | "Produce"
@@ -301,71 +406,93 @@ export type Permission =
   | "ManageBroker"
   | "ManageCluster";
 
-/** `admin.roles`. */
+/** Role operations, available as {@link Admin.roles}. */
 export interface AdminRoles {
-  /** All roles. */
+  /** Lists all roles. */
   list(): Promise<Role[]>;
-  /** Creates a role, or replaces the one of the same name. */
+  /**
+   * Creates a role, or replaces the role with the same name.
+   *
+   * @example
+   * ```ts
+   * await admin.roles.put({ name: "publisher", permissions: ["Lookup", "Produce"] });
+   * ```
+   */
   put(role: Pick<Role, "name" | "permissions">): Promise<void>;
-  /** Deletes a role. Resolves with `false` if there is none. */
+  /** Deletes a role. Resolves with `false` if it does not exist. */
   delete(name: string): Promise<boolean>;
 }
 
 /** A named set of permissions. */
 export interface Role {
-  /** The name. */
+  /** The role name. */
   name: string;
-  /** What it allows. */
+  /** The permissions that the role grants. */
   permissions: readonly Permission[];
-  /** Whether it belongs to the brokers, and cannot be deleted. */
+  /** Whether this is a built-in role, which cannot be deleted. */
   system: boolean;
 }
 
-/** `admin.bindings`. */
+/** Role binding operations, available as {@link Admin.bindings}. */
 export interface AdminBindings {
-  /** All bindings. */
+  /** Lists all bindings. */
   list(): Promise<Binding[]>;
-  /** Creates a binding, or replaces the one with the same id and place. */
+  /**
+   * Creates a binding, or replaces the binding with the same ID and scope.
+   *
+   * @example
+   * ```ts
+   * await admin.bindings.put({ id: "checkout", principal: "checkout", roles: ["publisher"], namespace: "shop" });
+   * ```
+   */
   put(binding: Binding): Promise<void>;
-  /** Deletes a binding, found by its id and place. Resolves with `false` if there is none. */
+  /** Deletes the binding with the given ID and scope. Resolves with `false` if it does not exist. */
   delete(binding: Pick<Binding, "id" | "namespace" | "resource">): Promise<boolean>;
 }
 
-/** Who has which roles, and where. Without `namespace` and `resource` it is for the whole cluster. */
+/** Grants roles to a principal. The scope is the whole cluster unless `namespace` or `resource` is set. */
 export interface Binding {
-  /** Unique in its place. */
+  /** The binding ID, unique within its scope. */
   id: string;
-  /** The name in the token: `subject` of `tokens.create`. */
+  /** The principal name in the token. See {@link CreateTokenOptions.subject}. */
   principal: string;
-  /** The kind of principal, as the token has it. Default `"service_account"`. */
+  /** The principal type in the token. Default `"service_account"`. */
   principalType?: PrincipalType | undefined;
-  /** The names of roles. */
+  /** Names of the roles to grant. */
   roles: readonly string[];
-  /** Only for this namespace. */
+  /** Restricts the binding to this namespace. */
   namespace?: string | undefined;
-  /** Only for this topic (`"/namespace/topic"`), or this subject of the schema registry. */
+  /** Restricts the binding to this topic (`"/namespace/topic"`) or schema registry subject. */
   resource?: string | undefined;
 }
 
-/** The kinds of principals. */
+/** The type of a principal: a service account or a user. */
 export type PrincipalType = "service_account" | "user";
 
-/** `admin.tokens`. */
+/** Token operations, available as {@link Admin.tokens}. */
 export interface AdminTokens {
-  /** Makes a JWT that the brokers accept. No broker is asked: the secret key signs it. */
+  /**
+   * Creates a JWT for authenticating with the brokers. The token is signed locally with `secretKey`; no request is
+   * sent.
+   *
+   * @example
+   * ```ts
+   * const token = await admin.tokens.create({ subject: "checkout", secretKey, expiresInMs: 3_600_000 });
+   * ```
+   */
   create(options: CreateTokenOptions): Promise<string>;
 }
 
-/** Options of `tokens.create`. */
+/** Options for {@link AdminTokens.create}. */
 export interface CreateTokenOptions {
-  /** Whom the token is for: the `principal` of bindings. */
+  /** The principal that the token identifies. Bindings refer to it as {@link Binding.principal}. */
   subject: string;
-  /** The key that the brokers have in `auth.jwt.secret_key`. */
+  /** The signing key. Must match `auth.jwt.secret_key` in the broker configuration. */
   secretKey: string;
-  /** Default `"service_account"`. */
+  /** The principal type. Default `"service_account"`. */
   type?: PrincipalType | undefined;
-  /** Milliseconds until it expires. Default: a year. */
+  /** Token lifetime in milliseconds. Default: one year. */
   expiresInMs?: number | undefined;
-  /** The issuer that the brokers have in `auth.jwt.issuer`. Default `"danube-auth"`. */
+  /** The token issuer. Must match `auth.jwt.issuer` in the broker configuration. Default `"danube-auth"`. */
   issuer?: string | undefined;
 }

@@ -10,21 +10,21 @@ import { namespaceOf, summaryOf } from "./find-topics.ts";
 const { activateBroker, listBrokers, unloadBroker } = BrokerAdmin.method;
 const { listBrokerTopics, unloadTopic } = TopicAdmin.method;
 
-/** What no namespace is called. */
+/** An invalid namespace name, so it matches no topics. */
 const noNamespace = "/";
 
 export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   const { call } = calls;
 
-  /** Brokers note the state of any that is named. */
+  /** Brokers record a state for any ID, even an unknown one. */
   async function checkBroker(broker: unknown): Promise<void> {
     checkNonEmptyString("broker", broker);
     if (!(await registeredBrokers(calls)).some(({ brokerId }) => brokerId === broker)) {
-      throw new DanubeError("UNAVAILABLE", `no broker ${broker} is registered in the cluster`, { retryable: false });
+      throw new DanubeError("UNAVAILABLE", `broker ${broker} is not registered in the cluster`, { retryable: false });
     }
   }
 
-  /** Those that are known: who may unload brokers may perhaps not see their topics. */
+  /** Returns no topics if the caller may unload brokers but lacks the permission to list their topics. */
   async function servedBy(broker: string, namespaces: readonly string[]): Promise<TopicSummary[]> {
     const { topics } = await call(listBrokerTopics, { brokerId: broker }, `broker ${broker}`).catch((error) => {
       if (has(error, "PERMISSION_DENIED")) {
@@ -37,16 +37,16 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       .filter(({ topic }) => namespaces.length === 0 || namespaces.includes(namespaceOf(topic)));
   }
 
-  /** Leaves topics that are not reliable where they are: brokers up to 0.17 would leave them without an owner. */
+  /** Skips non-reliable topics, which brokers 0.17 and earlier would leave without an owner. */
   async function unloadReliable(broker: string, served: readonly TopicSummary[]): Promise<UnloadResult> {
-    // It gets no new ones.
+    // Stop new assignments to the broker without moving any topic.
     await call(unloadBroker, { brokerId: broker, namespacesInclude: [noNamespace] }, `broker ${broker}`);
     const failed: string[] = [];
     for (const { topic, dispatch } of served) {
       if (dispatch === "reliable") {
         await call(unloadTopic, { name: topic }, topic).catch(({ message }) => failed.push(`${topic}: ${message}`));
       } else {
-        failed.push(`${topic}: not reliable; another broker takes it when this one stops`);
+        failed.push(`${topic}: non-reliable topics are reassigned only when their broker stops`);
       }
     }
     return { topics: served.length, failed };
@@ -67,7 +67,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       checkOptions("the options of unload()", options, ["namespaces", "dryRun"]);
       const { namespaces = [], dryRun = false } = options;
       if (!Array.isArray(namespaces)) {
-        throw optionError("namespaces", "must be an array of names");
+        throw optionError("namespaces", "must be an array of strings");
       }
       for (const [i, namespace] of namespaces.entries()) {
         checkNonEmptyString(`namespaces[${i}]`, namespace);
@@ -94,8 +94,8 @@ export async function registeredBrokers({ call }: AdminCalls): Promise<BrokerInf
 }
 
 /**
- * Host and port of a broker's administration. Its scheme is left out: brokers name that of the port for clients. And they tell where they
- * listen, which may be every address: then the host is that for clients.
+ * Returns the host and port of a broker's admin API. The scheme is dropped, because brokers report that of the client
+ * port. Brokers report their listen address, so a wildcard host is replaced with the client host.
  */
 export function adminAddressOf({ adminAddr, brokerAddr }: Pick<BrokerInfo, "adminAddr" | "brokerAddr">): string {
   const [, host = "", port] = /^(?:\w+:\/\/)?(.*?)(:\d+)?\/?$/.exec(adminAddr) ?? [];

@@ -23,23 +23,23 @@ import { has, judgeAdmin } from "./errors.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 import { findOwnPort } from "./own-port.ts";
 
-/** Calls to the administration of brokers. They reject with a `DanubeError`. */
+/** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
-  /** `about`: what the call is about, for messages. `url`: default, that of the administration. */
+  /** `about` names the resource in error messages. `url` defaults to the discovered admin URL. */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     about: string,
     url?: string,
   ): Promise<MessageShape<O>>;
-  /** The same for the calls that clients make, too. */
+  /** Like `call`, for the RPCs that the regular client also uses. */
   ask(about: string, url?: string): Ask;
-  /** Where to call the broker that has this address for its administration. Rejects as calls do. */
+  /** Resolves a broker's advertised admin address to the URL to connect to. */
   urlOf(adminAddress: string): Promise<string>;
   close(): void;
 }
 
-/** How often unused connections are looked for, in milliseconds. */
+/** Interval between checks for idle connections, in milliseconds. */
 const sweepMs = 60_000;
 
 export function createAdminCalls(options: ResolvedAdminOptions, createTransport: CreateTransport): AdminCalls {
@@ -50,7 +50,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     createTransport,
     transportOptions: { tls, proxy, patienceMs: timeoutMs / 2 },
     credentials: createCredentials(token === undefined ? undefined : tokensOf(token), { allowInsecure }),
-    // Whatever goes wrong ends a call, which tells it.
+    // Events are not needed: every failure rejects a call.
     events: createEventLog(() => {}),
     sweeper,
     silentMs: timeoutMs,
@@ -64,7 +64,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     mapBrokerUrl,
   });
   const places = urls.map((one) => [...one]);
-  /** Where the administration is, once a call has needed it. */
+  /** The admin URL, discovered on first use. */
   let found: Promise<string> | undefined;
 
   async function call<I, O>(rpc: RpcMethod<I, O>, request: I, about: string, url: string): Promise<O> {
@@ -85,7 +85,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       if (has(error, "UNSUPPORTED")) {
         return findOwnPort(url, { listBrokers, mapBrokerUrl });
       }
-      // It is there, and this token may do something else.
+      // The admin API is there, and the token may have other permissions.
       if (!has(error, "PERMISSION_DENIED")) {
         throw error;
       }
@@ -94,8 +94,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   }
 
   /**
-   * The first of the user's URLs that has an administration, or leads to one. That is found out by a question, before anything is changed: a change that
-   * is tried in one place after the other could be made in another cluster.
+   * Finds the admin API through the first configured URL that leads to one. Probes with a read-only request, because
+   * trying a write on one URL after another could apply it to the wrong cluster.
    */
   async function find(): Promise<string> {
     const failures: unknown[] = [];
@@ -103,7 +103,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       for (const url of place) {
         try {
           const at = await administrationAt(url);
-          // What else could have been meant may be another cluster: it is not gone to later.
+          // Drop the other candidate URLs of this host, which may belong to another cluster.
           place.splice(0, place.length, url);
           return at;
         } catch (error) {
@@ -131,7 +131,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     try {
       return await call(rpc, request, about, at);
     } catch (error) {
-      // Another broker may have the URL by now, or this one be upgraded.
+      // Rediscover next time: the broker may have been replaced or upgraded.
       if (!isAnswer(error as DanubeError)) {
         forget();
       }
@@ -158,7 +158,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   };
 }
 
-/** Whether it is the answer of a broker that has the call. */
+/** Whether the error is a response from a broker that implements the RPC. */
 function isAnswer({ cause }: DanubeError): boolean {
   return cause instanceof CallFailure && cause.kind === "status" && cause.status !== Unimplemented;
 }

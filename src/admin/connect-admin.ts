@@ -12,10 +12,10 @@ import { createToken } from "./tokens.ts";
 import { createAdminTopics } from "./topics.ts";
 
 /**
- * Creates a client for the administration of the brokers. It does no I/O: the first call opens the connection. An idle
- * connection does not keep the process alive.
+ * Creates a client for the admin API. Performs no I/O: the first call opens the connection. An idle connection does not
+ * keep the process alive.
  *
- * Throws `TypeError` for wrong options.
+ * @throws `TypeError` if the options are invalid.
  *
  * @example
  * ```ts

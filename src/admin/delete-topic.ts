@@ -9,8 +9,9 @@ import { deletedWith, namespaceOf, newTopicMs, topicsIn } from "./find-topics.ts
 const { createTopic, deleteTopic, unloadTopic } = TopicAdmin.method;
 
 /**
- * Deletes a topic, which has these `parts`, from a cluster. Brokers look for the one that serves a topic by the beginning of its name, pass over partitions of
- * which they find none, and say that all is done. They need 50 ms for each, and stop when the time of the call is over. So it is looked what is left.
+ * Deletes a topic, consisting of `parts`, from a cluster. Brokers look up the owner by name prefix, skip partitions
+ * whose owner they cannot find, and still report success. They also take 50 ms per partition and stop at the call's
+ * deadline. So this checks what remains and retries.
  */
 export async function deleteFromCluster(
   calls: AdminCalls,
@@ -24,7 +25,7 @@ export async function deleteFromCluster(
       const failure = await attempt(calls, topic);
       const rest = failure || parts[0]?.topic !== topic ? await remaining(calls, topic) : [];
       vain = rest.length < left.length ? 0 : vain + 1;
-      // At first they may be new, and get a broker in a moment.
+      // Wait one round first: new partitions may be about to get an owner.
       if (vain === 2) {
         helpers = await lendBrokers(calls, rest);
       }
@@ -41,14 +42,14 @@ export async function deleteFromCluster(
   await endForgotten(calls, parts);
 }
 
-/** What there still is. The brokers of a cluster learn a moment later what one of them has deleted. */
+/** Lists the parts that still exist. Checks twice, because a deletion takes a moment to reach all brokers. */
 async function remaining(calls: AdminCalls, topic: string): Promise<TopicSummary[]> {
   const look = async () => deletedWith(topic, await topicsIn(calls, namespaceOf(topic)));
   const found = await look();
   return found.length > 0 ? sleep(newTopicMs).then(look) : found;
 }
 
-/** Gives the failure where there may be something left, and another attempt may do it. */
+/** Returns the error instead of throwing it if a retry may delete the remaining parts. */
 async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
   try {
     await call(deleteTopic, { name: topic }, topic);
@@ -62,8 +63,8 @@ async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
 }
 
 /**
- * Up to 0.17, a topic that is not reliable has no broker any more once it was unloaded, and cannot be deleted: its name is lost. A topic whose name begins so
- * lends it a broker. Gives the names that are to be deleted.
+ * In 0.17 and earlier, an unloaded non-reliable topic has no owner and cannot be deleted, so its name is unusable.
+ * Creating a helper topic with that name as a prefix makes the owner lookup succeed. Returns the helpers to delete.
  */
 async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): Promise<string[]> {
   const lost = topics.filter(({ broker, dispatch }) => broker === undefined && dispatch === "non-reliable");
@@ -72,20 +73,20 @@ async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): 
     await calls.call(createTopic, { name, dispatchStrategy: DispatchStrategy.NonReliable }, name);
   }
   await sleep(2 * newTopicMs);
-  // Those of partitions are deleted with these.
+  // The helpers of partitions are deleted together with the partitions.
   return helpers.filter((name) => !name.includes("-part-"));
 }
 
 /**
- * Of a partition whose name another one begins with, as `-part-1` and `-part-10`, the brokers may have told the wrong one, and the right one goes on to serve it,
- * with its messages. Once the others are gone, it is found, and unloading ends it.
+ * If one partition name is a prefix of another (`-part-1` and `-part-10`), the deletion may reach the wrong broker, and
+ * the real owner keeps serving the partition and its messages. Once the others are gone, unloading finds and stops it.
  */
 async function endForgotten({ call }: AdminCalls, parts: readonly TopicSummary[]): Promise<void> {
   const names = parts.map(({ topic }) => topic).sort((a, b) => b.length - a.length);
   for (const name of names) {
     if (names.some((other) => other !== name && other.startsWith(name))) {
       await call(unloadTopic, { name }, name).catch((error) => {
-        // As it should be; or there is only one broker, which is always the right one.
+        // Either it was deleted properly, or there is only one broker, which is always the owner.
         if (!says(error, /find topic|single broker/i)) {
           throw error;
         }

@@ -4,28 +4,28 @@ import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors
 import { CallFailure } from "../transport/call-failure.ts";
 import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented } from "../wire/code.ts";
 
-// What failures of the admin service mean: their rows of the error table. Most are NOT_FOUND, whatever has gone wrong, with the status that was
-// meant in their text.
+// Error classification rules for the admin API. Brokers report most failures as NOT_FOUND, with the intended status in
+// the message.
 
 // biome-ignore format: a table, with a row a line
 const rows: readonly Row<string>[] = [
   { status: Unimplemented, text: /not available in/i, code: "UNSUPPORTED" },
-  { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages"], status: Unimplemented, code: "UNSUPPORTED", hint: "that needs Danube 0.17 or later" },
+  { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
   { calls: ["CreateTopic"], status: NotFound, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
   { calls: ["CreateTopic"], status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["CreateTopic"], status: NotFound, text: /already exist/i, code: "TOPIC_CONFLICT" },
-  // It is there, and has no broker yet.
+  // The topic exists but has no owner yet.
   { calls: ["DeleteTopic", "UnloadTopic"], status: NotFound, text: /find topic/i, code: "UNAVAILABLE", action: "again" },
   { calls: ["DeleteTopic"], status: NotFound, text: /delete individual/i, code: "UNSUPPORTED" },
-  // Also said of a subscription that no consumer has used since the topic was loaded.
-  { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "again", hint: "or there was none since the broker has loaded the topic; or its name goes on after a slash" },
+  // Also reported for a subscription that no consumer has used since the topic was loaded.
+  { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "again", hint: "brokers also report this if no consumer has connected since the topic was loaded, or if the name is the part before a slash in a longer subscription name" },
   { calls: ["SetSubscriptionFailurePolicy"], status: FailedPrecondition, code: "DISPATCH_MISMATCH" },
-  { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "topics of namespaces whose names begin so count, too" },
+  { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "brokers also count topics in namespaces that start with this name" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
   // There is no broker to take the topics.
   { status: FailedPrecondition, code: "UNAVAILABLE", action: "again" },
-  // What it takes is checked before it is asked: this broker knows fewer words.
+  // Arguments are validated before sending, so this broker does not support the value.
   { status: InvalidArgument, code: "UNSUPPORTED" },
   // Nothing can be written while the brokers elect a leader.
   { status: NotFound, code: "UNAVAILABLE", action: "again" },
@@ -38,7 +38,7 @@ export function has(error: unknown, code: DanubeErrorCode): error is DanubeError
   return isDanubeError(error) && error.code === code;
 }
 
-/** Whether a broker said so. */
+/** Whether the broker's error message matches `words`. */
 export function says(error: unknown, words: RegExp): boolean {
   return isDanubeError(error) && error.cause instanceof CallFailure && words.test(error.cause.message);
 }

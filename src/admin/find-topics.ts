@@ -6,10 +6,10 @@ import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 
-/** Longer than it takes a topic to get about in a cluster. */
+/** Upper bound on the time that a topic change takes to propagate through a cluster. */
 export const newTopicMs = 500;
 
-/** Brokers accept more in a name than the client does, and what they have must be possible to delete. */
+/** Deliberately lenient: brokers accept names that the client rejects, and those topics must be deletable. */
 export function checkName(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   if (!/^\/[^/]*\//.test(topic)) {
@@ -23,10 +23,10 @@ export function namespaceOf(topic: string): string {
   return topic.split("/")[1] as string;
 }
 
-/** The topics of a namespace, partitions one by one. */
+/** Lists the topics of a namespace, with one entry per partition. */
 export async function topicsIn(calls: AdminCalls, namespace: string): Promise<TopicSummary[]> {
   const { topics } = await calls.call(TopicAdmin.method.listNamespaceTopics, { name: namespace }, namespace);
-  // Brokers also name those of namespaces whose names begin so.
+  // Brokers match the namespace by prefix.
   return topics.filter(({ name }) => namespaceOf(name) === namespace).map(summaryOf);
 }
 
@@ -38,7 +38,7 @@ export function summaryOf({ name, brokerId, delivery }: TopicInfo): TopicSummary
   };
 }
 
-/** The topic itself, or its partitions in order. Empty where there is none. */
+/** Returns the topic itself, or its partitions in order. Empty if the topic does not exist. */
 export function partsOf(topic: string, all: readonly TopicSummary[]): TopicSummary[] {
   const itself = all.filter((one) => one.topic === topic);
   return itself.length > 0
@@ -49,15 +49,15 @@ export function partsOf(topic: string, all: readonly TopicSummary[]): TopicSumma
 }
 
 /**
- * What is deleted with a topic. From 0.17 on brokers write the dead letters of a partition to a topic whose name says that it is one, and which
- * clusters delete only together with the partitions.
+ * Returns everything that is deleted with a topic. Brokers 0.17 or later write a partition's dead letters to a topic
+ * that is named like a partition, and clusters delete it only together with the partitions.
  */
 export function deletedWith(topic: string, all: readonly TopicSummary[]): TopicSummary[] {
   const parts = partsOf(topic, all);
   return parts[0]?.topic === topic ? parts : [...parts, ...all.filter((one) => isDeadLetters(topic, one.topic))];
 }
 
-/** Whether brokers write the dead letters of one of its partitions there. */
+/** Whether `other` is the broker-created dead-letter topic of a partition of `topic`. */
 export function isDeadLetters(topic: string, other: string): boolean {
   return other.startsWith(topic) && /^-part-\d+-dlq$/.test(other.slice(topic.length));
 }
@@ -67,8 +67,8 @@ function partition({ topic }: TopicSummary): number {
 }
 
 /**
- * The topic itself, or its partitions in order. Rejects with `TOPIC_NOT_FOUND`. Who may manage the topic, and not look into its namespace,
- * gets it as it was named.
+ * Returns the topic itself, or its partitions in order. Rejects with `TOPIC_NOT_FOUND`. If the caller may not list the
+ * namespace, returns the name as given.
  */
 export async function findTopic(calls: AdminCalls, topic: string): Promise<{ topic: string }[]> {
   try {
@@ -85,15 +85,15 @@ export async function findTopic(calls: AdminCalls, topic: string): Promise<{ top
   }
 }
 
-/** The names of the subscriptions of topics or partitions, each once. */
+/** Lists the unique subscription names of the given topics or partitions. */
 export async function subscriptionsOf({ call }: AdminCalls, parts: readonly { topic: string }[]): Promise<string[]> {
   const all = await Promise.all(
     parts.map(({ topic }) => call(TopicAdmin.method.listSubscriptions, { name: topic }, topic)),
   );
-  // Brokers may name one again for each thing that they keep of it.
+  // Brokers may repeat a name for each record that they store about the subscription.
   return [...new Set(all.flatMap(({ subscriptions }) => subscriptions))];
 }
 
 export function topicNotFound(topic: string): DanubeError {
-  return new DanubeError("TOPIC_NOT_FOUND", `there is no topic ${topic}`);
+  return new DanubeError("TOPIC_NOT_FOUND", `topic ${topic} not found`);
 }

@@ -9,7 +9,7 @@ import { says } from "./errors.ts";
 const { createNamespace, deleteNamespace, getNamespacePolicies } = NamespaceAdmin.method;
 
 export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
-  /** `false` where a broker refuses with these words. */
+  /** Resolves with `false` if the broker's error message matches `words`. */
   async function unless(words: RegExp, work: Promise<unknown>): Promise<boolean> {
     try {
       await work;
@@ -25,7 +25,7 @@ export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
   return {
     async list() {
       const { namespaces } = await call(BrokerAdmin.method.listNamespaces, {}, "the cluster");
-      // Brokers name one again for each of its topics.
+      // Brokers repeat a namespace for each of its topics.
       return [...new Set(namespaces)];
     },
     async create(namespace) {
@@ -44,13 +44,13 @@ export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
   };
 }
 
-/** What topics of it can be named by. */
+/** Accepts only names that are valid in a topic name. */
 function checkNamespace(namespace: unknown): asserts namespace is string {
   checkString("namespace", namespace);
   if (!/^(?!\.\.?$)[\w.-]+$/.test(namespace)) {
     throw optionError(
       "namespace",
-      `must be of letters, digits, "_", "-" and ".", not ${JSON.stringify(namespace.slice(0, 200))}`,
+      `must contain only letters, digits, "_", "-" and ".", not ${JSON.stringify(namespace.slice(0, 200))}`,
     );
   }
 }
@@ -69,6 +69,6 @@ function read(json: string, namespace: string): NamespacePolicies {
       maxMessageSize: limit("max_message_size"),
     };
   } catch (cause) {
-    throw new DanubeError("PROTOCOL", `the policies of ${namespace} are no JSON`, { cause });
+    throw new DanubeError("PROTOCOL", `the policies of namespace ${namespace} are not valid JSON`, { cause });
   }
 }

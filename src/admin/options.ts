@@ -7,34 +7,37 @@ import { tlsNames } from "../transport/dial/check-tls.ts";
 import type { TlsOptions, TlsSource } from "../transport/transport-options.ts";
 import { atOwnPort } from "./own-port.ts";
 
-/** Options of {@link connectAdmin}. Only `url` is required. */
+/** Options for {@link connectAdmin}. Only `url` is required. */
 export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
   /**
-   * A broker, as for `connect`: `"http://host:6650"`, `"https://host:6650"`, or `"host:6650"`, which means https if `tls` is given, and http otherwise.
-   * Several of a cluster, with commas: the first one that answers is asked. Brokers before 0.17 have a port of its own for administration. It is found if
-   * it is 50051, as by default; any other must be named.
+   * The broker URL: `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. Without a scheme, https is used if
+   * `tls` is set, and http otherwise. To list several brokers of a cluster, separate them with commas; the first one
+   * that responds is used.
+   *
+   * Danube 0.16 and earlier serve the admin API on a separate port. The default port, 50051, is detected automatically.
+   * Any other port must be specified here.
    */
   url: string;
   /** TLS settings, as for `connect`. */
   tls?: Tls | undefined;
-  /** The HTTP proxy for every connection, as for `connect`. */
+  /** HTTP proxy for all connections, as for `connect`. */
   proxy?: string | undefined;
-  /** The JWT for every call, or a function that returns it, as for `connect`. */
+  /** The JWT to send with every request, or a function that returns it, as for `connect`. */
   token?: TokenSource | undefined;
-  /** Allows `token` to be sent without TLS to other machines. Default `false`. */
+  /** Allows sending `token` to remote hosts without TLS. Default `false`. */
   allowInsecure?: boolean | undefined;
   /**
-   * Rewrites the addresses that brokers have, for those that mean nothing on this machine, such as container names. Only `subscriptions.unsubscribe` goes
-   * there: the broker that serves the topic must do it.
+   * Rewrites advertised broker addresses that are unreachable from this host, such as container names. Needed for
+   * operations that must reach the owner of a topic, such as `subscriptions.unsubscribe` and `topics.peek`.
    */
   mapBrokerUrl?: ((url: string) => string) | undefined;
-  /** Time limit of one call to a broker, in milliseconds. Default 10,000. */
+  /** Timeout for each request to a broker, in milliseconds. Default 10,000. */
   timeoutMs?: number | undefined;
 }
 
-/** {@link AdminOptions} with nothing left open. */
+/** {@link AdminOptions} with defaults applied. */
 export interface ResolvedAdminOptions {
-  /** Of each broker that was named, the URLs that can be meant. */
+  /** The candidate URLs of each configured broker. */
   urls: readonly (readonly string[])[];
   tls: TlsSource | undefined;
   proxy: string | undefined;
@@ -64,16 +67,16 @@ export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): Res
   checkNonEmptyString("url", options.url);
   const urls = listedIn(options.url).map((one) => resolveUrl(one, tls !== undefined));
   if (urls.length === 0) {
-    throw optionError("url", "must name a broker");
+    throw optionError("url", "must contain at least one broker URL");
   }
   for (const url of urls.flat().filter((one) => one.startsWith("http:"))) {
     if (tls !== undefined) {
-      throw optionError("tls", 'is given, and "url" says that there is none: write https://', "url");
+      throw optionError("tls", 'is set, but "url" uses http://; use https://', "url");
     }
     if (token !== undefined && !isLoopback(url) && !allowInsecure) {
       throw optionError(
         "token",
-        `would be sent to ${url} without TLS: write https://, or set "allowInsecure"`,
+        `would be sent to ${url} without TLS; use https://, or set "allowInsecure"`,
         "allowInsecure",
       );
     }
@@ -81,14 +84,14 @@ export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): Res
   return { ...others, urls };
 }
 
-/** Of a host alone, both ports that can be meant: first the one that it had before 0.17. */
+/** A bare host has two candidates: the admin port of 0.16 and earlier, then the client port. */
 function resolveUrl(address: string, secure: boolean): string[] {
   const isBare = /^([^:/]+|\[.*\])$/.test(address);
   try {
     const url = typedUrl(address, secure);
     return isBare ? [atOwnPort(url), url] : [url];
   } catch (error) {
-    // Without the address, which may have a password in it.
-    throw optionError("url", `is no URL of a broker: ${(error as Error).message}`);
+    // Omit the address, which may contain a password.
+    throw optionError("url", `is not a valid broker URL: ${(error as Error).message}`);
   }
 }

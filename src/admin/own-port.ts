@@ -5,12 +5,12 @@ import { withDetails } from "../lib/error-details.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import { has } from "./errors.ts";
 
-// Brokers before 0.17 have their administration on a port of its own, and not on that for clients.
+// Brokers 0.16 and earlier serve the admin API on a separate port instead of the client port.
 
-/** The port, unless their configuration has another one. */
+/** The default admin port. */
 const ownPort = "50051";
 
-/** A broker's URL with it. */
+/** Replaces the port of `url` with the default admin port. */
 export function atOwnPort(url: string): string {
   const own = new URL(url);
   own.port = ownPort;
@@ -18,14 +18,15 @@ export function atOwnPort(url: string): string {
 }
 
 export interface OwnPortOptions {
-  /** Gives all brokers of the cluster whose administration is there. */
+  /** Lists the brokers of the cluster whose admin API is at `url`. */
   listBrokers(url: string): Promise<readonly BrokerInfo[]>;
   mapBrokerUrl: ((url: string) => string) | undefined;
 }
 
 /**
- * Where the administration of the broker is whose port for clients is at `url`. The usual port of the same host may belong to another cluster, in which
- * nothing must be changed: it counts only if a broker is named there that has the port of `url`. The scheme stays, and with it what protects the token.
+ * Finds the admin URL of the broker whose client URL is `url`. The default admin port on that host may belong to
+ * another cluster, so it is accepted only if it lists a broker with the port of `url`. The scheme is kept, so that the
+ * token is never downgraded to plaintext.
  */
 export async function findOwnPort(url: string, { listBrokers, mapBrokerUrl }: OwnPortOptions): Promise<string> {
   const own = atOwnPort(url);
@@ -44,17 +45,17 @@ export async function findOwnPort(url: string, { listBrokers, mapBrokerUrl }: Ow
       if ((await listBrokers(own)).some(isHere)) {
         return own;
       }
-      why = "names other brokers";
+      why = "lists different brokers";
     } catch (error) {
       if (has(error, "UNAUTHENTICATED")) {
         throw error;
       }
-      why = `cannot be asked (${(error as Error).message})`;
+      why = `could not be queried (${(error as Error).message})`;
       cause = error;
     }
-    why = `, as before Danube 0.17, and port ${ownPort} of the same host ${why}`;
+    why = ` (as in Danube 0.16 and earlier), and port ${ownPort} on the same host ${why}`;
   }
-  const message = `${url} has no administration${why}; "url" must name the port for it`;
+  const message = `${url} does not serve the admin API${why}; set "url" to the admin address`;
   throw withDetails(new DanubeError("UNSUPPORTED", message, { cause }), { options: ["url"] });
 }
 

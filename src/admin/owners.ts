@@ -8,9 +8,9 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { checkName, namespaceOf, newTopicMs, partsOf, topicNotFound, topicsIn } from "./find-topics.ts";
 
-/** A topic or partition, and the way to the broker that serves it. Other brokers would answer by their own logs. */
+/** A topic or partition with a route to its owner. Other brokers would respond from their own logs. */
 export interface OwnedPart extends TopicSummary {
-  /** `undefined`: a broker that is alone. */
+  /** The owner's admin URL, or `undefined` if there is only one broker. */
   url: string | undefined;
   ask: Ask;
 }
@@ -24,7 +24,7 @@ export async function ownedParts(calls: AdminCalls, topic: string): Promise<Owne
     throw topicNotFound(topic);
   }
   const brokers = await registeredBrokers(calls).catch((error) => {
-    // A standalone broker names no owners, and needs no right to look for them.
+    // A standalone broker lists no owners, so the permission to list brokers is not needed.
     if (has(error, "PERMISSION_DENIED") && all.every(({ broker }) => broker === undefined)) {
       return [];
     }
@@ -32,7 +32,7 @@ export async function ownedParts(calls: AdminCalls, topic: string): Promise<Owne
   });
 
   async function urlOf({ topic: name, broker }: TopicSummary): Promise<string> {
-    // Brokers look for an owner by a part of the name, and may name that of the topic's dead letters.
+    // Brokers look up owners by substring, and may return the owner of the topic's dead-letter topic.
     const isSure = !all.some((other) => other.topic !== name && other.topic.includes(name));
     if (broker === undefined) {
       await sleep(newTopicMs);
@@ -46,7 +46,7 @@ export async function ownedParts(calls: AdminCalls, topic: string): Promise<Owne
         return calls.urlOf(adminAddressOf(one));
       }
     }
-    throw new DanubeError("UNAVAILABLE", `no broker serves ${name} at the moment`);
+    throw new DanubeError("UNAVAILABLE", `no broker currently serves ${name}`);
   }
 
   return Promise.all(

@@ -12,8 +12,8 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import type { OwnedPart } from "./owners.ts";
 
-// ReplayDlq drops the key and the schema of a dead letter, and keeps its deadline (`replay-drops-key-and-schema`). It needs no
-// permission to publish, so it is used where that loses nothing. The client publishes the other letters itself.
+// ReplayDlq drops the key and the schema of a dead letter, and keeps its deadline (`replay-drops-key-and-schema`). It
+// needs no permission to publish, so it is used whenever nothing would be lost. The client republishes the rest itself.
 
 const pageSize = 100;
 const producerName = "danube-js-replay";
@@ -22,18 +22,18 @@ interface ReplayRequest {
   subscription: string;
   from: number;
   limit: number;
-  /** Whether the letters were written by brokers, by a failure policy. */
+  /** Whether brokers wrote the dead letters, under a failure policy. */
   isOfBrokers: boolean;
 }
 
-/** A dead letter, with what its message had. */
+/** A dead letter, with the key and schema of the original message. */
 interface Letter {
   readonly stored: PeekedMessage;
   readonly key: string | undefined;
   readonly schema: SchemaMark | undefined;
 }
 
-/** Publishes the dead letters in `source` to `target`, in their order. */
+/** Republishes the dead letters in `source` to `target`, in order. */
 export async function replay(
   calls: AdminCalls,
   source: OwnedPart,
@@ -42,7 +42,7 @@ export async function replay(
 ): Promise<ReplayResult> {
   const { subscription, from, limit, isOfBrokers } = request;
   const { topic } = target;
-  // Messages that fail again are added meanwhile.
+  // Fix the end now, because messages that fail again are appended during the replay.
   const { first, end } = await storedRangeOf(source.ask, source.topic);
   const result = { topic, replayed: 0, next: Math.max(from, first) };
   let topicSchema: Promise<SchemaMark | undefined> | undefined;
@@ -100,7 +100,7 @@ export async function replay(
 
   async function replayPage(count: number): Promise<void> {
     const page = await readStored(source.ask, source.topic, result.next, count).catch((error) => {
-      // The letters of brokers have neither key nor schema themselves.
+      // Without permission to read them, fall back to ReplayDlq: broker-written dead letters have no key or schema.
       return isOfBrokers && has(error, "PERMISSION_DENIED") ? undefined : Promise.reject(error);
     });
     if (!page) {
@@ -126,7 +126,7 @@ export async function replay(
     }
     return result;
   } catch (cause) {
-    const progress = `${result.replayed} dead letters were replayed, and the next has offset ${result.next}`;
+    const progress = `replayed ${result.replayed} dead letters, next offset is ${result.next}`;
     throw isDanubeError(cause)
       ? new DanubeError(cause.code, `${cause.message}; ${progress}`, { cause, retryable: cause.retryable })
       : cause;
@@ -147,20 +147,20 @@ async function keyOfOriginal(
     return undefined;
   }
   const [original] = await readStored(ask, topic, Number(offset), 1);
-  // After a failover, the offset may be that of another message.
+  // After a failover, the offset may refer to a different message.
   const isSame = original.payload.length === payload.length && original.payload.every((byte, i) => byte === payload[i]);
   return (isSame && original.routingKey) || undefined;
 }
 
-/** The schema of a letter that does not name one. Throws if the topic's subject has several versions. */
+/** Returns the schema for a dead letter that does not specify one. Throws if the subject has several versions. */
 async function onlySchemaOf({ topic, ask }: OwnedPart): Promise<SchemaMark | undefined> {
   const { schemaSubject: subject } = await ask(getTopicSchemaConfig, { topicName: topic });
   const { versions } = subject === "" ? { versions: [] } : await ask(listVersions, { subject });
   if (versions.length > 1) {
-    const problem = `a dead letter of ${topic} does not name its version of the schema ${subject}`;
+    const problem = `cannot determine which version of schema ${subject} a dead letter of ${topic} uses`;
     throw new DanubeError(
       "SCHEMA_MISMATCH",
-      `${problem}: read the dead letters with a subscription, and send them with a producer`,
+      `${problem}; read the dead letters with a subscription and republish them with a producer`,
     );
   }
   return versions[0] && { schemaId: versions[0].schemaId, version: versions[0].version };

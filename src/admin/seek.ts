@@ -8,8 +8,12 @@ import { readStored, type StoredRange, storedRangeOf } from "../protocol/stored-
 import type { Ask } from "../wire/rpc.ts";
 
 /**
- * A place in a reliable topic: the next message that is published, the oldest one that is kept, the first one that was published at a time or later
- * (by the clock of its producer), or an offset, which is not for partitioned topics.
+ * A position in a reliable topic.
+ *
+ * - `"next"`: the next message to be published.
+ * - `"beginning"`: the oldest stored message.
+ * - A `Date`: the first message published at or after that time, according to the producer's clock.
+ * - A number: an offset. Not supported for partitioned topics.
  */
 export type Position = "next" | "beginning" | Date | number;
 
@@ -24,18 +28,18 @@ export function checkPosition(name: string, position: unknown): asserts position
 export function offsetOfPartitions(topic: string): DanubeError {
   return new DanubeError(
     "TOPIC_CONFLICT",
-    `each partition of ${topic} has offsets of its own: an offset is for one of them only`,
+    `cannot use an offset with partitioned topic ${topic}: offsets are per partition; specify a single partition`,
   );
 }
 
-/** Clients publish with milliseconds, and the administration speaks of nanoseconds. */
+/** Accepts both units: clients publish milliseconds, but the admin API declares nanoseconds. */
 export function publishTimeOf(time: number): Date {
   return new Date(time > 1e17 ? time / 1e6 : time);
 }
 
 type Move = (position: { toOffset: bigint } | { toTimestampNs: bigint }) => Promise<number>;
 
-/** Moves a subscription of one partition, at its owner. Returns the offset that comes next. */
+/** Moves a subscription's cursor on the owner of one partition. Returns the next offset. */
 export async function seek(ask: Ask, topic: string, subscription: string, to: Position): Promise<number> {
   const range = await storedRangeOf(ask, topic);
   const { first, end, firstAt = 0 } = range;
@@ -47,18 +51,18 @@ export async function seek(ask: Ask, topic: string, subscription: string, to: Po
     if (offset < end || (range.lastAt !== undefined && publishTimeOf(range.lastAt) < to)) {
       return offset;
     }
-    // A broker whose search times out moves the subscription to the end. Until we know better, skip nothing.
+    // A broker whose search times out moves the cursor to the end. Rewind, to skip nothing if our search fails too.
     await move({ toOffset: BigInt(first) });
     const found = await searchByTime(ask, topic, to, range).catch((cause) => {
       const problem = `could not find the offset of ${to.toISOString()} in ${topic} (${errorText(cause)})`;
-      const message = `${problem}; the subscription ${subscription} is now at the beginning: seek to an offset`;
+      const message = `${problem}; subscription ${subscription} was moved to the beginning, so seek to an offset instead`;
       throw new DanubeError("UNAVAILABLE", message, { cause, retryable: false });
     });
     return move({ toOffset: BigInt(found) });
   }
   if (typeof to === "number" && to > end) {
-    // The broker would skip all messages until there.
-    throw new DanubeError("TOPIC_CONFLICT", `${topic} has no offset ${to}: its next message gets ${end}`);
+    // The broker would skip every message up to that offset.
+    throw new DanubeError("TOPIC_CONFLICT", `offset ${to} is out of range: the next offset of ${topic} is ${end}`);
   }
   return move({ toOffset: BigInt(to === "next" ? end : typeof to === "number" ? Math.max(to, first) : first) });
 }

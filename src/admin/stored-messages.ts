@@ -1,4 +1,4 @@
-// The calls of Danube 0.17 about the messages that reliable topics keep.
+// Operations on the stored messages of reliable topics. They require Danube 0.17 or later.
 
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { explainConsumerStall, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
@@ -15,13 +15,13 @@ import { replay } from "./replay.ts";
 import { checkPosition, offsetOfPartitions, publishTimeOf, seek } from "./seek.ts";
 
 const { getSubscriptionFailurePolicy } = TopicAdmin.method;
-/** Messages in one call, at most. */
+/** Maximum number of messages per request. */
 const pageSize = 100;
 
 async function logsOf(calls: AdminCalls, topic: string, offset?: unknown): Promise<OwnedPart[]> {
   const parts = await ownedParts(calls, topic);
   if (parts.some(({ dispatch }) => dispatch !== "reliable")) {
-    throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, and keeps no messages`);
+    throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
   }
   if (typeof offset === "number" && parts.length > 1) {
     throw offsetOfPartitions(topic);
@@ -108,26 +108,26 @@ export function createSubscriptionMoves(
       })),
     );
 
-  /** Running consumers would discard the messages that they have handled before as duplicates. */
+  /** Connected consumers would discard previously handled messages as duplicates. */
   async function checkNoConsumers(name: string, subscription: string, { topic, ask }: OwnedPart): Promise<void> {
     const diagnosis = toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription);
     const isConsumed = hasConsumers(diagnosis);
-    const what = `the subscription ${subscription} of ${name}`;
+    const what = `subscription ${subscription} of ${name}`;
     if (isConsumed) {
-      throw new DanubeError("EXCLUSIVE_CONSUMER", `${what} has consumers: close them first`);
+      throw new DanubeError("EXCLUSIVE_CONSUMER", `${what} has active consumers; close them first`);
     }
-    // Its first consumer leaves a failure policy.
+    // A subscription that has ever had a consumer has a failure policy.
     if (isConsumed === undefined && (await recordOf(ask, topic, subscription)).hasPolicy) {
-      const problem = `${what} may have consumers, and the broker does not tell (${diagnosis.diagnosis})`;
-      throw new DanubeError("EXCLUSIVE_CONSUMER", `${problem}: close them, unsubscribe it, and seek again`);
+      const problem = `cannot determine whether ${what} has consumers (${diagnosis.diagnosis})`;
+      throw new DanubeError("EXCLUSIVE_CONSUMER", `${problem}; close any consumers, unsubscribe, and seek again`);
     }
   }
 
   async function deadLettersOf(topic: string, subscription: string): Promise<string> {
     const { failurePolicy } = await calls.call(getSubscriptionFailurePolicy, { topic, subscription }, topic);
     if (!failurePolicy?.deadLetterTopic) {
-      const words = `brokers write no dead letters for the subscription ${subscription} of ${topic}`;
-      throw new DanubeError("TOPIC_NOT_FOUND", `${words}; "deadLetterTopic" names those of a client`);
+      const words = `the failure policy of subscription ${subscription} of ${topic} has no dead-letter topic`;
+      throw new DanubeError("TOPIC_NOT_FOUND", `${words}; set "deadLetterTopic" to replay client-side dead letters`);
     }
     return failurePolicy.deadLetterTopic;
   }
@@ -154,18 +154,18 @@ export function createSubscriptionMoves(
       checkInteger("from", from, 0, Number.MAX_SAFE_INTEGER);
       checkInteger("limit", limit, 1, Number.MAX_SAFE_INTEGER);
       const parts = await logsOf(calls, name, options.from);
-      // Older brokers say here that they cannot.
+      // Rejects with UNSUPPORTED on older brokers.
       await diagnose(parts, subscription);
       const sources = await Promise.all(
         parts.map(({ topic }) => deadLetterTopic ?? deadLettersOf(topic, subscription)),
       );
       if (new Set(sources).size < parts.length) {
-        const words = `${sources[0]} has the dead letters of all partitions, and brokers would send all of them to each`;
-        throw new DanubeError("TOPIC_CONFLICT", `${words}: name one partition, or send them again by a producer`);
+        const words = `all partitions share the dead-letter topic ${sources[0]}, so each message would be replayed to every partition`;
+        throw new DanubeError("TOPIC_CONFLICT", `${words}; specify one partition, or republish with a producer`);
       }
       const results = parts.map(async (target, i) => {
         const [letters] = await logsOf(calls, sources[i] as string, from).catch((error) => {
-          // Brokers create it for the first dead letter.
+          // Brokers create the topic only when they write the first dead letter.
           if (has(error, "TOPIC_NOT_FOUND") && !deadLetterTopic) {
             return [];
           }

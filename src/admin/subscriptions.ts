@@ -27,7 +27,7 @@ const {
 export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions {
   const { call } = calls;
 
-  /** Only the broker that serves the topic can do it. The others say what that one says while there are consumers. */
+  /** Only the topic's owner can unsubscribe. Other brokers return the same error as for active consumers. */
   async function unsubscribeFrom(topic: string, subscription: string): Promise<void> {
     const ask = (url?: string) => call(unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
     try {
@@ -94,7 +94,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       checkName(topic);
       checkNonEmptyString("subscription", subscription);
       let found = false;
-      // Brokers list a name with a slash up to that. What has had a consumer has a failure policy.
+      // Brokers truncate listed names at a slash, but a subscription that has had a consumer has a failure policy.
       const isOn = async (name: string) =>
         subscription.includes("/")
           ? (await policyOf(name, subscription)) !== undefined
@@ -112,7 +112,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
     async failurePolicy(topic, subscription) {
       checkName(topic);
       checkNonEmptyString("subscription", subscription);
-      // All partitions have the same, unless an administrator has set them one by one.
+      // All partitions have the same policy, unless it was set per partition.
       const policy =
         (await policyOf(topic, subscription)) ??
         (await policyOf((await findTopic(calls, topic))[0]?.topic ?? topic, subscription));
@@ -128,7 +128,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       try {
         await set(topic);
       } catch (error) {
-        // Brokers say so of a topic that is not there, too.
+        // Brokers return the same error for a missing topic, and for the base name of a partitioned one.
         const parts = has(error, "DISPATCH_MISMATCH") ? await findTopic(calls, topic) : [];
         if (parts.length === 0 || parts[0]?.topic === topic) {
           throw error;
@@ -149,7 +149,7 @@ function falseIfUnsupported(error: unknown): false {
 }
 
 function mayBeElsewhere({ code, message, cause, retryable }: DanubeError): DanubeError {
-  const why = "or another broker serves the topic, and the token lacks the permission ManageBroker, to find that one";
+  const why = "another broker may own the topic, but finding it requires the ManageBroker permission";
   return new DanubeError(code, `${message}; ${why}`, { cause, retryable });
 }
 
@@ -178,7 +178,7 @@ function checkedPolicy(given: Partial<FailurePolicy>): FailurePolicy {
   checkOneOf("backoffStrategy", policy.backoffStrategy, Object.keys(backoffs));
   checkOneOf("poisonPolicy", policy.poisonPolicy, Object.keys(poisons));
   if ((policy.poisonPolicy === "dead-letter") !== (policy.deadLetterTopic !== undefined)) {
-    throw optionError("deadLetterTopic", 'and the "poisonPolicy" "dead-letter" go together', "poisonPolicy");
+    throw optionError("deadLetterTopic", 'must be set if and only if "poisonPolicy" is "dead-letter"', "poisonPolicy");
   }
   if (policy.deadLetterTopic !== undefined) {
     checkName(policy.deadLetterTopic);

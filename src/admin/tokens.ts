@@ -6,7 +6,7 @@ import type { CreateTokenOptions } from "./admin.ts";
 
 const yearMs = 365 * 24 * 3_600_000;
 
-/** A JWT with the claims that brokers read, signed with HMAC-SHA256. */
+/** Creates a JWT with the claims that brokers read, signed with HMAC-SHA256. */
 export async function createToken(options: CreateTokenOptions): Promise<string> {
   checkOptions("the options of create()", options, ["subject", "secretKey", "type", "expiresInMs", "issuer"]);
   const { subject, secretKey, type = "service_account", expiresInMs = yearMs, issuer = "danube-auth" } = options;

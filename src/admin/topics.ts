@@ -35,19 +35,22 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * In a cluster, brokers look for the one that serves a topic by a part of its name, and can come upon that of a topic whose name is
-   * longer. What they would do there harms both.
+   * Clustered brokers look up a topic's owner by partial name, and may find the owner of a topic with a longer name.
+   * Deleting or unloading on that broker would damage both topics.
    */
   async function refuseMistaken({ topic, broker }: TopicSummary, all: readonly TopicSummary[]): Promise<void> {
     const longer = all.find((one) => one.topic !== topic && one.topic.startsWith(topic));
     if (longer && broker !== undefined && !(await servedBy(broker)).some((one) => one.topic === topic)) {
-      throw new DanubeError("TOPIC_CONFLICT", `brokers take ${topic} for ${longer.topic}, and would harm that one`);
+      throw new DanubeError(
+        "TOPIC_CONFLICT",
+        `cannot modify ${topic}: brokers confuse it with ${longer.topic} and would damage that topic`,
+      );
     }
   }
 
   /**
-   * All topics of the namespace, and of them the topic or its partitions. Of a new one, the brokers of a cluster learn the dispatch last, which is looked
-   * at again.
+   * Lists all topics of the namespace, and the parts of `topic`. The dispatch mode of a new topic propagates through a
+   * cluster last, so an unexpected mode is checked a second time.
    */
   async function look(topic: string, expected: Dispatch): Promise<{ all: TopicSummary[]; parts: TopicSummary[] }> {
     for (let isNew = false; ; isNew = true) {
@@ -60,17 +63,17 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     }
   }
 
-  /** Older brokers would pass over the intent, and create a non-reliable topic. They lack this question, which changes nothing. */
+  /** Older brokers would ignore the intent and create a non-reliable topic. Detects them with a read-only request. */
   async function checkIntents(topic: string, nearest: Dispatch): Promise<void> {
     await call(explainConsumerStall, { topic }, topic).catch((cause) => {
-      const words = `an intent needs Danube 0.17 or later; without it, dispatch: "${nearest}" comes nearest`;
+      const words = `topic intents require Danube 0.17 or later; the closest alternative is dispatch: "${nearest}"`;
       throw has(cause, "UNSUPPORTED") && cause.cause instanceof CallFailure
         ? new DanubeError("UNSUPPORTED", words, { cause })
         : cause;
     });
   }
 
-  /** `false`: it was there. */
+  /** Returns `false` if the topic already exists. */
   async function createOne(topic: string, dispatch: Dispatch, intent: Intent | undefined): Promise<boolean> {
     const dispatchStrategy = dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable;
     try {
@@ -84,7 +87,10 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     }
   }
 
-  /** Whether no topic has a broker. In a cluster, new ones have none either: where `other` would be deleted, too, they are given the time to get theirs. */
+  /**
+   * Whether no topic has an owner. New topics in a cluster have none either, so if a wrong guess would also delete
+   * `other`, this waits for owners to be assigned and checks again.
+   */
   async function isStandalone(all: readonly TopicSummary[], other: TopicSummary | undefined): Promise<boolean> {
     const hasNone = (topics: readonly TopicSummary[]) => topics.every(({ broker }) => broker === undefined);
     if (!other || !hasNone(all)) {
@@ -94,7 +100,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     return hasNone(await topicsIn(calls, namespaceOf(other.topic)));
   }
 
-  /** `false`: it is a cluster, though none of its topics has a broker. */
+  /** Returns `false` if the brokers turn out to be a cluster in which no topic has an owner. */
   async function deleteFromStandalone(parts: readonly TopicSummary[]): Promise<boolean> {
     try {
       for (const { topic } of parts) {
@@ -113,7 +119,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     ...createTopicReads(calls),
 
     async list(of) {
-      checkOptions("what list() is asked for", of, ["namespace", "broker"]);
+      checkOptions("the filter of list()", of, ["namespace", "broker"]);
       if ("broker" in of) {
         checkNonEmptyString("broker", of.broker);
         return servedBy(of.broker);
@@ -152,10 +158,10 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       const { parts: present } = await look(topic, dispatch);
       if (present.some((one) => !names.includes(one.topic))) {
         const shape = present[0]?.topic === topic ? "without partitions" : `with ${present.length} partitions`;
-        throw new DanubeError("TOPIC_CONFLICT", `there is a topic ${topic} already, ${shape}`);
+        throw new DanubeError("TOPIC_CONFLICT", `topic ${topic} already exists ${shape}`);
       }
       if (present.some((one) => one.dispatch !== dispatch)) {
-        throw new DanubeError("DISPATCH_MISMATCH", `there is a topic ${topic} already, which is not ${dispatch}`);
+        throw new DanubeError("DISPATCH_MISMATCH", `topic ${topic} already exists and is not ${dispatch}`);
       }
       let created = false;
       for (const name of names) {
@@ -172,13 +178,16 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       if (!first) {
         return false;
       }
-      // A cluster deletes partitions only by the name of their topic, and then all partitions whose names begin so.
+      // A cluster deletes partitions only by their topic's name, and then deletes every partition with that prefix.
       const other = all.find((one) => isPartitionBeside(topic, one.topic));
       if ((await isStandalone(all, other)) && (await deleteFromStandalone(parts))) {
         return true;
       }
       if (other) {
-        throw new DanubeError("TOPIC_CONFLICT", `brokers would delete ${other.topic} with ${topic}: delete it first`);
+        throw new DanubeError(
+          "TOPIC_CONFLICT",
+          `deleting ${topic} would also delete ${other.topic}; delete that topic first`,
+        );
       }
       if (first.topic === topic) {
         await refuseMistaken(first, all);
@@ -194,10 +203,10 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
         throw topicNotFound(topic);
       }
       if (parts.some(({ dispatch }) => dispatch !== "reliable")) {
-        const why = "it is not reliable, and brokers would leave it to nobody, with its name";
+        const why = "brokers would leave it without an owner and its name unusable";
         throw new DanubeError(
           "UNSUPPORTED",
-          `${topic} cannot be moved: ${why}; when its broker stops, another one takes it`,
+          `cannot move non-reliable topic ${topic}: ${why}; it is reassigned when its broker stops`,
         );
       }
       for (const part of parts) {
@@ -208,7 +217,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   };
 }
 
-/** Whether `other` is a partition of another topic, whose name begins as `topic` does. */
+/** Whether `other` is a partition of a different topic whose name starts with `topic`. */
 function isPartitionBeside(topic: string, other: string): boolean {
   return (
     other !== topic &&

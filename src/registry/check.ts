@@ -3,7 +3,7 @@ import { optionError } from "../lib/error-details.ts";
 import { schemaTypes } from "../schema/schema.ts";
 import type { CheckOptions, Compatibility, DefinitionOptions, RegisterOptions, ValidationOptions } from "./schemas.ts";
 
-// What the calls of the registry are told, checked before any I/O.
+// Argument validation for registry calls, done before any I/O.
 
 function checkDefinition(options: DefinitionOptions, more: readonly string[]): void {
   checkOptions("the options", options, ["type", "definition", ...more]);
@@ -11,14 +11,14 @@ function checkDefinition(options: DefinitionOptions, more: readonly string[]): v
   const { type, definition } = options;
   const named = type === "avro" || type === "json_schema" || type === "protobuf";
   if (named && (definition === undefined || definition === "")) {
-    throw optionError("definition", `is needed for type "${type}"`);
+    throw optionError("definition", `is required for type "${type}"`);
   }
   if (definition !== undefined && (typeof definition !== "object" || definition === null)) {
     checkString("definition", definition);
   }
 }
 
-/** The definition's text; `""` where there is none. */
+/** Returns the definition as a string, or `""` if there is none. */
 export function definitionText({ definition = "" }: DefinitionOptions): string {
   return typeof definition === "string" ? definition : JSON.stringify(definition);
 }
@@ -49,7 +49,7 @@ export function checkCompatibility(compatibility: unknown): asserts compatibilit
 
 export function checkSchemaId(schemaId: unknown): asserts schemaId is bigint {
   if (typeof schemaId !== "bigint" || schemaId < 0n || schemaId >= 2n ** 64n) {
-    throw optionError("schemaId", `must be a bigint of 64 bits, not ${String(schemaId)}`);
+    throw optionError("schemaId", `must be an unsigned 64-bit bigint, not ${String(schemaId)}`);
   }
 }
 

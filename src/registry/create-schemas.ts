@@ -37,7 +37,7 @@ export function createSchemas(context: SchemasContext): Schemas {
   const topics = createTopicSchemas(cluster, registry, protocol);
   const writes = createRegistryWrites(registry);
 
-  /** Within the time of a call, and the life of the client. */
+  /** Runs `work` until the call times out or the client closes. */
   async function inTime<T>(name: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (closing.aborted) {
       throw closedError("the client");
@@ -66,11 +66,11 @@ export function createSchemas(context: SchemasContext): Schemas {
     },
     async latest(subject) {
       checkSubject(subject);
-      return inTime(`latest of ${subject}`, (signal) => registry.latest(subject, signal));
+      return inTime(`get latest version of ${subject}`, (signal) => registry.latest(subject, signal));
     },
     async versions(subject) {
       checkSubject(subject);
-      return [...(await inTime(`versions of ${subject}`, (signal) => registry.versions(subject, signal)))];
+      return [...(await inTime(`list versions of ${subject}`, (signal) => registry.versions(subject, signal)))];
     },
     async check(subject, options) {
       checkSubject(subject);
@@ -91,7 +91,7 @@ export function createSchemas(context: SchemasContext): Schemas {
     async setCompatibility(subject, compatibilityMode) {
       checkSubject(subject);
       checkCompatibility(compatibilityMode);
-      await inTime(`compatibility of ${subject}`, (signal) =>
+      await inTime(`set compatibility of ${subject}`, (signal) =>
         writes.setCompatibility(subject, compatibilityMode, signal),
       );
       resolver.changed(subject);
@@ -103,10 +103,10 @@ export function createSchemas(context: SchemasContext): Schemas {
       resolver.changed(subject);
     },
     async subjects() {
-      const { subjects } = await inTime("subjects", (signal) =>
+      const { subjects } = await inTime("list subjects", (signal) =>
         registry.call(rpc.listSubjects, {}, "all subjects", signal),
       );
-      // Brokers give them in the order of a hash table.
+      // Brokers return subjects in arbitrary order.
       const sorted = [...subjects].sort((a, b) => (a.subject < b.subject ? -1 : 1));
       return sorted.map(({ subject, schemaId, schemaType, latestVersion, compatibilityMode, tags }) =>
         jsonable({
@@ -123,20 +123,20 @@ export function createSchemas(context: SchemasContext): Schemas {
       checkTopic(topic);
       checkValidationOptions(options, ["subject"]);
       checkSubject(options.subject);
-      await inTime(`schema of ${topic}`, (signal) => topics.configure(topic, options, signal));
+      await inTime(`set schema of ${topic}`, (signal) => topics.configure(topic, options, signal));
     },
     async validationPolicy(topic, options) {
       checkTopic(topic);
       checkValidationOptions(options);
-      await inTime(`validation policy of ${topic}`, (signal) => topics.validate(topic, options, signal));
+      await inTime(`set validation policy of ${topic}`, (signal) => topics.validate(topic, options, signal));
     },
     async ofTopic(topic) {
       checkTopic(topic);
-      return inTime(`schema of ${topic}`, (signal) => topics.schemaOf(topic, signal));
+      return inTime(`get schema of ${topic}`, (signal) => topics.schemaOf(topic, signal));
     },
     async topicConfig(topic) {
       checkTopic(topic);
-      return inTime(`schema of ${topic}`, (signal) => topics.config(topic, signal));
+      return inTime(`get schema settings of ${topic}`, (signal) => topics.config(topic, signal));
     },
   };
 }

@@ -10,7 +10,7 @@ function faultsOf({ compare }: Compared, reader = "", writer = ""): string[] | u
   try {
     return compare?.(reader, writer);
   } catch {
-    // Brokers take definitions that this client cannot read, which must not end a producer.
+    // Brokers accept definitions that this client cannot parse. That must not fail the producer.
     return undefined;
   }
 }
@@ -22,23 +22,23 @@ function placesOf(a: unknown, b: unknown, path: string): string[] {
   return Object.keys({ ...a, ...b }).flatMap((key) => placesOf(Object(a)[key], Object(b)[key], `${path}/${key}`));
 }
 
-/** Where a definition differs from the newest one, and whether that matters to its consumers. */
+/** Describes where a definition differs from the latest version, and whether that affects its consumers. */
 export function difference(schema: Compared, { version, definition }: RegisteredSchema): string {
   const faults = faultsOf(schema, definition, schema.definition);
   const verdict = !faults
-    ? "`danube schema check` tells whether that matters"
+    ? "run `danube schema check` to check compatibility"
     : faults.length > 0
-      ? `its consumers may fail on these messages (${few(faults)})`
-      : "its consumers can read these messages";
+      ? `consumers of that version may fail to read these messages (${few(faults)})`
+      : "consumers of that version can read these messages";
   try {
     return `It differs from version ${version} at ${few(placesOf(JSON.parse(definition), JSON.parse(schema.definition ?? ""), ""))}: ${verdict}`;
   } catch {
-    // Protobuf is no JSON.
+    // Protobuf definitions are not JSON.
     return `It differs from version ${version}: ${verdict}`;
   }
 }
 
-/** What a new version breaks of the subject's promise. Brokers see little of that. */
+/** Describes how a new version violates the subject's compatibility mode. Brokers detect only a few violations. */
 export function breakage(schema: Compared, { version, definition, compatibility }: RegisteredSchema): string {
   const told = (mode: string, who: string, reader?: string, writer?: string) =>
     (([mode, "full"].includes(compatibility) && faultsOf(schema, reader, writer)) || []).map(

@@ -4,11 +4,14 @@ import { judge } from "../cluster/error-table.ts";
 import { createRegistry, type Registry } from "./registry.ts";
 import { createSchemaResolver, type SchemaResolver } from "./resolve.ts";
 
-/** The schema registry as one client uses it, with a cache of resolved schemas. */
+/** A client's access to the schema registry, with a cache of resolved schemas. */
 export interface RegistryClient {
   readonly registry: Registry;
   readonly resolver: SchemaResolver;
-  /** Makes a producer of `topic` by `create`, which is called with what CreateProducer says of the schema. `isNew`: the topic may be. */
+  /**
+   * Creates a producer by calling `create` with the schema reference for CreateProducer. `isNew` means that the call
+   * may also create the topic.
+   */
   createProducer<T>(
     reference: SchemaReference,
     topic: string,
@@ -17,7 +20,7 @@ export interface RegistryClient {
   ): Promise<T>;
 }
 
-/** Does no I/O yet. */
+/** Performs no I/O. */
 export function createRegistryClient(cluster: Cluster): RegistryClient {
   const registry = createRegistry(cluster);
   const resolver = createSchemaResolver(registry, cluster.events, cluster.sweeper);
@@ -33,15 +36,15 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
           throw reason;
         });
       const created = await attempt();
-      // A topic that a standalone broker creates has no subject yet; the second to come ties it to its own.
+      // A topic created by a standalone broker has no subject yet. The second CreateProducer call attaches it.
       return isNew ? attempt() : created;
     },
   };
 }
 
 /**
- * The same reference to brokers from 0.6 on, of a oneof's fields the last counts, and nothing at all to those of 0.5: they read
- * bytes where the pinned version is, and would otherwise take the subject for the name of a schema of bytes.
+ * Makes a reference that 0.5 brokers ignore. They read a bytes field where the pinned version is, and would otherwise
+ * treat the subject as the name of a bytes schema. Brokers 0.6 or later see no change: the last field of a oneof wins.
  */
 function unmistakable(reference: SchemaReference): SchemaReference {
   return { pinnedVersion: 1, ...reference };

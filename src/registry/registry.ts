@@ -19,33 +19,33 @@ import type { RpcMethod } from "../wire/rpc.ts";
 import { judgeRegistry, type RegistryCall } from "./errors.ts";
 import type { Compatibility, RegisteredSchema, Registration, SchemaVersionSummary } from "./schemas.ts";
 
-/** A definition, as it is registered. */
+/** A definition to register. */
 export interface Definition {
   type: SchemaType;
   definition: string;
 }
 
-/** How a registration is described, for people. */
+/** Human-readable metadata of a registration. */
 export interface RegistrationNotes {
   description: string;
   createdBy: string;
   tags: readonly string[];
 }
 
-/** Calls to the registry, which every broker answers; all end with `signal`, and reject with `DanubeError`. */
+/** Registry calls that any broker can serve. They stop when `signal` aborts, and reject with a `DanubeError`. */
 export interface Registry {
   register(subject: string, what: Definition, notes: RegistrationNotes, signal: AbortSignal): Promise<Registration>;
   get(schemaId: bigint, version: number | undefined, signal: AbortSignal): Promise<RegisteredSchema>;
   latest(subject: string, signal: AbortSignal): Promise<RegisteredSchema>;
   /** All versions, oldest first, without their definitions. */
   versions(subject: string, signal: AbortSignal): Promise<readonly SchemaVersionSummary[]>;
-  /** Why the latest call about `subject` has not succeeded yet. */
+  /** The last error of a call for `subject` that is still being retried. */
   trouble(subject: string): DanubeError | undefined;
-  /** Any other call that every broker answers, about `subject`. */
+  /** Makes any other registry call. `subject` is used in error messages. */
   call<I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, subject: string, signal: AbortSignal): Promise<O>;
 }
 
-/** Asks the seeds, in turn: each has the whole registry. Does no I/O yet. */
+/** Tries the seed brokers in turn, since each has the whole registry. Performs no I/O until the first call. */
 export function createRegistry(cluster: Cluster): Registry {
   const { seeds, brokers, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
 
@@ -54,8 +54,8 @@ export function createRegistry(cluster: Cluster): Registry {
   const call: Registry["call"] = async (rpc, request, subject, signal) => {
     const ask = (url: string) => brokers.unary(directTarget(url), rpc, request, { timeoutMs, signal });
     const verdict = (reason: unknown) => judgeRegistry(rpc.name as RegistryCall, reason, subject);
-    // Every broker has the whole registry: what is final at one is so at the others, "not found" included. Only in an
-    // upgrade some have none.
+    // Every broker has the whole registry, so a permanent error from one, including "not found", holds for all. The
+    // exception is a rolling upgrade, in which some brokers have no registry.
     const isAnswer = (reason: unknown) =>
       isSaid(reason) && verdict(reason).action === "fail" && !(reason instanceof CallFailure && isUnknownCall(reason));
     try {
@@ -95,7 +95,7 @@ export function createRegistry(cluster: Cluster): Registry {
   };
 }
 
-/** Said by a broker, or by the client itself; not what became of a connection. */
+/** Whether the error came from a broker or from the client itself, as opposed to a connection failure. */
 function isSaid(reason: unknown): boolean {
   return !(reason instanceof CallFailure) || reason.kind === "status" || reason.kind === "aborted";
 }

@@ -13,37 +13,39 @@ import { breakage, difference } from "./evolution-warnings.ts";
 import type { Registry } from "./registry.ts";
 import type { RegisteredSchema, Registration } from "./schemas.ts";
 
-/** What a producer's messages are marked with, and what its broker is told. */
+/** The schema ID and version for a producer's messages, and the reference to send to its broker. */
 export interface ResolvedSchema {
   readonly schemaId: bigint;
   readonly version: number;
   readonly reference: SchemaReference;
 }
 
-/** Finds out what a producer's schema is in the registry, and registers it where that is asked for. */
+/** Looks up a producer's schema in the registry, and registers it if configured to. */
 export interface SchemaResolver {
-  /** Once for however many producers ask at the same time. Gives `undefined` for schemas without a subject. */
+  /** Concurrent calls share one lookup. Resolves with `undefined` for a schema without a subject. */
   resolve(schema: Schema<never, unknown>, signal: AbortSignal): Promise<ResolvedSchema | undefined>;
-  /** Starts to read the subject's newest version, for a later `resolve`, which also reports any failure. Registers nothing. */
+  /**
+   * Starts fetching the subject's latest version for a later `resolve`, which reports any failure. Registers nothing.
+   */
   prefetch(subject: string, signal: AbortSignal): void;
-  /** The subject changed: what is known about its newest version is forgotten. */
+  /** Invalidates the cached versions of a subject. */
   changed(subject: string): void;
 }
 
-/** How long the newest version of a subject is believed to be the newest, in milliseconds. */
+/** How long the latest version of a subject is cached, in milliseconds. */
 const trustMs = 1_000;
 
-/** How often a definition is registered that others write over. */
+/** Maximum attempts to register a definition that concurrent registrations overwrite. */
 const maxEvolutions = 8;
 
-/** How often a subject is looked for that was just registered. */
+/** Maximum attempts to look up a subject that was just registered. */
 const maxLooks = 20;
 
-/** Who registered a version, unless the caller names an author. */
+/** The author of a version, unless the caller specifies one. */
 export const defaultCreatedBy = "danube-js";
 
 type Found = Pick<RegisteredSchema, "schemaId" | "version">;
-/** A version, as far as lists tell it. */
+/** The fields of a version that ListVersions provides. */
 type ListedVersion = Found & Pick<RegisteredSchema, "fingerprint">;
 type Named = Schema<never, unknown> & { readonly subject: string };
 
@@ -51,9 +53,9 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   const flights = singleFlight<string, ResolvedSchema>();
   const latestCalls = singleFlight<string, RegisteredSchema>();
   const newest = new Map<string, { schema: RegisteredSchema; at: number }>();
-  // What a version is does not change: by the subject, and the newest version at that time. Both are kept until the next sweep.
+  // Versions are immutable, so a list is valid while the latest version stays the same. The sweeper clears both caches.
   const lists = new Map<string, { newest: number; versions: readonly ListedVersion[] }>();
-  // Counts what this client did to subjects: what was asked for before is not kept, nor shared, after.
+  // Counts this client's writes. A lookup that started before a write is neither cached nor shared after it.
   let changes = 0;
 
   function changed(subject: string): void {
@@ -86,7 +88,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     return schema;
   }
 
-  /** The versions of a subject, newest first. Brokers with access control tell them to clients that may see this subject. */
+  /** Lists the versions of a subject, newest first. With access control, this needs access to this subject only. */
   async function listed(
     { subject, version }: RegisteredSchema,
     signal: AbortSignal,
@@ -110,12 +112,12 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     }
     const found = (await listed(newestOf, signal)).find((one) => one.version === version);
     if (!found) {
-      throw notFound(`${newestOf.subject} has no version ${version}; its latest is ${newestOf.version}`);
+      throw notFound(`version ${version} of ${newestOf.subject} not found; the latest is ${newestOf.version}`);
     }
     return found;
   }
 
-  /** The first of the versions that says what the schema says. */
+  /** Returns the first of `versions` that is equivalent to the schema. */
   async function sameAs(
     schema: Named,
     versions: readonly ListedVersion[],
@@ -127,8 +129,8 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     if (found) {
       return found;
     }
-    // Texts with other fingerprints may say the same. The definitions are for those who may see the whole cluster's schemas; for
-    // others the fingerprints have to do.
+    // Definitions with different fingerprints may still be equivalent. Fetching them requires cluster-wide access to
+    // schemas; without it, only the fingerprints are compared.
     for (const one of versions) {
       try {
         const { definition: registered } = await registry.get(one.schemaId, one.version, signal);
@@ -136,7 +138,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
           return one;
         }
       } catch (error) {
-        // One that was deleted says nothing.
+        // Skip deleted versions.
         unlessCode("SCHEMA_NOT_FOUND", "PERMISSION_DENIED", "UNSUPPORTED")(error);
         if ((error as DanubeError).code !== "SCHEMA_NOT_FOUND") {
           break;
@@ -154,14 +156,14 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     return registration;
   }
 
-  /** Registers the definition as a version, and makes sure that it is one: of two that do so at once one is lost. */
+  /** Registers the definition as a new version and verifies it, because one of two concurrent registrations is lost. */
   async function evolve(schema: Named, signal: AbortSignal): Promise<Found> {
     for (let attempt = 1; ; attempt++) {
       const registration = await register(schema, signal);
       if (!registration.isNewVersion || schema.definition === undefined || attempt === maxEvolutions) {
         return registration;
       }
-      // Brokers know a version a moment later; one that does not know it yet has not lost it.
+      // A version takes a moment to propagate, so a missing one has not been lost.
       const versions = await registry.versions(schema.subject, signal);
       const kept = versions.find(({ version }) => version === registration.version);
       if (!kept || kept.fingerprint === registration.fingerprint) {
@@ -171,25 +173,25 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     }
   }
 
-  /** The subject's newest version, registered where it has none. */
+  /** Returns the subject's latest version, registering the schema if the subject does not exist. */
   async function existing(schema: Named, signal: AbortSignal): Promise<RegisteredSchema> {
     try {
       return await latest(schema.subject, signal);
     } catch (error) {
-      // Of a subject that is not there, there is no version but the first to be had.
+      // Registering a new subject can only produce version 1.
       const wanted = typeof schema.version === "object" ? schema.version.min : schema.version;
       if (schema.register === false || (typeof wanted === "number" && wanted > 1)) {
         throw error;
       }
       unlessCode("SCHEMA_NOT_FOUND")(error);
     }
-    // Another one may have been faster, with a definition that ours does not go with; then the subject exists.
+    // Another client may have just created the subject with an incompatible definition.
     await register(schema, signal).catch(unlessCode("SCHEMA_INCOMPATIBLE"));
-    // Asked again: of two that register at once each gets a number, and one of them stays.
+    // Look it up again: concurrent registrations each get a schema ID, but only one survives.
     return latestSoon(schema.subject, signal);
   }
 
-  /** The newest version of a subject that was just registered: brokers before 0.8 know of it a moment later. */
+  /** Polls for the latest version of a newly registered subject, which brokers before 0.8 see only after a delay. */
   async function latestSoon(subject: string, signal: AbortSignal): Promise<RegisteredSchema> {
     for (let attempt = 1; attempt < maxLooks; attempt++) {
       const found = await latest(subject, signal).catch(unlessCode("SCHEMA_NOT_FOUND"));
@@ -206,13 +208,13 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     let newestOf = await existing(schema, signal);
     checkType(schema, newestOf);
     if (registers === "evolve" && definition !== undefined) {
-      // Brokers would take other words for another version.
+      // Brokers would register an equivalent but differently written definition as a new version.
       const registered = (schema.isSame && (await findOwn(schema, newestOf, signal))) ?? (await evolve(schema, signal));
       const broken = registered.version > newestOf.version && breakage(schema, newestOf);
       if (broken) {
         events.warn(
           "SCHEMA_BREAKS",
-          `the broker took version ${registered.version} of ${subject}, though it is not compatible: ${broken}`,
+          `the broker accepted version ${registered.version} of ${subject} although it is incompatible: ${broken}`,
         );
       }
       if (version === undefined) {
@@ -224,11 +226,11 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
       return ownVersion(schema, newestOf, signal);
     }
     if (typeof version === "object" && newestOf.version < version.min) {
-      throw notFound(`${subject} has no version from ${version.min} on; its latest is ${newestOf.version}`);
+      throw notFound(`version ${version.min} or later of ${subject} not found; the latest is ${newestOf.version}`);
     }
     const found = typeof version === "number" ? await versionOf(newestOf, version, signal) : newestOf;
     if (schema.exact && definition !== undefined && !(await isOwn(schema, newestOf, found, signal))) {
-      throw new DanubeError("SCHEMA_MISMATCH", `version ${found.version} of ${subject} has another definition`);
+      throw new DanubeError("SCHEMA_MISMATCH", `version ${found.version} of ${subject} has a different definition`);
     }
     return found;
   }
@@ -244,7 +246,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
       : (await sameAs(schema, [found], signal)) !== undefined;
   }
 
-  /** The newest version that says what the schema says. */
+  /** Returns the newest version that is equivalent to the schema. */
   async function findOwn(
     schema: Named,
     newestOf: RegisteredSchema,
@@ -263,7 +265,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     if (own) {
       return own;
     }
-    const message = `${subject} exists, and no version of it has the definition that is given here; set "register" to evolve to add it. ${difference(schema, newestOf)}`;
+    const message = `the definition does not match any registered version of ${subject}; set "register" to evolve to add it. ${difference(schema, newestOf)}`;
     const details = { options: ["register"] };
     if (schema.exact) {
       throw withDetails(new DanubeError("SCHEMA_MISMATCH", message), details);
@@ -287,7 +289,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
       const { subject, type, definition, version, register: registers, exact } = schema;
       const key = JSON.stringify([changes, subject, type, definition, version, registers, exact]);
       const resolving = flights(key, (abandoned) => resolve(schema, abandoned), signal);
-      // Who gives up is told what was in the way.
+      // On abort, report the error that was being retried.
       return resolving.catch((reason) => {
         throw (signal.aborted && registry.trouble(subject)) || reason;
       });
@@ -297,7 +299,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   };
 }
 
-/** What is registered for a subject that does not exist by a schema that brings no definition: one that takes all. */
+/** Accept-all definitions, registered for a new subject if the schema has no definition. */
 const emptyDefinitions: Partial<Record<SchemaType, string>> = { json_schema: "{}" };
 
 function isSame(schema: Named, registered: string): boolean {
@@ -308,12 +310,12 @@ function checkType({ subject, type = "bytes" }: Named, registered: RegisteredSch
   if (registered.type !== type) {
     throw new DanubeError(
       "SCHEMA_MISMATCH",
-      `${subject} is registered as ${registered.type}, and the schema is ${type}`,
+      `schema type mismatch for ${subject}: registered as ${registered.type}, received ${type}`,
     );
   }
 }
 
-/** What the broker is told. It takes the subject from it, and shows the rest in its own tools. */
+/** Builds the reference for the broker, which uses only the subject and displays the rest in its tools. */
 function referenceTo({ subject, version }: Named, found: number): SchemaReference {
   const latest = version === undefined || version === "latest";
   return latest
@@ -327,7 +329,7 @@ function notFound(message: string): DanubeError {
   return new DanubeError("SCHEMA_NOT_FOUND", message);
 }
 
-/** Lets an error with one of these codes be none. */
+/** Returns a handler that ignores errors with one of these codes and rethrows all others. */
 function unlessCode(...codes: DanubeErrorCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!isDanubeError(error) || !codes.includes(error.code)) {

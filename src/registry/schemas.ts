@@ -3,206 +3,253 @@ import type { SchemaType } from "../schema/schema.ts";
 
 /** A definition to register or check. */
 export interface DefinitionOptions {
-  /** The kind of definition. */
+  /** The schema type. */
   type: SchemaType;
-  /** The text of an Avro, JSON or Protobuf schema. An object is written as JSON. The other types have no definition. */
+  /** The Avro, JSON or Protobuf schema source. An object is serialized as JSON. Omit for other schema types. */
   definition?: string | object | undefined;
 }
 
-/** Options of `schemas.register`. */
+/** Options for {@link Schemas.register}. */
 export interface RegisterOptions extends DefinitionOptions {
-  /** A note for people. */
+  /** Human-readable description of the version. */
   description?: string | undefined;
-  /** Who registers it. Default `"danube-js"`. */
+  /** Author of the version. Default `"danube-js"`. */
   createdBy?: string | undefined;
-  /** Labels for people. */
+  /** Free-form tags to store with the version. */
   tags?: readonly string[] | undefined;
 }
 
-/** Options of `schemas.check`. */
+/** Options for {@link Schemas.check}. */
 export interface CheckOptions extends DefinitionOptions {
-  /** The compatibility to check by. Default: the subject's. */
+  /** The compatibility mode to check against. Default: the subject's mode. */
   compatibility?: Compatibility | undefined;
 }
 
-/** The result of `schemas.check`. */
+/** The result of {@link Schemas.check}. */
 export interface CheckResult {
   /** Whether the subject would accept the definition as its next version. */
   compatible: boolean;
-  /** The reasons, if it is not. */
+  /** The reasons why the definition is incompatible. */
   errors: string[];
 }
 
-/** A version, in `schemas.versions`. */
+/** Metadata of a schema version, returned by {@link Schemas.versions}. */
 export interface SchemaVersionSummary {
-  /** The version, from 1. */
+  /** The version number, starting at 1. */
   version: number;
-  /** The subject's id. */
+  /** The schema ID, shared by all versions of the subject. */
   schemaId: bigint;
-  /** A note for people. */
+  /** Human-readable description of the version. */
   description: string;
-  /** When it was registered, in milliseconds since 1970. The precision is a second. */
+  /** Registration time in milliseconds since the Unix epoch, with a precision of one second. */
   createdAtMs: number;
-  /** Who registered it, as given when it was registered. */
+  /** Author of the version, as specified at registration. */
   createdBy: string;
-  /** Equal definitions have equal fingerprints. */
+  /** Hash of the definition. Identical definitions have the same fingerprint. */
   fingerprint: string;
 }
 
-/** A subject, in `schemas.subjects`. */
+/** A subject returned by {@link Schemas.subjects}. */
 export interface SubjectSummary {
-  /** The subject. */
+  /** The subject name. */
   subject: string;
-  /** The subject's id. */
+  /** The schema ID, shared by all versions of the subject. */
   schemaId: bigint;
-  /** The kind of definition. */
+  /** The schema type. */
   type: SchemaType;
-  /** The newest version. */
+  /** The latest version number. */
   latestVersion: number;
-  /** Which new versions it accepts. */
+  /** The subject's compatibility mode. */
   compatibility: Compatibility;
-  /** Those of the newest version. */
+  /** The tags of the latest version. */
   tags: string[];
 }
 
-/** Options of `schemas.configureTopic`. */
+/** Options for {@link Schemas.configureTopic}. */
 export interface TopicSchemaOptions extends ValidationOptions {
-  /** The subject that the topic's messages must have. */
+  /** The subject that the topic's messages must use. */
   subject: string;
 }
 
 /**
- * The schema registry. Calls about a topic go to its owner, the others to the `brokers` of the client. All wait for
- * brokers that are away, up to the client's `createTimeoutMs`. They reject with a `DanubeError`: `TIMEOUT`, `CLOSED`,
- * `UNAUTHENTICATED`, `PERMISSION_DENIED` (with access control, brokers want the permission ManageSchema), `UNSUPPORTED`
- * for brokers before 0.6, which have no registry, and the codes that each function names. Wrong arguments are a
- * `TypeError`.
+ * A client for the schema registry. Topic-specific calls go to the topic's owner, and all others to the client's seed
+ * `brokers`. Calls wait up to the client's `createTimeoutMs` for unavailable brokers.
+ *
+ * Methods reject with a `TypeError` for invalid arguments, and otherwise with a `DanubeError`. In addition to the codes
+ * that each method documents, expect `TIMEOUT`, `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED` (access control
+ * requires the ManageSchema permission), and `UNSUPPORTED` from brokers before 0.6, which have no registry.
  */
 export interface Schemas {
   /**
-   * Registers a definition (RegisterSchema): as version 1 of a new subject, or as the next version if none has it yet.
-   * Fails with `SCHEMA_INCOMPATIBLE` and the reasons if the subject's compatibility does not allow it, and with
-   * `SCHEMA_REJECTED` if the definition is not valid.
+   * Registers a definition as version 1 of a new subject, or as the next version of an existing one (RegisterSchema).
+   * If the subject already has the definition, resolves with that version.
+   *
+   * Rejects with `SCHEMA_INCOMPATIBLE` and the reasons if the definition violates the subject's compatibility mode, and
+   * with `SCHEMA_REJECTED` if it is invalid.
+   *
+   * @example
+   * ```ts
+   * const { schemaId, version } = await danube.schemas.register("orders-value", {
+   *   type: "json_schema",
+   *   definition: { type: "object", properties: { id: { type: "string" } }, required: ["id"] },
+   * });
+   * ```
    */
   register(subject: string, options: RegisterOptions): Promise<Registration>;
   /**
-   * A version by the id of its subject, or the newest if no version is given (GetSchema). Fails with
-   * `SCHEMA_NOT_FOUND`.
+   * Returns a version by schema ID, or the latest version if `version` is omitted (GetSchema). Rejects with
+   * `SCHEMA_NOT_FOUND` if it does not exist.
    */
   get(schemaId: bigint, version?: number): Promise<RegisteredSchema>;
-  /** The newest version of a subject (GetLatestSchema). Fails with `SCHEMA_NOT_FOUND`. */
+  /**
+   * Returns the latest version of a subject (GetLatestSchema). Rejects with `SCHEMA_NOT_FOUND` if the subject does not
+   * exist.
+   *
+   * @example
+   * ```ts
+   * const { version, definition } = await danube.schemas.latest("orders-value");
+   * ```
+   */
   latest(subject: string): Promise<RegisteredSchema>;
-  /** All versions of a subject, oldest first (ListVersions). Fails with `SCHEMA_NOT_FOUND`. */
+  /**
+   * Lists all versions of a subject, oldest first (ListVersions). Rejects with `SCHEMA_NOT_FOUND` if the subject does
+   * not exist.
+   */
   versions(subject: string): Promise<SchemaVersionSummary[]>;
   /**
-   * Checks whether a subject would accept a definition (CheckCompatibility). Fails with `SCHEMA_NOT_FOUND` or
-   * `SCHEMA_REJECTED`.
+   * Checks whether a subject would accept a definition as its next version (CheckCompatibility). Rejects with
+   * `SCHEMA_NOT_FOUND` if the subject does not exist, and with `SCHEMA_REJECTED` if the definition is invalid.
+   *
+   * @example
+   * ```ts
+   * const { compatible, errors } = await danube.schemas.check("orders-value", {
+   *   type: "json_schema",
+   *   definition: { type: "object", required: ["id", "total"] },
+   * });
+   * ```
    */
   check(subject: string, options: CheckOptions): Promise<CheckResult>;
-  /** Sets which new versions a subject accepts (SetCompatibilityMode). Fails with `SCHEMA_NOT_FOUND`. */
+  /**
+   * Sets the compatibility mode of a subject (SetCompatibilityMode). Rejects with `SCHEMA_NOT_FOUND` if the subject
+   * does not exist.
+   */
   setCompatibility(subject: string, compatibility: Compatibility): Promise<void>;
   /**
-   * Deletes a version (DeleteSchemaVersion): `get` and `versions` no longer return it. With brokers up to 0.15.1,
-   * `latest` still does, and to delete a version that does not exist is no error.
+   * Deletes a version (DeleteSchemaVersion), so that `get` and `versions` no longer return it. With Danube 0.15.1 and
+   * earlier, `latest` still returns it, and deleting a nonexistent version succeeds.
    */
   delete(subject: string, version: number): Promise<void>;
-  /** All subjects, by name (ListSubjects). */
+  /** Lists all subjects, sorted by name (ListSubjects). */
   subjects(): Promise<SubjectSummary[]>;
   /**
-   * Sets the subject of a topic, and what the broker checks its messages for (ConfigureTopicSchema, at the owner of the
-   * topic or of each partition). Fails with `TOPIC_NOT_FOUND` or `SCHEMA_NOT_FOUND`.
+   * Sets the subject and validation settings of a topic, on every partition (ConfigureTopicSchema). Rejects with
+   * `TOPIC_NOT_FOUND` or `SCHEMA_NOT_FOUND` if the topic or the subject does not exist.
+   *
+   * @example
+   * ```ts
+   * await danube.schemas.configureTopic("/default/orders", { subject: "orders-value", policy: "enforce" });
+   * ```
    */
   configureTopic(topic: string, options: TopicSchemaOptions): Promise<void>;
   /**
-   * Changes what the broker checks a topic's messages for (UpdateTopicValidationPolicy, at the same brokers). Fails
-   * with `TOPIC_NOT_FOUND`, and with `SCHEMA_NOT_FOUND` if the topic has no subject.
+   * Updates the validation settings of a topic, on every partition (UpdateTopicValidationPolicy). Rejects with
+   * `TOPIC_NOT_FOUND` if the topic does not exist, and with `SCHEMA_NOT_FOUND` if it has no subject.
    */
   validationPolicy(topic: string, options: ValidationOptions): Promise<void>;
   /**
-   * The schema of a topic, or `undefined` if it has none: the newest version of its subject (GetTopicSchemaConfig,
-   * GetLatestSchema), or the schema that a broker before 0.6 keeps with the topic (Discovery's GetSchema). Fails with
-   * `TOPIC_NOT_FOUND`.
+   * Returns the schema of a topic, or `undefined` if it has none. This is the latest version of the topic's subject
+   * (GetTopicSchemaConfig, GetLatestSchema) or, before Danube 0.6, the schema stored with the topic (Discovery's
+   * GetSchema). Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
    */
   ofTopic(topic: string): Promise<TopicSchema | undefined>;
   /**
-   * The subject of a topic, and what the broker checks its messages for (GetTopicSchemaConfig, at the same brokers).
-   * Fails with `TOPIC_NOT_FOUND`.
+   * Returns the subject and validation settings of a topic, or of its first partition (GetTopicSchemaConfig). Rejects
+   * with `TOPIC_NOT_FOUND` if the topic does not exist.
    */
   topicConfig(topic: string): Promise<TopicSchemaConfig>;
 }
 
 /**
- * Which new versions a subject accepts, compared with its newest one. `"backward"`: those that can read what the old
- * one wrote. `"forward"`: those whose messages the old one can read. `"full"`: both. `"none"`: any. The broker decides.
- * Brokers up to 0.15.1 compare little, see docs/schemas.md.
+ * The compatibility mode of a subject, which determines the new versions that it accepts.
+ *
+ * - `"backward"`: the new version can read data written with the latest version.
+ * - `"forward"`: the latest version can read data written with the new version.
+ * - `"full"`: both backward and forward.
+ * - `"none"`: any new version is accepted.
+ *
+ * The broker performs the check. Danube 0.15.1 and earlier detect only some incompatibilities; see docs/schemas.md.
  */
 export type Compatibility = "none" | "backward" | "forward" | "full";
 
-/** A version of a subject. */
+/** A registered schema version, including its definition. */
 export interface RegisteredSchema {
-  /** The subject. */
+  /** The subject name. */
   subject: string;
-  /** The subject's id, the same for all its versions. Messages carry it with the version. */
+  /** The schema ID, shared by all versions of the subject. Messages carry it together with the version. */
   schemaId: bigint;
-  /** The version, from 1. */
+  /** The version number, starting at 1. */
   version: number;
-  /** The kind of definition. */
+  /** The schema type. */
   type: SchemaType;
-  /** What was registered; `""` for the types that have no definition. */
+  /** The registered definition, or `""` for types that have none. */
   definition: string;
-  /** A note for people. */
+  /** Human-readable description of the version. */
   description: string;
-  /** When this version was registered, by the broker's clock, in milliseconds since 1970. The precision is a second. */
+  /** Registration time on the broker, in milliseconds since the Unix epoch, with a precision of one second. */
   createdAtMs: number;
-  /** Who registered it, as given when it was registered. */
+  /** Author of the version, as specified at registration. */
   createdBy: string;
-  /** Labels for people. */
+  /** Free-form tags stored with the version. */
   tags: string[];
-  /** Equal definitions have equal fingerprints. */
+  /** Hash of the definition. Identical definitions have the same fingerprint. */
   fingerprint: string;
-  /** Which new versions the subject accepts. */
+  /** The subject's compatibility mode. */
   compatibility: Compatibility;
 }
 
-/** The result of `schemas.register`. */
+/** The result of {@link Schemas.register}. */
 export interface Registration {
-  /** The subject's id. */
+  /** The schema ID, shared by all versions of the subject. */
   schemaId: bigint;
-  /** The version that has this definition. */
+  /** The number of the version that has this definition. */
   version: number;
-  /** `false` if the subject had this definition already. */
+  /** Whether a new version was created. `false` if the definition was already registered. */
   isNewVersion: boolean;
-  /** Equal definitions have equal fingerprints. */
+  /** Hash of the definition. Identical definitions have the same fingerprint. */
   fingerprint: string;
 }
 
 /**
- * What the broker does with messages that have no schema, or that of another subject. `"none"`: it accepts them.
- * `"warn"`, the default of a topic: it accepts them, and writes a line to its log. `"enforce"`: it refuses them with
- * `SCHEMA_REJECTED`.
+ * How the broker handles a message that has no schema or the schema of another subject.
+ *
+ * - `"none"`: accept the message.
+ * - `"warn"` (default): accept the message and log a warning.
+ * - `"enforce"`: reject the message with `SCHEMA_REJECTED`.
  */
 export type ValidationPolicy = "none" | "warn" | "enforce";
 
-/** What the broker checks a topic's messages for. */
+/** Broker-side validation settings of a topic. */
 export interface ValidationOptions {
-  /** What the broker does with messages that have no schema or another one. */
+  /** How the broker handles messages with a missing or different schema. */
   policy: ValidationPolicy;
   /**
-   * Whether the broker also validates payloads by the schema's definition, and refuses those that do not fit, unless
-   * `policy` is `"none"`. Brokers up to 0.15.1 accept Avro as object container files only, validate all versions by the
-   * one they saw first, and crash on Protobuf. Default `false`.
+   * Whether the broker also validates payloads against the schema definition and rejects invalid ones. Has no effect if
+   * `policy` is `"none"`. Default `false`.
+   *
+   * Danube 0.15.1 and earlier accept Avro only as object container files, validate every version against the first one
+   * that they saw, and crash on Protobuf.
    */
   payloadValidation?: boolean | undefined;
 }
 
 /** The schema settings of a topic. */
 export interface TopicSchemaConfig {
-  /** The subject; `undefined` while there is none. */
+  /** The topic's subject, or `undefined` if it has none. */
   subject: string | undefined;
-  /** The subject's id. */
+  /** The schema ID of the subject, or `undefined` if the topic has no subject. */
   schemaId: bigint | undefined;
-  /** What the broker does with messages that have no schema or another one. */
+  /** How the broker handles messages with a missing or different schema. */
   policy: ValidationPolicy;
-  /** Whether payloads are validated. */
+  /** Whether the broker validates payloads against the schema definition. */
   payloadValidation: boolean;
 }

@@ -17,11 +17,11 @@ import { judgeRegistry, type TopicSchemaCall } from "./errors.ts";
 import type { Registry } from "./registry.ts";
 import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./schemas.ts";
 
-/** The calls that only a topic's owner answers. Of a partitioned topic each partition is asked. */
+/** The calls that must be sent to a topic's owner. Writes to a partitioned topic go to every partition. */
 export interface TopicSchemas {
   configure(topic: string, options: ValidationOptions & { subject: string }, signal: AbortSignal): Promise<void>;
   validate(topic: string, options: ValidationOptions, signal: AbortSignal): Promise<void>;
-  /** That of the first partition, where the topic has some; so is the next. */
+  /** For a partitioned topic, this and `schemaOf` read the first partition. */
   config(topic: string, signal: AbortSignal): Promise<TopicSchemaConfig>;
   schemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined>;
 }
@@ -43,7 +43,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     });
   }
 
-  /** The schema of a topic at brokers with a registry. */
+  /** Reads the schema of a topic from a broker that has a registry. */
   async function registered(target: Target, topicName: string, limits: Limits): Promise<TopicSchema | undefined> {
     const { schemaSubject } = await brokers.unary(target, getTopicSchemaConfig, { topicName }, limits);
     if (schemaSubject === "") {
@@ -63,7 +63,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     return ask(rpc.name as TopicSchemaCall, topicName, call, signal);
   }
 
-  /** The names that the brokers know the topic by: its own, or those of its partitions. */
+  /** Returns the topic name, or the partition names of a partitioned topic. */
   async function namesOf(topic: string, signal: AbortSignal): Promise<string[]> {
     const shape = await findShape(cluster, topic, signal);
     if (shape.kind === "none") {
@@ -83,7 +83,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     async configure(topic, options, signal) {
       const request = { schemaSubject: options.subject, ...words(options) };
       const names = await namesOf(topic, signal);
-      // Owners that have not heard of the subject yet are asked again; one that is not there would be waited for.
+      // Fail fast for a missing subject. An owner's "not found" is retried, as the subject may still be propagating.
       await registry.latest(options.subject, signal);
       const rpc = configureTopicSchema;
       await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...request }, signal)));
@@ -106,7 +106,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
       const [topicName = topic] = await namesOf(topic, signal);
       const answer = await callOwner(getTopicSchemaConfig, topicName, { topicName }, signal);
       const subject = answer.schemaSubject || undefined;
-      // Brokers up to 0.15.1 look for the number where it is not, and answer 0.
+      // Brokers 0.15.1 and earlier fail to look up the schema ID, and return 0.
       const known = answer.schemaId !== 0n || subject === undefined;
       const schemaId = known ? answer.schemaId : (await registry.latest(subject, signal)).schemaId;
       return jsonable({

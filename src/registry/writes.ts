@@ -5,9 +5,8 @@ import { now } from "../lib/time.ts";
 import type { Definition, RegistrationNotes, Registry } from "./registry.ts";
 import type { Compatibility, Registration } from "./schemas.ts";
 
-// What a broker is told goes to the leader of the cluster, and it answers questions from its own copy of the
-// records, which is a moment behind: up to 130 ms were seen. So that a program reads what it has written, each of these
-// resolves when the broker that is asked shows it.
+// Writes go to the cluster leader, but each broker serves reads from its own replica, which can lag (up to 130 ms were
+// measured). For read-your-writes consistency, each write resolves only once the queried broker reflects it.
 
 export interface RegistryWrites {
   register(subject: string, what: Definition, notes: RegistrationNotes, signal: AbortSignal): Promise<Registration>;
@@ -16,7 +15,7 @@ export interface RegistryWrites {
 }
 
 const pollMs = 20;
-/** Another program may have changed it again: nothing is waited for that never comes. */
+/** Bounds the wait, because another client may have overwritten the change. */
 const patienceMs = 2_000;
 
 export function createRegistryWrites(registry: Registry): RegistryWrites {
@@ -25,7 +24,7 @@ export function createRegistryWrites(registry: Registry): RegistryWrites {
       const registration = await registry.register(subject, what, notes, signal);
       const { schemaId, version, isNewVersion } = registration;
       if (isNewVersion) {
-        // The number comes last, but not every client may ask for it.
+        // Lookup by schema ID is the last to become consistent, but not every client has permission for it.
         const isListed = async () => (await registry.versions(subject, signal)).some((one) => one.version === version);
         await untilSeen(() => exists(registry.get(schemaId, version, signal)).catch(isListed), signal);
       }
@@ -41,13 +40,13 @@ export function createRegistryWrites(registry: Registry): RegistryWrites {
       const isGone = async () => {
         return (await registry.versions(subject, signal)).every((one) => one.version !== version);
       };
-      // Brokers delete what does not exist, too: listing that fails, and nothing is waited for.
+      // Deleting from a nonexistent subject also succeeds. Listing then fails, which ends the wait.
       await untilSeen(isGone, signal);
     },
   };
 }
 
-/** What was written is written, whatever becomes of the questions after it. */
+/** Polls until `seen` returns true. Read errors end the wait without failing, since the write has succeeded. */
 async function untilSeen(seen: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
   const until = now() + patienceMs;
   const enough = () => seen().catch(() => true);
