@@ -3,23 +3,19 @@ import * as subscription from "./admin/subscriptions.ts";
 import * as topic from "./admin/topics.ts";
 import { type Command, type CommandGroup, group } from "./command.ts";
 
-// What the brokers' port for administration is asked. Who only publishes and consumes does not need it.
+// Commands that use the admin API. Publishing and consuming do not require it.
 
-export const topics: CommandGroup<Command> = group(
-  "topics",
-  "The topics of a cluster, by the administration of its brokers.",
-  {
-    list: topic.list,
-    describe: topic.describe,
-    create: topic.create,
-    delete: topic.deleteTopic,
-    unload: topic.unload,
-  },
-);
+export const topics: CommandGroup<Command> = group("topics", "Manage the topics of a cluster through the admin API.", {
+  list: topic.list,
+  describe: topic.describe,
+  create: topic.create,
+  delete: topic.deleteTopic,
+  unload: topic.unload,
+});
 
 export const subscriptions: CommandGroup<Command> = group(
   "subscriptions",
-  "The subscriptions of topics, by the administration of the brokers. Without `create`, the first consumer creates one.",
+  "Manage subscriptions through the admin API. A subscription that does not exist is created by its first consumer.",
   {
     list: subscription.list,
     create: subscription.create,
@@ -32,7 +28,7 @@ export const subscriptions: CommandGroup<Command> = group(
 
 export const namespaces: CommandGroup<Command> = group(
   "namespaces",
-  "The namespaces of a cluster: the first part of its topics' names.",
+  "Manage the namespaces of a cluster. The namespace is the first segment of a topic name.",
   {
     list: namespace.list,
     describe: namespace.describe,

@@ -16,24 +16,24 @@ const options = {
     type: "string",
     short: "r",
     value: "N",
-    help: "messages a second to send at their times (default: half of what the brokers can do, which is measured first)",
+    help: "target rate in messages/s (default: half the measured maximum)",
   },
-  for: { type: "string", value: "TIME", help: "how long each measurement takes (default: 5s)" },
-  size: { type: "string", value: "BYTES", help: "of a message (default: 1024)" },
-  "at-once": { type: "string", value: "N", help: "messages under way at once, at full speed (default: 64)" },
-  "non-reliable": { type: "boolean", help: "on a non-reliable topic (default: reliable)" },
-  namespace: { type: "string", value: "NAME", help: "where the topic is made (default: default)" },
+  for: { type: "string", value: "TIME", help: "duration of each measurement (default: 5s)" },
+  size: { type: "string", value: "BYTES", help: "message size (default: 1024)" },
+  "at-once": { type: "string", value: "N", help: "messages in flight while measuring throughput (default: 64)" },
+  "non-reliable": { type: "boolean", help: "use a non-reliable topic (default: reliable)" },
+  namespace: { type: "string", value: "NAME", help: "namespace of the temporary topic (default: default)" },
   json: { type: "boolean", help: "print one line of JSON" },
-  quiet: { type: "boolean", short: "q", help: "nothing on standard error but errors and warnings" },
+  quiet: { type: "boolean", short: "q", help: "print only errors and warnings to standard error" },
   ...ownPortOption,
 } as const;
 
 export const bench: Command = command({
   name: "bench",
   about: `
-Measures the brokers with a topic of its own: how many messages a second can be published, and published and consumed;
-then how long messages take until they are acknowledged, and until a consumer has them. It sends those at planned times,
-and counts from these: what waits while a broker stands still is late, too.
+Benchmark the brokers using a temporary topic. Measures publish and end-to-end throughput, then acknowledgement and
+delivery latency at a fixed rate. Latency is measured from each message's scheduled send time, so it includes time spent
+waiting for a stalled broker.
 
   danube bench
   danube bench --rate 1000 --for 1m`,
@@ -47,7 +47,7 @@ async function run(values: BenchValues): Promise<number> {
   const rate = wholeNumber("rate", values.rate, 1, 1_000_000);
   const forMs = duration("for", values.for) ?? 5_000;
   const size = wholeNumber("size", values.size, smallestSize, 4_000_000) ?? 1_024;
-  // A subscription that is 256 messages behind loses some.
+  // A subscription that falls 256 messages behind loses messages.
   const atOnce = wholeNumber("at-once", values["at-once"], 1, 200) ?? 64;
   const dispatch = values["non-reliable"] ? "non-reliable" : "reliable";
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;
@@ -59,7 +59,7 @@ async function run(values: BenchValues): Promise<number> {
   try {
     const producer = await checked(() => danube.createProducer({ topic, dispatch, order: "none" }));
     isMade = true;
-    tell(`messages of ${size} bytes, on the ${dispatch} topic ${topic}`);
+    tell(`sending ${size}-byte messages to ${dispatch} topic ${topic}`);
     const load: Load = { producer, size, forMs, signal: interrupt.signal };
     const report = await measure(danube, load, { topic, dispatch, size, atOnce }, rate);
     if (report) {
@@ -74,7 +74,7 @@ async function run(values: BenchValues): Promise<number> {
   }
 }
 
-/** `undefined` if it was interrupted. */
+/** Returns `undefined` if interrupted. */
 async function measure(
   danube: Danube,
   load: Load,
@@ -83,7 +83,7 @@ async function measure(
 ): Promise<Report | undefined> {
   const { signal } = load;
   const { topic, atOnce } = about;
-  // What is run for the first time is slow.
+  // Warm up the JIT compiler.
   await flood({ ...load, forMs: Math.min(1_000, load.forMs) }, atOnce);
   const published = given === undefined ? await flood(load, atOnce) : undefined;
   const subscription = await danube.subscribe({ topic, subscription: "bench", type: "exclusive" });
@@ -96,7 +96,7 @@ async function measure(
   return signal.aborted ? undefined : { ...about, published, consumed, rate, timed };
 }
 
-/** In round numbers. */
+/** Half the measured rate in messages/s, rounded to one significant digit. */
 function half({ messages, ms }: { messages: number; ms: number }): number {
   return Math.max(1, Number(((messages / ms) * 500).toPrecision(1)));
 }
@@ -105,7 +105,7 @@ async function remove(topic: string, values: BenchValues): Promise<void> {
   try {
     await withNearAdmin(values, ({ topics }) => topics.delete(topic));
   } catch (error) {
-    const remedy = `\`${self} topics delete ${topic} --admin URL\` deletes it`;
-    printError(`danube: the topic ${topic} is left behind: ${describeError(error)}\n${remedy}`);
+    const remedy = `Run \`${self} topics delete ${topic} --admin URL\` to delete it`;
+    printError(`danube: could not delete temporary topic ${topic}: ${describeError(error)}\n${remedy}`);
   }
 }

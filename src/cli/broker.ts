@@ -10,39 +10,39 @@ import { checked, wholeNumber } from "./usage.ts";
 export const broker: Command = command({
   name: "broker",
   about: `
-Runs the embedded broker: Danube's protocol, in memory, for trying things out and for tests. Until Ctrl-C.
+Run the embedded broker, an in-memory implementation of the Danube protocol for development and testing. Press Ctrl-C to stop.
 
-  danube broker                 # on port 6650, where the other commands look
-  danube broker --brokers 3     # a cluster, on ports 6650 to 6652
-  danube broker --web           # also gRPC-Web for browsers, on port 6680`,
+  danube broker                 # port 6650, the default of other commands
+  danube broker --brokers 3     # a cluster on ports 6650 to 6652
+  danube broker --web           # also serve gRPC-Web on port 6680`,
   options: {
     port: {
       type: "string",
       value: "PORT",
-      help: "of the first broker, the others take the following ones (default: 6650; 0: any)",
+      help: "port of the first broker; additional brokers use consecutive ports, and 0 picks free ports (default: 6650)",
     },
     "admin-port": {
       type: "string",
       value: "PORT",
-      help: "for administration, in the same way (default: 50051, or any if that is taken or --port is given; from 0.17: none)",
+      help: "admin port of the first broker; additional brokers use consecutive ports (default: 50051, or a free port if 50051 is in use or --port is set; none for 0.17 or later)",
     },
-    host: { type: "string", value: "ADDRESS", help: "to listen on (default: 127.0.0.1)" },
-    "advertised-host": { type: "string", value: "NAME", help: "what clients are told (default: the same)" },
-    brokers: { type: "string", value: "N", help: "how many (default: 1)" },
+    host: { type: "string", value: "ADDRESS", help: "address to listen on (default: 127.0.0.1)" },
+    "advertised-host": { type: "string", value: "NAME", help: "host name advertised to clients (default: --host)" },
+    brokers: { type: "string", value: "N", help: "number of brokers (default: 1)" },
     mode: {
       type: "string",
       value: "MODE",
-      help: "by the number of brokers, or one of these",
+      help: "deployment mode (default: inferred from --brokers)",
       choices: ["standalone", "cluster"],
     },
     generation: {
       type: "string",
       value: "VERSION",
-      help: "the version to be like (default: 0.15)",
+      help: "Danube version to emulate (default: 0.15)",
       choices: generations,
     },
-    proxy: { type: "boolean", help: "with a proxy in front, as Danube's Envoy" },
-    "connect-url": { type: "string", value: "URL", help: "the proxy that clients are to go through, of your own" },
+    proxy: { type: "boolean", help: "run behind a proxy that emulates Danube's Envoy setup" },
+    "connect-url": { type: "string", value: "URL", help: "URL of an external proxy to advertise to clients" },
     web: { type: "boolean", help: "also serve gRPC-Web, for browsers and edge runtimes" },
     "web-port": {
       type: "string",
@@ -53,23 +53,23 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
       type: "string",
       value: "ORIGIN",
       multiple: true,
-      help: "allow pages of this origin; implies --web (default: localhost and loopback addresses)",
+      help: "allow browser requests from this origin; implies --web (default: localhost and loopback addresses)",
     },
     "enforce-exclusive": {
       type: "boolean",
-      help: "refuse a second producer beside an exclusive one, as no broker up to 0.15.1 does",
+      help: "reject additional producers on a topic with an exclusive producer (Danube 0.15.1 and earlier do not)",
     },
     "failover-ms": {
       type: "string",
       value: "MS",
-      help: "until the topics of a dead broker go to others (default: 1000)",
+      help: "delay before the topics of a failed broker are reassigned (default: 1000)",
     },
     faults: {
       type: "string",
       value: "NAMES",
-      help: `have these faults of real brokers, too, separated by commas, or all of ${faultyVersions.join(", ")}`,
+      help: `known broker bugs to emulate: comma-separated names, or a version (${faultyVersions.join(", ")}) for all of its bugs`,
     },
-    json: { type: "boolean", help: "print one line of JSON when it runs" },
+    json: { type: "boolean", help: "print the broker URLs as one line of JSON when ready" },
   },
   async run(values) {
     const webPort = wholeNumber("web-port", values["web-port"], 0, 65_535);
@@ -94,13 +94,13 @@ Runs the embedded broker: Danube's protocol, in memory, for trying things out an
     };
     const isUsual = values.port === undefined && values["admin-port"] === undefined && hasAdminPort(values.generation);
     const embedded = await checked(() =>
-      // Where the commands look for it, unless another program listens there.
+      // Prefer the port that the admin commands use by default, but fall back if it is in use.
       isUsual ? startBroker({ ...options, adminPort: 50_051 }).catch(() => startBroker(options)) : startBroker(options),
     );
     const { urls, adminUrl, webUrl } = embedded;
     const lines = [
-      `embedded broker at ${urls.join(", ")}; Ctrl-C ends it`,
-      `administration at ${adminUrl}`,
+      `embedded broker at ${urls.join(", ")}; press Ctrl-C to stop`,
+      `admin API at ${adminUrl}`,
       ...(webUrl ? [`gRPC-Web at ${webUrl}`] : []),
     ];
     print(values.json ? JSON.stringify({ urls, adminUrl, webUrl }) : lines.join("\n"));

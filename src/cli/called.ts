@@ -1,6 +1,6 @@
 import process from "node:process";
 
-/** Where package managers keep a package that they install for one call, and that call. */
+/** Directories where package runners install a package for a single run, with the prefix of that invocation. */
 const passing: readonly (readonly [folder: RegExp, call: string])[] = [
   [/[\\/]_npx[\\/]/, "npx "],
   [/[\\/]pnpm(-cache)?[\\/]dlx[\\/]/, "pnpm dlx "],
@@ -9,18 +9,18 @@ const passing: readonly (readonly [folder: RegExp, call: string])[] = [
   [/[\\/]@danube-messaging[\\/]client[\\/]\d/, "deno run -A npm:"],
 ];
 
-/** How the command was called, and can be called again. `script`: the file that runs, or the link to it, which has the name. */
+/** Returns the command that invokes this CLI again. `script` is the path of the running file or of its symlink. */
 export function callOf(script: string, env: Readonly<Record<string, string | undefined>>): string {
   const [, call] = passing.find(([folder]) => folder.test(script)) ?? [];
   if (call !== undefined) {
     return `${call}@danube-messaging/client`;
   }
-  // Links are scripts on Windows and where pnpm makes them, and do not tell their names.
+  // On Windows and with pnpm, bin entries are wrapper scripts, so the invoked name is not available.
   const [, link, file] = /[\\/](?:(danube|danube-js|client)|(main\.js))$/.exec(script) ?? [];
   const name = link ?? "danube";
   const runner = env["npm_lifecycle_event"] ?? "";
   return (link || file) && /^(npx|bunx)$/.test(runner) ? `${runner} ${name}` : name;
 }
 
-/** For advice on what to type next. */
+/** The name of this CLI, for use in suggested commands. */
 export const self: string = callOf(process.argv[1] ?? "", process.env);

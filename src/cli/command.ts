@@ -4,29 +4,29 @@ import { glossary, optionHelp, wrap } from "./help.ts";
 import type { Options, Values } from "./options.ts";
 import { parse, UsageError } from "./usage.ts";
 
-/** Something that `danube` does. */
+/** A CLI command. */
 export interface Command {
   help: string;
-  /** For the completion of shells, which also wants to know of `FILE` among the arguments. */
+  /** Used for shell completion, which also looks for `FILE` in `arguments`. */
   options?: Options;
   arguments?: readonly string[];
-  /** Runs it with what follows its name, and gives the exit code. */
+  /** Runs the command with the arguments after its name. Resolves with the exit code. */
   run(args: string[]): Promise<number>;
 }
 
-/** What {@link command} makes one of. */
+/** The input of {@link command}. */
 export interface Definition<O extends Options> {
-  /** As it is called: `schema register`. */
+  /** The full command name, such as `schema register`. */
   name: string;
-  /** What must follow, and in brackets what may: `TOPIC`, `[FILE|-]`. */
+  /** Positional arguments, with optional ones in brackets: `TOPIC`, `[FILE|-]`. */
   arguments?: readonly string[];
-  /** What it does, for its help, with examples in lines that begin with spaces. Other lines are filled. */
+  /** Help text. Indented lines are examples and are printed verbatim; other lines are wrapped. */
   about: string;
   options: O;
   run(values: Values<O>, args: string[]): Promise<number>;
 }
 
-/** A command whose help, and the check of how it is called, are made of one table of options. */
+/** Creates a command whose help and argument validation are derived from one option table. */
 export function command<const O extends Options>(definition: Definition<O>): Command {
   const { name, about, arguments: wanted = [] } = definition;
   const connects = "broker" in definition.options;
@@ -40,10 +40,10 @@ export function command<const O extends Options>(definition: Definition<O>): Com
       const { values, positionals } = parse({ args, allowPositionals: true, options });
       const missing = wanted.filter((one) => !one.startsWith("["))[positionals.length];
       if (missing !== undefined) {
-        throw new UsageError(`${missing} is missing: ${usage}`);
+        throw new UsageError(`missing argument ${missing}; usage: ${usage}`);
       }
       if (positionals.length > wanted.length && !wanted.at(-1)?.endsWith("...")) {
-        throw new UsageError(`${JSON.stringify(positionals[wanted.length])} is too much: ${usage}`);
+        throw new UsageError(`unexpected argument ${JSON.stringify(positionals[wanted.length])}; usage: ${usage}`);
       }
       const given = withContext(values);
       if (connects) {
@@ -54,13 +54,13 @@ export function command<const O extends Options>(definition: Definition<O>): Com
   };
 }
 
-/** A word that commands follow. */
+/** A command that has subcommands. */
 export interface CommandGroup<C = Command | LazyCommand> {
   help: string;
   commands: Readonly<Record<string, Listed<C>>>;
 }
 
-/** The commands that follow `name`. */
+/** Creates a command group and its help text. */
 export function group(
   name: string,
   about: string,
@@ -72,19 +72,19 @@ ${wrap(about)}
 
 ${listOf(commands)}
 
-\`${self} ${name} COMMAND --help\` tells the options of a command.`;
+Run \`${self} ${name} COMMAND --help\` for details on a command.`;
   return { help, commands };
 }
 
-/** One that is loaded when it is called. */
+/** A command that is loaded on first use. */
 interface LazyCommand {
   load(): Promise<Command | CommandGroup>;
 }
 
-/** A command in a list of them: `summary` is what it does, in a few words. */
+/** A command with the one-line `summary` shown in command lists. */
 export type Listed<C = Command | LazyCommand> = C & { summary: string };
 
-/** A line for each command, or some. */
+/** Formats commands and their summaries as two columns. */
 export function listOf(commands: CommandGroup["commands"]): string {
   const column = Math.max(...Object.keys(commands).map((name) => name.length)) + 5;
   return glossary(

@@ -1,22 +1,22 @@
 import { self } from "./called.ts";
 import { type CommandGroup, listOf } from "./command.ts";
 
-// Each is a module, loaded when it is called: the embedded broker alone takes longer than all that `produce` loads.
+// Commands are loaded lazily: the embedded broker alone takes longer to load than everything `produce` needs.
 const commands: CommandGroup["commands"] = {
   produce: {
-    summary: "publish files, standard input or texts",
+    summary: "publish messages from files, standard input or arguments",
     load: () => import("./produce.ts").then((module) => module.produce),
   },
   consume: {
-    summary: "write the messages of a topic to standard output as they come",
+    summary: "stream messages from a topic to standard output",
     load: () => import("./consume.ts").then((module) => module.consume),
   },
   bench: {
-    summary: "measure the speed of the brokers",
+    summary: "measure broker throughput and latency",
     load: () => import("./bench.ts").then((module) => module.bench),
   },
   schema: {
-    summary: "read and write the schema registry",
+    summary: "manage the schema registry",
     load: () => import("./schema.ts").then((module) => module.schema),
   },
   topics: {
@@ -24,7 +24,7 @@ const commands: CommandGroup["commands"] = {
     load: () => import("./admin.ts").then((module) => module.topics),
   },
   subscriptions: {
-    summary: "look at subscriptions, and delete them",
+    summary: "inspect, create and delete subscriptions",
     load: () => import("./admin.ts").then((module) => module.subscriptions),
   },
   namespaces: {
@@ -32,7 +32,7 @@ const commands: CommandGroup["commands"] = {
     load: () => import("./admin.ts").then((module) => module.namespaces),
   },
   completion: {
-    summary: "complete commands and options in your shell",
+    summary: "generate a shell completion script",
     load: () => import("./completion.ts").then((module) => module.completionOf(danube)),
   },
   broker: {
@@ -40,7 +40,7 @@ const commands: CommandGroup["commands"] = {
     load: () => import("./broker.ts").then((module) => module.broker),
   },
   quickstart: {
-    summary: "see it work, in a few seconds",
+    summary: "run a short publish and consume demo",
     load: () => import("./quickstart.ts").then((module) => module.quickstart),
   },
 };
@@ -49,10 +49,10 @@ const help = `${self} COMMAND [OPTIONS]
 
 ${listOf(commands)}
 
-\`${self} help COMMAND\` or \`${self} COMMAND --help\` tells the options of a command,
-\`${self} --version\` the version.
+Run \`${self} help COMMAND\` or \`${self} COMMAND --help\` for details on a command.
+Run \`${self} --version\` to print the version.
 
-Exit codes: 0 done, 1 failed, 2 called wrongly, 130 interrupted.`;
+Exit codes: 0 success, 1 failure, 2 usage error, 130 interrupted.`;
 
-/** All that can be called. */
+/** The root command. */
 export const danube: CommandGroup = { help, commands };

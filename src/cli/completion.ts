@@ -9,13 +9,13 @@ import { UsageError } from "./usage.ts";
 
 const shells: Readonly<Record<string, (places: readonly Place[]) => string>> = { bash, zsh, fish };
 
-/** `danube completion`: scripts that are made of the commands' own tables. */
+/** `danube completion`. The scripts are generated from the option tables of the commands. */
 export function completionOf(danube: CommandGroup): Command {
   return command({
     name: "completion",
     arguments: ["SHELL"],
     about: `
-Prints a script by which bash, zsh or fish completes commands, options and their values.
+Print a script that completes commands, options and option values in bash, zsh or fish.
 
   bash: eval "$(danube completion bash)"        in ~/.bashrc
   zsh:  eval "$(danube completion zsh)"         in ~/.zshrc, after compinit
@@ -24,7 +24,9 @@ Prints a script by which bash, zsh or fish completes commands, options and their
     async run(_, [shell = ""]) {
       const script = Object.hasOwn(shells, shell) ? shells[shell] : undefined;
       if (!script) {
-        throw new UsageError(`SHELL must be one of ${Object.keys(shells).join(", ")}, not ${JSON.stringify(shell)}`);
+        throw new UsageError(
+          `SHELL must be one of ${Object.keys(shells).join(", ")}; received ${JSON.stringify(shell)}`,
+        );
       }
       print(renamed(script(await placesOf(danube))));
       return 0;
@@ -32,7 +34,7 @@ Prints a script by which bash, zsh or fish completes commands, options and their
   });
 }
 
-/** The scripts complete `danube`, as long as it was not called by another name that a shell can know. */
+/** The scripts complete `danube`. Renames that if the CLI was invoked under another name, such as `danube-js`. */
 function renamed(script: string): string {
   const [, name = "danube"] = /^(?:\w+ )?([\w-]+)$/.exec(self) ?? [];
   return script.replace(/_danube/g, `_${name.replace("-", "_")}`).replace(/(?<![\w-])danube(?![\w-])/g, name);

@@ -3,9 +3,9 @@ import { createInterface } from "node:readline";
 import { escapeControls } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
-const yes = { yes: { type: "boolean", short: "y", help: "do it without asking" } } as const;
+const yes = { yes: { type: "boolean", short: "y", help: "skip the confirmation prompt" } } as const;
 
-/** The option of every command that {@link isConfirmed} asks about. */
+/** The `--yes` option, for commands that call {@link isConfirmed}. */
 export const confirmOptions: typeof yes = yes;
 
 interface Terminal {
@@ -14,8 +14,8 @@ interface Terminal {
 }
 
 /**
- * Whether the user wants what cannot be undone, and `what` says: by `--yes`, or by an answer at the terminal. Without a terminal, it
- * throws.
+ * Prompts for confirmation of the irreversible action described by `what`, unless `--yes` is set. Throws if a prompt is
+ * needed and there is no terminal.
  */
 export async function isConfirmed(
   what: string,
@@ -26,9 +26,9 @@ export async function isConfirmed(
     return true;
   }
   if (!input.isTTY || !output.isTTY) {
-    throw new UsageError(`${what}. Nobody can be asked here: add --yes`);
+    throw new UsageError(`${what}. Cannot prompt in non-interactive mode; pass --yes`);
   }
-  output.write(`${escapeControls(what)}. Go on? [y/N] `);
+  output.write(`${escapeControls(what)}. Continue? [y/N] `);
   const lines = createInterface({ input });
   try {
     for await (const line of lines) {

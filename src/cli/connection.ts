@@ -16,40 +16,40 @@ const seedOptions = {
     short: "b",
     multiple: true,
     value: "URL",
-    help: "a broker to ask first, or several with commas; may be repeated (default: $DANUBE_URL, or http://127.0.0.1:6650)",
-    heading: "To connect",
+    help: "seed broker URLs, comma-separated; may be repeated (default: $DANUBE_URL, or http://127.0.0.1:6650)",
+    heading: "Connection",
   },
 } as const;
 
-/** The options by which anything of brokers is reached, also their administration. */
+/** Authentication, TLS and address options shared by the client and the admin API. */
 export const accessOptions = {
-  token: { type: "string", value: "TOKEN", help: "the JWT to send (default: $DANUBE_TOKEN)" },
+  token: { type: "string", value: "TOKEN", help: "JWT for authentication (default: $DANUBE_TOKEN)" },
   "tls-ca": {
     type: "string",
     value: "FILE",
-    help: "the authorities to trust, as PEM, for https:// brokers (default: $DANUBE_TLS_CA, or those of Node)",
+    help: "trusted CA certificates (PEM) for https:// brokers (default: $DANUBE_TLS_CA, or Node's CA store)",
   },
   "tls-cert": {
     type: "string",
     value: "FILE",
-    help: "the client's certificate, as PEM, for brokers that want one (default: $DANUBE_TLS_CERT)",
+    help: "client certificate (PEM) for mutual TLS (default: $DANUBE_TLS_CERT)",
   },
   "tls-key": {
     type: "string",
     value: "FILE",
-    help: "its private key, as PEM (default: $DANUBE_TLS_KEY); $DANUBE_TLS_PASSPHRASE opens it",
+    help: "client private key (PEM); set $DANUBE_TLS_PASSPHRASE if it is encrypted (default: $DANUBE_TLS_KEY)",
   },
   "tls-server-name": {
     type: "string",
     value: "NAME",
-    help: "the name that the broker's certificate must have (default: the URL's host)",
+    help: "host name to verify the broker's certificate against (default: the URL's host)",
   },
-  "allow-insecure": { type: "boolean", help: "send the token or API key also without TLS" },
+  "allow-insecure": { type: "boolean", help: "allow sending the token or API key without TLS" },
   "map-broker": {
     type: "string",
     multiple: true,
     value: "FROM=TO",
-    help: "connect to TO where brokers name the address FROM, as containers do: broker1:6650=localhost:6650; may be repeated",
+    help: "connect to TO when a broker advertises FROM, e.g. broker1:6650=localhost:6650 for a container; may be repeated",
   },
 } as const;
 
@@ -57,17 +57,17 @@ const rareOptions = {
   "api-key": {
     type: "string",
     value: "KEY",
-    help: "the API key to exchange for a JWT, at brokers until 0.10 (default: $DANUBE_API_KEY)",
+    help: "API key to exchange for a JWT, for Danube 0.10 and earlier (default: $DANUBE_API_KEY)",
   },
   protocol: {
     type: "string",
     value: "VERSION",
-    help: "0.4, 0.5 or 0.6: the generation of the brokers (default: found out)",
+    help: "broker protocol version: 0.4, 0.5 or 0.6 (default: auto-detect)",
   },
-  gateway: { type: "boolean", help: "the URL is a gateway to the brokers" },
+  gateway: { type: "boolean", help: "treat the broker URL as a gateway and send all requests to it" },
 } as const;
 
-/** The options by which every command that talks to brokers finds them. */
+/** The options of every command that connects to brokers as a client. */
 export const connectionOptions: typeof seedOptions & typeof accessOptions & typeof rareOptions = {
   ...seedOptions,
   ...accessOptions,
@@ -76,16 +76,16 @@ export const connectionOptions: typeof seedOptions & typeof accessOptions & type
 
 export type ConnectionValues = Values<typeof connectionOptions>;
 
-/** For brokers whose administration has a port that nothing leads to. */
+/** For brokers whose admin port cannot be discovered. */
 export const ownPortOption = {
   admin: {
     type: "string",
     value: "URL",
-    help: "the port for administration, for brokers before 0.17 that have another one than 50051 (default: $DANUBE_ADMIN_URL, or found by --broker)",
+    help: "admin API URL, for Danube 0.16 and earlier with an admin port other than 50051 (default: $DANUBE_ADMIN_URL, or derived from --broker)",
   },
 } as const;
 
-/** Of {@link ConnectOptions}, what {@link accessOptions} say. */
+/** The {@link ConnectOptions} that {@link accessOptions} control. */
 interface Access {
   token: string | undefined;
   tls: TlsOptions | undefined;
@@ -93,7 +93,7 @@ interface Access {
   mapBrokerUrl: ((url: string) => string) | undefined;
 }
 
-/** A client for what the command line names. It tells on standard error what waits, and why. */
+/** Creates a client from the command line options. Warnings and connection problems go to standard error. */
 export function connectTo(values: ConnectionValues, more: Partial<ConnectOptions> = {}): Promise<Danube> {
   return checked(() => {
     const options = { ...connectOptions(values), ...more };
@@ -101,7 +101,7 @@ export function connectTo(values: ConnectionValues, more: Partial<ConnectOptions
   });
 }
 
-/** The brokers that the user has named, by an option or by the environment. */
+/** The brokers specified with `--broker` or `DANUBE_URL`, if any. */
 export function namedBrokers({ broker }: Values<typeof seedOptions>): readonly string[] | undefined {
   const listed = listedIn(process.env["DANUBE_URL"] ?? "");
   return broker ?? (listed.length > 0 ? listed : undefined);
@@ -111,7 +111,7 @@ export function connectOptions(values: ConnectionValues): ConnectOptions {
   const brokers = namedBrokers(values) ?? ["http://127.0.0.1:6650"];
   const access = accessOf(values, brokers);
   urlsOf(values, brokers, access);
-  // What was typed goes before what the environment says.
+  // Flags take precedence over environment variables.
   const token = values["api-key"] && values.token === undefined ? undefined : access.token;
   return {
     brokers,
@@ -123,9 +123,9 @@ export function connectOptions(values: ConnectionValues): ConnectOptions {
   };
 }
 
-/** What servers at `urls` are told, and how they are trusted. */
+/** Resolves the credentials and TLS settings for the servers at `urls`. */
 export function accessOf(values: Values<typeof accessOptions>, urls: readonly string[]): Access {
-  // The environment is there for all commands, also for one that is about a broker without TLS.
+  // TLS environment variables apply to every invocation, so ignore them for plaintext brokers.
   const isPlain = urls.flatMap(listedIn).every((url) => /^http:/i.test(url));
   const pem = (option: "tls-ca" | "tls-cert" | "tls-key") => {
     const variable = `DANUBE_${option.toUpperCase().replace("-", "_")}`;
@@ -145,7 +145,7 @@ export function accessOf(values: Values<typeof accessOptions>, urls: readonly st
   };
 }
 
-/** The URLs of brokers that were named. Says of a wrong one where it came from. */
+/** Normalizes broker URLs. The error for an invalid URL names the flag or variable that it came from. */
 export function urlsOf(
   { broker }: Values<typeof seedOptions>,
   brokers: readonly string[],
@@ -163,7 +163,7 @@ function readPem(from: string, file: string | undefined): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, "utf8");
   } catch (error) {
-    // The value may be a key instead of its file's name: as PEM, or in base64, which has no dots.
+    // Do not echo the value: it may be the key itself, as PEM or as base64 (which has no dots).
     const { code, message } = error as NodeJS.ErrnoException;
     const isFileName = /^.{1,255}\.\w{1,5}$/.test(file ?? "");
     const problem = isFileName
@@ -173,14 +173,14 @@ function readPem(from: string, file: string | undefined): string | undefined {
   }
 }
 
-/** Brokers name URLs; people know the host and the port. */
+/** Brokers advertise URLs, but `--map-broker` matches on host and port. */
 function mapping(pairs: readonly string[]): (url: string) => string {
   const addresses = new Map(
     pairs.map((pair) => {
       const [, from, to] = /^(?:https?:\/\/)?([^=/]+)\/?=(.+)$/.exec(pair) ?? [];
       if (from === undefined || to === undefined) {
         throw new UsageError(
-          `--map-broker must be FROM=TO, as broker1:6650=localhost:6650, not ${JSON.stringify(pair)}`,
+          `--map-broker must be FROM=TO, such as broker1:6650=localhost:6650; received ${JSON.stringify(pair)}`,
         );
       }
       return [from, to];

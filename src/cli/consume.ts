@@ -27,85 +27,85 @@ const options = {
     type: "string",
     short: "s",
     value: "NAME",
-    help: "share the messages with the consumers of this subscription, which exists from then on (default: one of its own, which gets all, takes none from others, and is deleted in the end)",
+    help: "durable subscription to join or create; its consumers share the messages (default: a temporary subscription that receives every message and is deleted on exit)",
   },
   type: {
     type: "string",
     short: "t",
     value: "TYPE",
-    help: "of the subscription (default: shared; its own is exclusive, which keeps the order)",
+    help: "subscription type (default: shared with --subscription, otherwise exclusive, which preserves order)",
     choices: [...subscriptionTypes, "fail-over"],
   },
-  name: { type: "string", value: "NAME", help: "the consumer's name" },
+  name: { type: "string", value: "NAME", help: "consumer name" },
   keys: {
     type: "string",
     multiple: true,
     value: "PATTERN",
-    help: "only messages with these keys, of a key-shared subscription; * is any text, ? one byte; may be repeated",
+    help: "key filter for a key-shared subscription; * matches any string and ? one byte; may be repeated",
   },
   partition: {
     type: "string",
     short: "p",
     multiple: true,
     value: "N",
-    help: "only this partition, from 0; may be repeated (default: all)",
+    help: "partition to consume, numbered from 0; may be repeated (default: all)",
   },
   create: {
     type: "string",
     value: "DISPATCH",
-    help: "create the topic, if there is none (default: wait for it)",
+    help: "create a missing topic with this dispatch mode (default: wait for the topic)",
     choices: ["reliable", "non-reliable"],
   },
   "timeout-ms": {
     type: "string",
     value: "MS",
-    help: "to subscribe, waiting for brokers and for the topic included (default: 60000, or the time of --for, if that is shorter; at least 5000)",
+    help: "timeout for subscribing, including waiting for brokers and the topic (default: 60000, or --for if shorter, but at least 5000)",
   },
 
   ...rangeOptions,
 
-  count: { type: "string", short: "n", value: "N", help: "end after so many messages", heading: "When it ends" },
-  limit: { type: "string", short: "l", value: "N", help: "the same; 0 is for ever" },
-  "require-count": { type: "boolean", help: "end with 1 if fewer came" },
-  idle: { type: "string", value: "TIME", help: "end when no message has come for a time" },
-  for: { type: "string", value: "TIME", help: "end after a time, as 500ms, 5s or 1m" },
-  "keep-going": { type: "boolean", help: "go on after a message that --schema cannot decode" },
+  count: { type: "string", short: "n", value: "N", help: "exit after N messages", heading: "Exit conditions" },
+  limit: { type: "string", short: "l", value: "N", help: "alias for --count; 0 means no limit" },
+  "require-count": { type: "boolean", help: "exit with status 1 if fewer than --count messages are received" },
+  idle: { type: "string", value: "TIME", help: "exit if no message arrives for this duration" },
+  for: { type: "string", value: "TIME", help: "exit after this duration, such as 500ms, 5s or 1m" },
+  "keep-going": { type: "boolean", help: "continue after a message that --schema cannot decode" },
 
   json: {
     type: "boolean",
-    help: "an object a line: topic, partition, offset, time, producer, key, attributes, schema, and payload, or payloadBase64 if it is no text",
-    heading: "What is written",
+    help: "print one JSON object per message: topic, partition, offset, time, producer, key, attributes, schema and payload (payloadBase64 for binary data)",
+    heading: "Output",
   },
   output: {
     type: "string",
     short: "o",
     value: "FORMAT",
-    help: "jsonl has the fields of Danube's own command",
+    help: "output format (jsonl matches the official Danube CLI)",
     choices: ["text", "jsonl"],
   },
   format: {
     type: "string",
     short: "f",
     value: "FORMAT",
-    help: "text with fields, as '%k: %s'. \\n, \\t, \\0 and \\x1f are characters",
+    help: "output template, such as '%k: %s'; supports the escapes \\n, \\t, \\0 and \\x1f",
     forms: {
       ...Object.fromEntries(Object.entries(fields).map(([field, [meaning]]) => [field, meaning])),
-      "%{NAME}": "the attribute NAME",
+      "%{NAME}": "value of the attribute NAME",
     },
   },
   delimiter: {
     type: "string",
     short: "D",
     value: "TEXT",
-    help: "what follows each message (default: \\n, unless --format ends with it)",
+    help: "string to print after each message (default: \\n, unless --format ends with a newline)",
   },
   raw: {
     type: "boolean",
-    help: "the payloads' bytes on a terminal, too, which otherwise shows control characters as \\x1b",
+    help: "do not escape control characters (as \\x1b) on a terminal",
   },
-  schema: { type: "string", value: "WHAT", help: "decode payloads. WHAT is one of", forms: schemaForms },
+  schema: { type: "string", value: "SCHEMA", help: "decode payloads with one of these schemas:", forms: schemaForms },
   "protobuf-message": protobufMessageOption,
-  quiet: { type: "boolean", short: "q", help: "nothing on standard error but errors and warnings" },
+  quiet: { type: "boolean", short: "q", help: "print only errors and warnings to standard error" },
   ...ownPortOption,
 } as const;
 
@@ -113,15 +113,15 @@ export const consume: Command = command({
   name: "consume",
   arguments: ["TOPIC"],
   about: `
-Writes the messages of a topic to standard output, a line each, from the next one on, until Ctrl-C.
+Print the messages of a topic to standard output, one per line. By default, starts with the next published message and runs until Ctrl-C.
 
   danube consume /default/logs
   danube consume /default/logs --count 10 --json | jq .attributes
   danube consume /default/logs --from beginning --until-end
   danube consume /default/orders --subscription billing --format '%k: %s'
 
-A message is acknowledged when it is written, and to a pipe, when its reader has taken it. If that goes away, as head does, the
-command ends, and what it has not read stays for others.`,
+A message is acknowledged after it is written or, when writing to a pipe, after the reader has read it. If the reader exits, as head does, the
+command stops and unread messages remain available to other consumers.`,
   options: { ...options, ...connectionOptions },
   run,
 });
@@ -132,15 +132,15 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
   const { subscription: given, quiet, json } = values;
   const own = given === undefined;
   if (json && (values.format ?? values.delimiter) !== undefined) {
-    throw new UsageError("--json excludes --format and --delimiter");
+    throw new UsageError("--json cannot be used with --format or --delimiter");
   }
   if (values.output === "jsonl" && (json || (values.format ?? values.delimiter) !== undefined)) {
-    throw new UsageError("--output jsonl excludes --json, --format and --delimiter");
+    throw new UsageError("--output jsonl cannot be used with --json, --format or --delimiter");
   }
   const limit = wholeNumber("count", values.count, 1) ?? (wholeNumber("limit", values.limit, 0) || undefined);
   const least = values["require-count"] ? limit : 0;
   if (least === undefined) {
-    throw new UsageError("--require-count needs --count");
+    throw new UsageError("--require-count requires --count");
   }
   const range = rangeOf(values, own);
   const type =
@@ -152,7 +152,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
     limit,
     idleMs: duration("idle", values.idle),
     keepGoing: values["keep-going"] ?? false,
-    // No other consumer gets what a subscription of its own leaves out, and brokers have their troubles with keys.
+    // A temporary subscription has no other consumers, so filter locally and avoid the brokers' key-shared bugs.
     wants: own && type !== "key-shared" ? keyFilter(values.keys) : () => true,
   };
   const createTimeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? timeToSubscribe(forMs);
@@ -185,10 +185,10 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
     );
     const subscription = await checked(() => danube.subscribe({ ...subscribing, schema, signal: stop.signal }));
     const start = values.from ?? (range.last ? `the last ${range.last}` : "the next message");
-    tell(`subscribed to ${topic} ${own ? `from ${start} on` : `as ${given} (${type})`}; Ctrl-C ends it`);
+    tell(`subscribed to ${topic} ${own ? `from ${start}` : `as ${given} (${type})`}; press Ctrl-C to stop`);
     const line = jsonLine(isJson);
     const schemaOf = lineSchemas(danube.schemas);
-    // A payload that was decoded is not what its schema describes.
+    // A decoded payload no longer matches its schema, so omit the schema.
     const whole = async (message: Message<Payload>) => line(message, schema ? undefined : await schemaOf(message));
     const write = openOutput();
     const isSafe = values.raw || !process.stdout.isTTY;
@@ -198,7 +198,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
       end,
       format: json ? whole : values.output === "jsonl" ? officialLine : text,
       write: (data) => write(isSafe ? data : visible(data)),
-      // What a subscription of its own leaves is for no other consumer, and need not be known.
+      // No other consumer gets the unread messages of a temporary subscription, so there is no need to track them.
       taken: own ? undefined : pipe?.taken,
       signal: time.signal,
     }).finally(async () => {
@@ -212,7 +212,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
       tell(`${count(result.messages, "message")} from ${topic}`);
     }
     if (result.messages < least) {
-      printError(`danube: ${result.messages} of ${least} messages came (--require-count)`);
+      printError(`danube: received ${result.messages} of ${least} messages (--require-count)`);
     }
     return interrupt.signal.aborted ? interrupted : result.undecodable > 0 || result.messages < least ? 1 : 0;
   } catch (error) {
@@ -225,17 +225,17 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
   }
 }
 
-/** Who wants an end after a second does not want to wait for a topic for a minute. Brokers that are there need less than 5 s. */
+/** A short `--for` should not wait a minute for the topic. Healthy brokers need less than 5 s. */
 function timeToSubscribe(forMs: number | undefined): number | undefined {
   return forMs === undefined ? undefined : Math.min(60_000, Math.max(5_000, forMs));
 }
 
-/** Ctrl-Z. Brokers up to 0.15.1 wait for a consumer that has a stream and does not read it, and producers wait for them. */
+/** Handles Ctrl-Z. Brokers 0.15.1 and earlier block producers while a connected consumer is not reading. */
 function refuse(): void {
-  printError("danube: a consumer that stands still would make the producers of the topic wait; Ctrl-C ends it");
+  printError("danube: cannot suspend: a stalled consumer would block the topic's producers; press Ctrl-C to stop");
 }
 
-/** As the keys of a key-shared subscription. */
+/** Matches keys in the same way as a key-shared subscription. */
 function keyFilter(patterns: readonly string[] | undefined): (message: Message<Payload>) => boolean {
   const expressions = patterns?.map((pattern) => {
     const escaped = pattern.replace(/[\\^$.+()[\]{}|]/g, "\\$&");

@@ -1,4 +1,5 @@
-// How Danube's own command is told where to connect. This one follows it only when asked: scripts go on writing to where they always did.
+// Connection contexts of the official Danube CLI. They apply only with `--context`, so that switching contexts never
+// redirects an existing script.
 
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -10,11 +11,11 @@ import { printError } from "./output.ts";
 import { UsageError } from "./usage.ts";
 
 export const contextOptions: Options = {
-  endpoint: { type: "string", value: "URL", help: "the same as --broker" },
+  endpoint: { type: "string", value: "URL", help: "alias for --broker" },
   context: {
     type: "string",
     value: "NAME",
-    help: "a context of Danube's own command, from its contexts.toml; current is where that command would connect",
+    help: 'connect using a context from the official Danube CLI\'s contexts.toml; "current" selects the active one',
   },
 };
 
@@ -61,16 +62,16 @@ function settingsOf(given: string): Settings {
   const endpoint = (isCurrent && variable("DANUBE_ENDPOINT")) || settings?.["endpoint"];
   if (!settings || !endpoint) {
     throw new UsageError(
-      `--context: ${fileOf()} has no context ${name ?? "that is current"}, but: ${[...all.keys()].join(", ") || "none"}`,
+      `--context: ${name === undefined ? "no current context" : `context ${name} not found`} in ${fileOf()}; available contexts: ${[...all.keys()].join(", ") || "none"}`,
     );
   }
   return { ...settings, endpoint };
 }
 
-/** Turns `--endpoint` and `--context` into this command's own options. As there, flags go before variables, and these before the context. */
+/** Translates `--endpoint` and `--context`. Precedence follows the official CLI: flags, environment, then context. */
 export function withContext({ endpoint, context, ...values }: Record<string, unknown>): Record<string, unknown> {
   if (endpoint !== undefined && values["broker"] !== undefined) {
-    throw new UsageError("--endpoint and --broker exclude each other");
+    throw new UsageError("--endpoint and --broker are mutually exclusive");
   }
   if (context === undefined) {
     return endpoint === undefined ? values : { ...values, broker: [endpoint] };
@@ -94,15 +95,15 @@ export function withContext({ endpoint, context, ...values }: Record<string, unk
   };
 }
 
-/** Tells a user who has named no broker that the other command would connect elsewhere. */
+/** Warns if no broker is specified and the official CLI would connect to a different one. */
 export function hintAtContext({ broker, admin }: Record<string, unknown>): void {
   try {
     const isNamed = broker ?? admin ?? variable("DANUBE_URL") ?? variable("DANUBE_ADMIN_URL");
     if (!isNamed && !/^http:\/\/(127\.0\.0\.1|localhost):6650\/?$/.test(settingsOf("current")["endpoint"] ?? "")) {
-      const which = variable("DANUBE_ENDPOINT") ? "DANUBE_ENDPOINT" : "the current context of Danube's own command";
-      printError(`danube: ${which} names another broker than that of this machine; --context current uses it`);
+      const which = variable("DANUBE_ENDPOINT") ? "DANUBE_ENDPOINT" : "the current context of the official Danube CLI";
+      printError(`danube: ${which} does not point to the default local broker; pass --context current to use it`);
     }
   } catch {
-    // There is none.
+    // No usable current context.
   }
 }

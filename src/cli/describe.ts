@@ -2,15 +2,15 @@ import { type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import { self } from "./called.ts";
 import { inFlags } from "./wording.ts";
 
-/** What helps, where another command does. */
+/** Hints for errors that another command can resolve. */
 const advice: { readonly [code in DanubeErrorCode]?: string } = {
-  NAMESPACE_NOT_FOUND: `; ${self} namespaces create makes one`,
+  NAMESPACE_NOT_FOUND: `; create it with ${self} namespaces create`,
 };
 
-/** An error for people: its code first. */
+/** Formats an error for display, starting with its code. */
 export function describeError(error: unknown): string {
   if (isDanubeError(error)) {
-    const outcome = error.outcome === "unknown" ? "unknown whether it arrived" : error.outcome;
+    const outcome = error.outcome === "unknown" ? "outcome unknown" : error.outcome;
     return `${error.code}: ${inFlags(error)}${advice[error.code] ?? ""}${outcome ? ` (${outcome})` : ""}`;
   }
   return error instanceof Error ? inFlags(error) : String(error);

@@ -2,33 +2,29 @@ import { isUtf8 } from "node:buffer";
 import { concat } from "../lib/concat.ts";
 import { UsageError } from "./usage.ts";
 
-/** What a file is that has no text in it, by its first bytes, and what to do about it. */
+/** Magic numbers of unsupported file formats, with advice for each. */
 const noText: readonly [begin: readonly number[], what: string, remedy: (file: string) => string][] = [
-  [[0x1f, 0x8b], "compressed by gzip", (file) => `send what "gunzip -c ${file}" writes`],
-  [[0x28, 0xb5, 0x2f, 0xfd], "compressed by zstd", (file) => `send what "zstd -dc ${file}" writes`],
-  [[0xfd, 0x37, 0x7a, 0x58, 0x5a], "compressed by xz", (file) => `send what "xz -dc ${file}" writes`],
-  [
-    [0x42, 0x5a, 0x68, 0x39, 0x31, 0x41, 0x59],
-    "compressed by bzip2",
-    (file) => `send what "bunzip2 -c ${file}" writes`,
-  ],
+  [[0x1f, 0x8b], "gzip-compressed", (file) => `pipe it through "gunzip -c ${file}"`],
+  [[0x28, 0xb5, 0x2f, 0xfd], "zstd-compressed", (file) => `pipe it through "zstd -dc ${file}"`],
+  [[0xfd, 0x37, 0x7a, 0x58, 0x5a], "xz-compressed", (file) => `pipe it through "xz -dc ${file}"`],
+  [[0x42, 0x5a, 0x68, 0x39, 0x31, 0x41, 0x59], "bzip2-compressed", (file) => `pipe it through "bunzip2 -c ${file}"`],
   [[0x50, 0x4b, 0x03, 0x04], "a zip archive or an Office file", () => "unpack it, or save the sheet as CSV"],
   [[0x50, 0x41, 0x52, 0x31], "a Parquet file", () => "export it as JSON Lines or CSV"],
   [[0x4f, 0x62, 0x6a, 0x01], "an Avro container file", () => "export it as JSON Lines"],
-  [[0xff, 0xfe, 0x00, 0x00], "text in UTF-32", () => "save it as UTF-8"],
+  [[0xff, 0xfe, 0x00, 0x00], "encoded as UTF-32", () => "save it as UTF-8"],
 ];
 
-/** So many bytes tell what a file is, where no line ends before; more, up to a limit, tell UTF-16 without a mark. */
+/** Bytes needed to detect the format, unless a newline comes first. UTF-16 without a BOM needs a larger sample. */
 const enough = 8;
 const sampleBytes = 4_096;
 
 interface Decoder {
-  /** As UTF-8. */
+  /** Converts a chunk to UTF-8. */
   decode(chunk: Uint8Array): Uint8Array;
   end(): Uint8Array;
 }
 
-/** Checks the name of an encoding, as the WHATWG has them, or `binary`. */
+/** Checks that `name` is a WHATWG encoding label or `binary`. */
 export function checkEncoding(name: string): void {
   if (name === "binary") {
     return;
@@ -37,14 +33,14 @@ export function checkEncoding(name: string): void {
     new TextDecoder(name);
   } catch {
     throw new UsageError(
-      `--encoding must be binary or the name of an encoding, such as utf-8, utf-16le or windows-1252, not ${JSON.stringify(name)}`,
+      `--encoding must be binary or an encoding name such as utf-8, utf-16le or windows-1252; received ${JSON.stringify(name)}`,
     );
   }
 }
 
 /**
- * A text as UTF-8, without a byte order mark. Without an `encoding`, marks and the zeros of UTF-16 tell what it is, and
- * what is neither stays as it is. Throws for a file that has no text in it. `binary`: everything stays as it is.
+ * Converts text to UTF-8 without a byte order mark. Without `encoding`, detects UTF-16 from its BOM or its zero bytes,
+ * throws for known binary formats, and passes anything else through. With `binary`, passes everything through.
  */
 export async function* decoded(
   name: string,
@@ -74,13 +70,13 @@ function decoderOf(name: string, head: Uint8Array, encoding: string | undefined)
   const found = noText.find(([begin]) => begin.every((byte, i) => head[i] === byte));
   if (found && encoding === undefined) {
     const [, what, remedy] = found;
-    throw new Error(`${name} is ${what}: ${remedy(name)}`);
+    throw new Error(`${name} is ${what}; ${remedy(name)}`);
   }
   const label = encoding ?? (utf16Of(head) || "utf-8");
   return encoding === undefined && label === "utf-8" ? unmarked(head) : converter(name, label);
 }
 
-/** UTF-8, or what looks most like it: without its mark. */
+/** Strips a UTF-8 BOM without validating the rest. */
 function unmarked(head: Uint8Array): Decoder {
   let mark = head[0] === 0xef && head[1] === 0xbb && head[2] === 0xbf ? 3 : 0;
   return {
@@ -101,13 +97,13 @@ function converter(name: string, label: string): Decoder {
     try {
       return utf8.encode(decoder.decode(chunk, { stream: chunk !== undefined }));
     } catch (cause) {
-      throw new Error(`${name} is no text in ${decoder.encoding}`, { cause });
+      throw new Error(`${name} is not valid ${decoder.encoding}`, { cause });
     }
   };
   return { decode: convert, end: () => convert() };
 }
 
-/** Which UTF-16 a text is: by its mark, or by the zeros beside its Latin letters, spaces and line ends. */
+/** Detects the UTF-16 byte order from a BOM, or from the zero bytes of ASCII characters. */
 function utf16Of(head: Uint8Array): string | undefined {
   const [first, second] = head;
   if (first === 0xff && second === 0xfe) {
@@ -130,13 +126,13 @@ function utf16Of(head: Uint8Array): string | undefined {
   if (Math.max(high, low) > 0.7 * (sample.length / 2) && Math.min(high, low) === 0) {
     return low > 0 ? "utf-16le" : "utf-16be";
   }
-  // Other scripts have few zeros, and in any place.
+  // Non-Latin scripts have few zero bytes, at either position.
   const [label, ...others] = isUtf8(sample) ? [] : ["utf-16le", "utf-16be"].filter((one) => isPlainText(one, sample));
   return others.length === 0 ? label : undefined;
 }
 
 function isPlainText(label: string, sample: Uint8Array): boolean {
   const text = new TextDecoder(label).decode(sample).replace(/\s/g, "");
-  // The last character may be half of one.
+  // The sample may end in the middle of a character.
   return !/\p{Cc}|\p{Cn}|\ufffd/u.test(text.slice(0, -1));
 }

@@ -1,14 +1,14 @@
 import { self } from "./called.ts";
 import type { Options } from "./options.ts";
 
-/** Of the terminals that help is written for. */
+/** Terminal width that help is wrapped to. */
 const width = 80;
-/** Where the texts behind options begin. */
+/** Column where option descriptions start. */
 const textColumn = 27;
 
 /**
- * Fills lines with a text, in which `danube` is called as this command was. Lines that are empty or begin with a space stay as they are, which is
- * for examples.
+ * Word-wraps text and replaces `danube` with the name that the CLI was invoked with. Empty and indented lines
+ * (examples) are not wrapped.
  */
 export function wrap(text: string, indent: string = ""): string {
   const lines: string[] = [];
@@ -39,7 +39,7 @@ export function wrap(text: string, indent: string = ""): string {
   return lines.join("\n");
 }
 
-/** Words, and beside each what it means; below it, where the word is too long for that. */
+/** Formats terms and descriptions as two columns. A term that is too long gets a separate line. */
 export function glossary(entries: readonly (readonly [word: string, meaning: string])[], column: number): string {
   return entries
     .map(([word, meaning]) => {
@@ -49,12 +49,12 @@ export function glossary(entries: readonly (readonly [word: string, meaning: str
     .join("\n");
 }
 
-/** What there is to know about options, as the end of a command's help. */
+/** Formats the options section of a command's help. */
 export function optionHelp(options: Options): string {
   return Object.entries(options)
     .map(([name, { short, value, help, choices, forms, heading }]) => {
       const word = `  ${short ? `-${short},` : "   "} --${name}${value ? ` ${value}` : ""}`;
-      const text = choices ? help.replace(/(?= \(default)|$/, `: ${choices.join(", ")}`) : help;
+      const text = choices ? help.replace(/(?= \((?:broker )?default)|$/, `: ${choices.join(", ")}`) : help;
       const inner = Object.entries(forms ?? {}).map(([form, meaning]) => [`${" ".repeat(8)}${form}`, meaning] as const);
       const lines = glossary([[word, text], ...inner], textColumn);
       return heading ? `\n${heading}:\n${lines}` : lines;

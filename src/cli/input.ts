@@ -7,15 +7,15 @@ import { createGunzip } from "node:zlib";
 import { DanubeError } from "../errors.ts";
 import { decoded } from "./encoding.ts";
 
-/** What a command reads from. */
+/** An input stream of a command. */
 export interface Input {
   name: string;
   chunks: AsyncIterable<Uint8Array>;
-  /** In bytes, where that is known. */
+  /** Size in bytes, if known. */
   size: number | undefined;
 }
 
-/** A file, or `-`. Rejects when it cannot be read. */
+/** Opens a file, or standard input for `-`. Rejects if it cannot be read. */
 export async function open(file: string): Promise<Input> {
   if (file === "-") {
     return { name: "standard input", chunks: process.stdin, size: undefined };
@@ -25,12 +25,12 @@ export async function open(file: string): Promise<Input> {
   const stats = fstatSync(fd);
   if (stats.isDirectory()) {
     closeSync(fd);
-    throw new Error(`${file} is a directory; name a file in it, or pipe several: cat ${file}/*`);
+    throw new Error(`${file} is a directory; specify a file, or pipe several with: cat ${file}/*`);
   }
   return { name: file, chunks: createReadStream(file, { fd }), size: stats.size > 0 ? stats.size : undefined };
 }
 
-/** What gzip has compressed, where the first bytes say so; anything else as it is. */
+/** Decompresses the stream if it starts with the gzip magic number. Otherwise passes it through. */
 export async function* gunzipped(
   name: string,
   chunks: AsyncGenerator<Uint8Array>,
@@ -48,11 +48,11 @@ export async function* gunzipped(
   try {
     yield* pipeline(all, createGunzip(), () => {});
   } catch (cause) {
-    throw new Error(`${name} is cut off or damaged (gzip: ${(cause as Error).message})`, { cause });
+    throw new Error(`${name} is truncated or corrupt (gzip: ${(cause as Error).message})`, { cause });
   }
 }
 
-/** The definition of a schema in a file, or in `-`: text that is not empty. Descriptors of Protobuf, as protoc writes them, are text in base64. */
+/** Reads a non-empty schema definition from a file or `-`. A binary Protobuf descriptor set is returned as base64. */
 export async function readDefinitionText(file: string): Promise<string> {
   const { name, chunks } = await open(file);
   const data = await everything(chunks);
@@ -68,7 +68,7 @@ export async function readDefinitionText(file: string): Promise<string> {
 
 const blanks: readonly number[] = [...Buffer.from("\t\n\v\f\r")];
 
-/** All of a stream that has no more than `maxBytes`. Throws where it has. */
+/** Reads a whole stream. Throws if it exceeds `maxBytes`. */
 export async function everything(
   source: AsyncIterable<Uint8Array>,
   maxBytes: number = Number.POSITIVE_INFINITY,
@@ -85,9 +85,9 @@ export async function everything(
   return Buffer.concat(chunks);
 }
 
-/** What is longer than a message may be is not read to its end. */
+/** The error for oversized input. Its full size is unknown, because reading stops at the limit. */
 export function tooLong(maxBytes: number): DanubeError {
-  const message = `it has more than the ${maxBytes.toLocaleString("en")} bytes that a message may have`;
+  const message = `message exceeds the size limit of ${maxBytes.toLocaleString("en")} bytes`;
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });
 }
 
@@ -95,6 +95,6 @@ function textOf(name: string, data: Uint8Array): string {
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(data);
   } catch {
-    throw new Error(`${name} is no UTF-8`);
+    throw new Error(`${name} is not valid UTF-8`);
   }
 }

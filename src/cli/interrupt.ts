@@ -1,6 +1,6 @@
 import process from "node:process";
 
-/** Ctrl-C, for a command that has to finish something. A second one does not wait for that. */
+/** Lets a command shut down gracefully on the first SIGINT or SIGTERM. A second signal exits immediately. */
 export interface Interrupt extends Disposable {
   readonly signal: AbortSignal;
 }

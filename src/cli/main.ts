@@ -18,7 +18,7 @@ for (const name of ["dispose", "asyncDispose"]) {
   }
 }
 
-/** What other tools call them. */
+/** Command names used by other tools, for suggestions. */
 const otherNames: Readonly<Record<string, string>> = {
   publish: "produce",
   send: "produce",
@@ -29,7 +29,7 @@ const otherNames: Readonly<Record<string, string>> = {
 
 const isHelp = (word: string | undefined) => word === "--help" || word === "-h";
 
-/** Runs a command line, which goes on with `words` after `before`, and gives its exit code. */
+/** Dispatches `words` within `group`, whose command path is `before`. Resolves with the exit code. */
 async function main(group: CommandGroup, words: string[], before: string[] = []): Promise<number> {
   const [name, ...rest] = words;
   if (name === "help" && rest.length > 0) {
@@ -45,7 +45,7 @@ async function main(group: CommandGroup, words: string[], before: string[] = [])
     const meant = similar(name, Object.keys(group.commands)) ?? (before.length === 0 ? otherNames[name] : undefined);
     const what = name.startsWith("-") ? "option" : "command";
     return misused(
-      `there is no ${what} ${path.join(" ")}${meant ? `; is ${[...before, meant].join(" ")} meant?` : ""}`,
+      `unknown ${what} ${path.join(" ")}${meant ? `; did you mean ${[...before, meant].join(" ")}?` : ""}`,
       before,
     );
   }
@@ -70,9 +70,9 @@ async function run(command: Command, args: string[], path: string[]): Promise<nu
   }
 }
 
-/** The whole help would push what is wrong out of sight. */
+/** Points to the help instead of printing it, which would scroll the error out of view. */
 function misused(message: string, path: string[]): number {
-  printError(`danube: ${message}\n\`${[self, ...path, "--help"].join(" ")}\` shows how to call it`);
+  printError(`danube: ${message}\nRun \`${[self, ...path, "--help"].join(" ")}\` for usage`);
   return 2;
 }
 

@@ -3,17 +3,17 @@ import type { Admin } from "../admin/admin.ts";
 import { type ConnectionValues, connectOptions } from "./connection.ts";
 
 /**
- * Does `work` with the administration of the brokers that `values` name, for commands that talk to brokers, too. Those that only clean up by it say nothing of
- * its time.
+ * Runs `work` against the admin API of the brokers in `values`, for commands that also connect as a client. The default
+ * timeout is short, which suits commands that only use it to clean up.
  */
 export async function withNearAdmin<T>(
   values: ConnectionValues & { admin?: string | undefined; adminTimeoutMs?: string | undefined },
   work: (admin: Admin) => Promise<T>,
 ): Promise<T> {
   const admin = values.admin ?? (process.env["DANUBE_ADMIN_URL"] || undefined);
-  // It takes a quarter of a second to load, which is not wanted before the command begins.
+  // Loading takes about 250 ms, which should not delay the start of the command.
   const { withAdmin } = await import("./admin/connection.ts");
-  // Where no broker is named, it is the one that the command has talked to, and not any on this machine.
+  // Without `--broker`, use the broker that the client connected to, not whichever one has the local admin port.
   const broker = [connectOptions(values).brokers].flat();
   return withAdmin({ ...values, broker, admin, "timeout-ms": values.adminTimeoutMs ?? "2000" }, work);
 }

@@ -1,4 +1,4 @@
-/** Loads a module that needs an optional package. `purpose`: what needs it, as the beginning of a sentence. */
+/** Loads a module that depends on an optional package. `purpose` starts the error message, as in "Avro requires". */
 export async function withPackage<T>(name: string, purpose: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
@@ -6,6 +6,6 @@ export async function withPackage<T>(name: string, purpose: string, load: () => 
     if ((cause as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") {
       throw cause;
     }
-    throw new Error(`${purpose} the package "${name}": npm install ${name}`, { cause });
+    throw new Error(`${purpose} the package "${name}"; run npm install ${name}`, { cause });
   }
 }

@@ -1,19 +1,16 @@
-/**
- * An option of a command: what `parseArgs` of node:util wants to know of it, and what else its help, the check of its value, and the completion
- * of shells are made of.
- */
+/** A command option: its `parseArgs` configuration, plus metadata for help, validation and shell completion. */
 export interface Option {
   readonly type: "string" | "boolean";
   readonly short?: string;
   readonly multiple?: boolean;
   readonly help: string;
-  /** What stands for its value in the help. Shells complete a `FILE`. */
+  /** Placeholder for the value in help. Shells complete file names for `FILE`. */
   readonly value?: string;
-  /** The values that there are. */
+  /** The allowed values. */
   readonly choices?: readonly string[];
-  /** What values may begin with, or be, and what each means; the command checks them itself. */
+  /** Accepted values or prefixes, with their descriptions. The command validates them itself. */
   readonly forms?: Readonly<Record<string, string>>;
-  /** A heading above it, in the help, for it and those that follow. */
+  /** Starts a new help section with this heading. */
   readonly heading?: string;
 }
 
@@ -25,7 +22,7 @@ type Value<O extends Option> = O extends { type: "boolean" }
     ? Choice
     : string;
 
-/** What is given for {@link Options}. */
+/** The parsed values of {@link Options}. */
 export type Values<O extends Options> = {
   -readonly [name in keyof O]?: (O[name] extends { multiple: true } ? Value<O[name]>[] : Value<O[name]>) | undefined;
 };

@@ -1,4 +1,4 @@
-// Since 0.17 Danube's own program is called `danube`, too. Its users type its words here.
+// In 0.17 or later the official Danube CLI is also named `danube`, so its users may type its commands here.
 
 const synonyms: Readonly<Record<string, string>> = {
   topic: "topics",
@@ -11,7 +11,7 @@ const synonyms: Readonly<Record<string, string>> = {
   "-V": "--version",
 };
 
-/** A command line in the words of this command. */
+/** Translates command names of the official CLI to their equivalents. */
 export function inOwnWords([first, ...rest]: readonly string[]): string[] {
   if (first === undefined) {
     return [];
@@ -23,12 +23,12 @@ export function inOwnWords([first, ...rest]: readonly string[]): string[] {
   return [name, ...(name === "help" ? inOwnWords(rest) : rest)];
 }
 
-/** What to tell of a command that only the other program has. */
+/** Returns an error message if the command exists only in the official CLI. */
 export function ofOtherProgram([first = "", second = ""]: readonly string[]): string | undefined {
   const isInner =
     (first === "broker" && /^[a-z]/.test(second)) ||
     (first === "topics" && /^(peek|seek|branch|replay-dlq)$/.test(second));
   return isInner || /^(up|mcp|console|cluster|brokers|auth|apply|context)$/.test(first)
-    ? `${isInner ? `${first} ${second}` : first} is for the other program called danube, Danube's own; this one is the JavaScript client's, also called danube-js`
+    ? `${isInner ? `${first} ${second}` : first} is a command of the official Danube CLI; this is the JavaScript client's CLI, also available as danube-js`
     : undefined;
 }

@@ -3,7 +3,7 @@ import { controlCharacters, withoutSecrets } from "../lib/safe-text.ts";
 
 // All text of the CLI except payloads passes through here. Names and errors come from brokers, files and other clients.
 
-/** Control characters other than newlines and tabs, as escapes that are also valid in a JSON string. */
+/** Escapes control characters other than newlines and tabs. The escapes are also valid in a JSON string. */
 export function escapeControls(text: string): string {
   const toEscape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return text.replace(controlCharacters, (run) => run.replace(/[^\n\t]/g, toEscape));
@@ -19,7 +19,7 @@ export function printError(text: string): void {
   console.error(escapeControls(withoutSecrets(text)));
 }
 
-/** As JSON of several lines; 64-bit numbers as strings, since JSON's readers lose digits of large ones. */
+/** Pretty-prints JSON. Bigints become strings, because JSON parsers round large numbers. */
 export function toJson(value: unknown): string {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner), 2);
 }

@@ -19,7 +19,7 @@ import { recordObjects } from "./produce/record-objects.ts";
 import { readSource, type Source, wholeFile, wholeSource } from "./produce/source.ts";
 import { checked, oneOf, UsageError, wholeNumber } from "./usage.ts";
 
-/** What is read ahead; after Ctrl-C it is still sent, so it must not take long. */
+/** Read-ahead limit. Queued messages are still sent after Ctrl-C, so it must be small. */
 const maxQueued = 500;
 
 const options = {
@@ -30,40 +30,45 @@ const options = {
     short: "a",
     multiple: true,
     value: "K=V",
-    help: "an attribute of every message; may be repeated",
+    help: "attribute to add to every message; may be repeated",
   },
   ...schemaOptions,
   order: {
     type: "string",
     value: "ORDER",
-    help: "which messages arrive in the order of the lines",
+    help: "ordering guarantee:",
     forms: {
-      partition: "all, so that each waits for the one before it (default)",
-      key: "those of one key; with many keys it is many times faster",
-      none: "none; five times as fast or more, since --max-in-flight are sent at once",
+      partition: "preserve input order by sending one message at a time per partition (default)",
+      key: "preserve order per key; much faster with many keys",
+      none: "send up to --max-in-flight messages concurrently, in any order; at least five times faster",
     },
-    heading: "How it is sent",
+    heading: "Delivery",
   },
   "max-in-flight": {
     type: "string",
     value: "N",
-    help: "how many messages are under way at once, where the order allows it (default: 256)",
+    help: "maximum number of messages in flight, where --order allows it (default: 256)",
   },
   reliable: {
     type: "boolean",
     short: "r",
-    help: "the broker keeps messages until they are acknowledged (default: as the topic is)",
+    help: "store messages until they are acknowledged (default: the topic's dispatch mode)",
   },
-  "non-reliable": { type: "boolean", help: "it gives them to whoever is connected" },
-  partitions: { type: "string", short: "p", value: "N", help: "of a partitioned topic (default: as the topic is)" },
-  name: { type: "string", short: "n", value: "NAME", help: "the producer's name (default: danube-js)" },
+  "non-reliable": { type: "boolean", help: "deliver to connected consumers only; do not store messages" },
+  partitions: {
+    type: "string",
+    short: "p",
+    value: "N",
+    help: "number of partitions (default: the topic's partition count)",
+  },
+  name: { type: "string", short: "n", value: "NAME", help: "producer name (default: danube-js)" },
   "timeout-ms": {
     type: "string",
     value: "MS",
-    help: "for each message, waiting and recovery included (default: 60000)",
+    help: "per-message timeout, including queueing and retries (default: 60000)",
   },
-  "keep-going": { type: "boolean", help: "go on after a line that failed" },
-  quiet: { type: "boolean", short: "q", help: "no progress, no summary" },
+  "keep-going": { type: "boolean", help: "continue after a failed line" },
+  quiet: { type: "boolean", short: "q", help: "do not print progress or a summary" },
   ...connectionOptions,
 } as const;
 
@@ -71,8 +76,8 @@ export const produce: Command = command({
   name: "produce",
   arguments: ["TOPIC", "[FILE|-]..."],
   about: `
-Publishes files, or standard input, to a topic: a message a line. Ends with 0 when every line was acknowledged. After a
-failure it says which lines arrived, and how to go on.
+Publish files or standard input to a topic, one message per line. Exits with status 0 if every line was acknowledged. On
+failure, reports which lines were published and how to resume.
 
   danube produce /default/orders -m '{"id":1}'
   danube produce /default/orders orders.csv --header --key-from csv:customer
@@ -84,19 +89,19 @@ failure it says which lines arrived, and how to go on.
 
 async function run(given: Values<typeof options>, [topic = "", ...files]: string[]): Promise<number> {
   if (given.json && (given.format ?? given.message ?? given.file) !== undefined) {
-    throw new UsageError("--json excludes --format, --message and --file");
+    throw new UsageError("--json cannot be used with --format, --message or --file");
   }
   if (given.objects && (!given.header || given["strip-key"])) {
-    throw new UsageError("--objects needs --header, and excludes --strip-key");
+    throw new UsageError("--objects requires --header and cannot be used with --strip-key");
   }
   const values = { ...given, format: given.json ? "messages" : given.format };
   if (values.reliable && values["non-reliable"]) {
-    throw new UsageError("--reliable and --non-reliable exclude each other");
+    throw new UsageError("--reliable and --non-reliable are mutually exclusive");
   }
   const timeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? 60_000;
   const wantsNames =
     values.objects || (values.header && !values["strip-key"] && /^(json|avro|proto)/.test(values.schema ?? ""));
-  // Each file has a header and a separator of its own.
+  // Each file has its own header and separator.
   const inputs = (files.length > 0 ? files : [undefined]).map((file, i) => {
     const table: Table = { hasHeader: values.header, wantsNames };
     const keyOf = lineKey(values, table);
@@ -121,7 +126,7 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
   };
   const danube = await connectTo(values, { createTimeoutMs: timeoutMs, sendTimeoutMs: timeoutMs });
   try {
-    // Before anything is sent: a file that cannot be read must not leave a topic behind.
+    // Check the files first, so that an unreadable one does not leave a new topic behind.
     await Promise.all(files.slice(1).map((file) => file === "-" || access(file)));
     const first = await inputs[0]?.open();
     const isDump = values.format === "messages";
@@ -132,7 +137,7 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
     let code = 0;
     for (const [i, { table, keyOf: plain, open }] of inputs.entries()) {
       const objectOf = types && recordObjects(table, types);
-      // A single column that the schema does not name is the JSON itself.
+      // A single column that is not a field of the schema holds the whole JSON value.
       const isRecord = ({ names = [] }: Table) =>
         values.objects || names.length > 1 || (types && types(names[0] ?? "").length > 0);
       const keyOf = (line: Uint8Array) =>
@@ -142,7 +147,7 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
         await publish(producer, (i === 0 && first) || (await open()), { ...sending, keyOf, producerOf }),
       );
       if (i + 1 < files.length && (code === interrupted || (code > 0 && !sending.keepGoing))) {
-        say(`not begun: ${files.slice(i + 1).join(", ")}; to go on, name ${files[i]} first`);
+        say(`files not sent: ${files.slice(i + 1).join(", ")}; to resume, start with ${files[i]}`);
         break;
       }
     }
@@ -152,13 +157,13 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
   }
 }
 
-/** What opens what is sent: a file, or what the options name. */
+/** Returns a function that opens the input: `file`, `--message` or `--file`. */
 function sourceOf(values: Values<typeof options>, file: string | undefined, table: Table): () => Promise<Source> {
   const { message, file: files } = values;
   if ([file, message, files].filter((one) => one !== undefined).length > 1) {
-    throw new UsageError("FILE, --message and --file exclude each other");
+    throw new UsageError("FILE, --message and --file are mutually exclusive");
   }
-  // A line may be longer than its message: Avro is smaller than JSON, and a byte of a text may take six there.
+  // A line may be longer than its message: Avro is smaller than JSON, where one escaped byte can take six.
   const isLonger = /^avro/.test(values.schema ?? "") || values.format === "messages";
   const maxBytes = isLonger ? 6 * brokerMessageLimit : brokerMessageLimit;
   if (message) {
@@ -187,7 +192,7 @@ function attributes(given: string[]): Record<string, string> {
     given.map((pair) => {
       const at = pair.indexOf("=");
       if (at <= 0) {
-        throw new UsageError(`--attribute must be NAME=VALUE, not ${JSON.stringify(pair)}`);
+        throw new UsageError(`--attribute must be NAME=VALUE; received ${JSON.stringify(pair)}`);
       }
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),

@@ -1,9 +1,9 @@
 import { delay } from "../lib/sleep.ts";
 import { now as clock } from "../lib/time.ts";
 
-/** How far a command is, on a terminal: one line that is written again and again. */
+/** A single-line progress display on a terminal. */
 export interface Progress {
-  /** `done` messages and `bytes` of them are through; `share` of all, 0 to 1, where that is known. */
+  /** Reports `done` messages totalling `bytes`. `share` is the completed fraction, from 0 to 1, if known. */
   update(done: number, bytes: number, share: number | undefined): void;
   /** Removes the line. */
   clear(): void;
@@ -16,11 +16,11 @@ export interface Terminal {
 }
 
 const everyMs = 100;
-/** Where nothing gets through, the pace still changes. */
+/** Redraw interval while nothing completes, since the average rate still changes. */
 const idleMs = 1_000;
 const barWidth = 24;
 
-/** Writes nothing where `terminal` is none. */
+/** Writes nothing unless `terminal` is a TTY. */
 export function createProgress(terminal: Terminal, now: () => number = clock): Progress {
   if (!terminal.isTTY) {
     return { update() {}, clear() {} };
@@ -30,7 +30,7 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
   let latest: Parameters<Progress["update"]> = [0, 0, undefined];
   let stop = () => {};
   let isWaiting = false;
-  // The newest numbers are written by a timer, if not by the call that brings them: there may be none after them for long.
+  // A timer draws throttled updates, because the next update may be a long time away.
   const write = () => {
     isWaiting = false;
     stop();
@@ -38,7 +38,7 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
     writtenAt = now();
     const [done, bytes, share] = latest;
     const text = `${bar(share)}${summary(done, bytes, now() - startedAt)}`;
-    // Terminals that do not know their width have 0.
+    // Terminals of unknown width report 0 columns.
     terminal.write(`\r\x1b[2K${text.slice(0, (terminal.columns || 80) - 1)}`);
   };
   return {
@@ -62,10 +62,10 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
   };
 }
 
-/** For example `1,024 messages, 57.8 kB, 2,048 a second`. */
+/** For example `1,024 messages, 57.8 kB, 2,048 messages/s`. */
 export function summary(messages: number, bytes: number, tookMs: number): string {
   const rate = tookMs > 0 ? Math.round((messages / tookMs) * 1_000) : messages;
-  return `${count(messages, "message")}, ${size(bytes)}, ${rate.toLocaleString("en")} a second`;
+  return `${count(messages, "message")}, ${size(bytes)}, ${rate.toLocaleString("en")} messages/s`;
 }
 
 export function count(n: number, what: string): string {

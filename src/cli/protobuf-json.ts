@@ -19,7 +19,7 @@ import { withPackage } from "./optional-package.ts";
 import { jsonTypeOf, withExactIntegers } from "./protobuf-numbers.ts";
 import { UsageError } from "./usage.ts";
 
-/** Messages of one type, from their JSON and back. */
+/** Converts messages of one type between JSON and the binary format. */
 export interface ProtobufJson {
   encode(json: unknown): Uint8Array;
   decode(data: Uint8Array): string;
@@ -28,8 +28,8 @@ export interface ProtobufJson {
 }
 
 /**
- * By a definition: a .proto file, or a FileDescriptorSet in base64, which is what the library registers. `name`: of the message in it. Without it,
- * the only one that is no part of others.
+ * `definition` is a .proto file or a base64 FileDescriptorSet, the format that the library registers. `name` selects
+ * the message type, and defaults to the only one that no other message references.
  */
 export async function protobufJson(definition: string, name: string | undefined): Promise<ProtobufJson> {
   const registry = await typesIn(definition);
@@ -82,7 +82,7 @@ async function typesIn(definition: string): Promise<Registry> {
 
 function messageNamed(name: string | undefined, registry: Registry): DescMessage {
   const all = [...registry].filter((one) => one.kind === "message");
-  // Google's own are there because others have them in them.
+  // Well-known types are only present as dependencies.
   const own = all.filter(({ typeName }) => !typeName.startsWith("google.protobuf."));
   const named = all.filter((one) => one.name === name || one.typeName === name);
   const [message, ...more] = name === undefined ? outermost(own) : named;
@@ -90,23 +90,21 @@ function messageNamed(name: string | undefined, registry: Registry): DescMessage
     return message;
   }
   if (own.length === 0) {
-    throw new TypeError("it has no message");
+    throw new TypeError("the Protobuf definition contains no message types");
   }
-  throw new UsageError(
-    `--protobuf-message must name one of its messages: ${own.map(({ typeName }) => typeName).join(", ")}`,
-  );
+  throw new UsageError(`--protobuf-message must be one of ${own.map(({ typeName }) => typeName).join(", ")}`);
 }
 
 async function parsed(text: string): Promise<wellKnown.FileDescriptorProto[]> {
   const { parsedProto } = await withPackage(
     "protobufjs",
-    "the text of a .proto file needs",
+    "parsing a .proto file requires",
     () => import("./protobuf-source.ts"),
   );
   return parsedProto(text);
 }
 
-/** Google's files that others import, and which are left out without `protoc --include_imports`, come first. */
+/** Prepends imported well-known files, which protoc omits without `--include_imports`. */
 function withImports(files: readonly wellKnown.FileDescriptorProto[]): wellKnown.FileDescriptorProto[] {
   const found = new Map(files.map((file) => [file.name, file]));
   const known = (Object.values(wellKnown) as Partial<DescFile>[]).filter(({ kind }) => kind === "file") as DescFile[];

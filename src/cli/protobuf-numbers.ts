@@ -6,7 +6,7 @@ import { LongNumber } from "../schema/long-numbers.ts";
 const { INT64, UINT64, SINT64, FIXED64, SFIXED64, FLOAT, DOUBLE, BOOL, STRING, BYTES } = ScalarType;
 const longTypes: readonly (ScalarType | undefined)[] = [INT64, UINT64, SINT64, FIXED64, SFIXED64];
 
-/** What a scalar is in JSON. */
+/** The JSON type of a scalar. */
 export function jsonTypeOf(scalar: ScalarType): "boolean" | "string" | "number" | "integer" {
   if (scalar === STRING || scalar === BYTES) {
     return "string";
@@ -15,8 +15,8 @@ export function jsonTypeOf(scalar: ScalarType): "boolean" | "string" | "number" 
 }
 
 /**
- * The result of `parseExact` as protobuf-es takes it: 64-bit integers as strings. Throws for one that has lost digits.
- * `message` is `undefined` for JSON without a type, as in a `Struct`.
+ * Prepares the result of `parseExact` for protobuf-es: 64-bit integers become strings. Throws if one has lost
+ * precision. `message` is `undefined` for JSON without a type, as in a `Struct`.
  */
 export function withExactIntegers(message: DescMessage | undefined, json: unknown, registry: Registry): unknown {
   function ofMessage(type: DescMessage | undefined, value: unknown): unknown {
@@ -46,7 +46,7 @@ export function withExactIntegers(message: DescMessage | undefined, json: unknow
   return ofMessage(message, json);
 }
 
-/** Types whose JSON is any JSON, whatever their fields are called. */
+/** Types that represent arbitrary JSON, regardless of their field names. */
 function isJsonType({ typeName }: DescMessage): boolean {
   return typeName === "google.protobuf.Struct" || typeName === "google.protobuf.Value";
 }
@@ -63,7 +63,7 @@ function ofScalar(field: DescField | undefined, value: unknown): unknown {
     typeof number === "number" &&
     Math.abs(number) > Number.MAX_SAFE_INTEGER
   ) {
-    throw new Error(`${field.name} has a fraction or an exponent, and may be rounded; write all digits of the integer`);
+    throw new Error(`${field.name} may lose precision; write the integer without a fraction or exponent`);
   }
   return number;
 }

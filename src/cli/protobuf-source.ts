@@ -4,8 +4,9 @@ import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetS
 import protobufjs from "protobufjs";
 
 /**
- * The text of a .proto file, as descriptors, after those of the files that it imports: protobuf-es has no parser for it. Whatever its syntax, it is one of edition 2023, in which each
- * field says how it is encoded. Loaded only when it is needed: users whose definitions are descriptors need not have `protobufjs`.
+ * Parses a .proto file into descriptors, imports first, because protobuf-es has no parser. Every file is converted to
+ * edition 2023, with explicit encoding features on each field. This module is loaded lazily, so that users of
+ * descriptor sets do not need `protobufjs`.
  */
 export function parsedProto(
   text: string,
@@ -16,7 +17,7 @@ export function parsedProto(
   const files: (() => JsonObject)[] = [];
 
   function add(file: string, source: string): void {
-    // Alone, to know which types of its package are of this file.
+    // Parse it separately to find out which types of its package this file declares.
     const { root: alone, imports = [], package: name = "" } = protobufjs.parse(source, { keepCase: true });
     for (const other of imports) {
       if (!seen.has(other)) {
@@ -38,7 +39,7 @@ export function parsedProto(
       syntax: "editions",
       edition: "EDITION_2023",
       dependency: imports,
-      // Enums of proto2 have no other values than their own.
+      // proto2 enums are closed.
       options: {
         features: { enumType: /^\s*(?:syntax\s*=\s*["']proto3|edition\b)/m.test(source) ? "OPEN" : "CLOSED" },
       },
@@ -56,11 +57,11 @@ export function parsedProto(
 
 function notFound(file: string): never {
   throw new TypeError(
-    `it imports ${file}, which the registry does not have; register it with --include FOLDER, or what protoc writes with --include_imports --descriptor_set_out`,
+    `imported file ${file} is not in the registry; register the schema with --include FOLDER, or register the output of protoc --include_imports --descriptor_set_out`,
   );
 }
 
-/** The file with those that it imports, as a descriptor set in base64. */
+/** Bundles a file and its imports as a base64 descriptor set. */
 export function bundleProto(text: string, read: (name: string) => string | undefined): string {
   return base64Encode(
     toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: parsedProto(text, read) })),
@@ -81,14 +82,14 @@ function typesIn(
 }
 
 function messageOf(type: protobufjs.Type): JsonObject {
-  // An optional field of proto3 is the only one of a oneof that the compiler adds.
+  // Skip the synthetic oneofs that wrap proto3 optional fields.
   const oneofs = type.oneofsArray.filter(({ fieldsArray }) => !fieldsArray[0]?.options?.["proto3_optional"]);
   const { nestedType, ...others } = typesIn(type, "nestedType");
   const fields = type.fieldsArray.filter(({ declaringField }) => !declaringField);
   const maps = fields.filter((field) => field instanceof protobufjs.MapField);
   return {
     name: type.name,
-    // Extensions stand where they are written.
+    // Extension fields are listed in the scope that declares them.
     field: fields.map((field) => ({
       ...fieldOf(field),
       ...(field.partOf && oneofs.includes(field.partOf) && { oneofIndex: oneofs.indexOf(field.partOf) }),

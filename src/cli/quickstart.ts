@@ -13,8 +13,8 @@ const topic = "/default/opticks";
 export const quickstart: Command = command({
   name: "quickstart",
   about: `
-Starts an embedded cluster of three brokers, which answer as Danube 0.19 does, publishes a text of about a thousand lines to it, reads it back, and checks
-that every line arrived, once and in order.`,
+Start an embedded three-broker cluster that emulates Danube 0.19, publish about a thousand lines of text, read them back, and verify
+that every line arrived exactly once and in order.`,
   options: {},
   run: tryOut,
 });
@@ -24,12 +24,12 @@ async function tryOut(): Promise<number> {
   const lines = text.trimEnd().split("\n");
 
   await using cluster = await startBroker({ brokers: 3, generation: "0.19" });
-  print(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, like Danube 0.19`);
+  print(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, emulating Danube 0.19`);
 
   await using danube = connect({ brokers: cluster.urls });
   await danube.ready();
   const producer = await danube.createProducer({ topic, name: "quickstart", dispatch: "reliable" });
-  // Exclusive, so that the lines come in order.
+  // An exclusive subscription preserves order.
   const subscription = await danube.subscribe({ topic, subscription: "quickstart", type: "exclusive" });
   print(`producer     "${producer.name}" on ${topic}, ${producer.dispatch}`);
 
@@ -46,7 +46,7 @@ async function tryOut(): Promise<number> {
   });
   const ids = await Promise.all(acknowledgements);
   progress.clear();
-  print(`published    ${summary(ids.length, bytes, now() - startedAt)} (one in flight: the order is kept)`);
+  print(`published    ${summary(ids.length, bytes, now() - startedAt)} (one at a time, to preserve order)`);
   const last = ids.at(-1);
   print(`last id      ${last?.producer}/${last?.session}/${last?.sequence}`);
 
@@ -57,7 +57,7 @@ async function tryOut(): Promise<number> {
   const { owners, connections, counters } = danube.status();
   const [owner] = owners;
   print(`owner        ${owner?.url}, found with ${count(counters.lookups, "lookup")}`);
-  print(`connections  ${count(connections.length, "transport")} in use, ${counters.transports} made`);
+  print(`connections  ${count(connections.length, "transport")} in use, ${counters.transports} created`);
   return trouble ? 1 : 0;
 }
 
@@ -69,12 +69,12 @@ async function readAll(messages: AsyncIterable<Message>): Promise<Message[]> {
   return read;
 }
 
-/** What is wrong with what came back, if anything. */
+/** Describes the first mismatch, if any. */
 function compare(lines: string[], read: Message[]): string | undefined {
   for (const [i, line] of lines.entries()) {
     const message = read[i];
     if (message?.text() !== line || message.attributes["line"] !== String(i + 1)) {
-      return `line ${i + 1} should be ${JSON.stringify(line)}, and is ${JSON.stringify(message?.text())} (line ${message?.attributes["line"]})`;
+      return `line ${i + 1}: expected ${JSON.stringify(line)}, received ${JSON.stringify(message?.text())} (line ${message?.attributes["line"]})`;
     }
   }
   return undefined;
@@ -89,7 +89,7 @@ async function shippedText(): Promise<string> {
     try {
       return await readFile(url, "utf8");
     } catch {
-      // The other layout, then.
+      // Try the next location.
     }
   }
   throw new Error(`the package's data/opticks.txt is missing; looked for ${candidates.join(" and ")}`);

@@ -1,21 +1,21 @@
 import type { SchemaType } from "../schema/schema.ts";
 import { oneOf } from "./usage.ts";
 
-/** Messages of Protobuf do not say which of a definition's they are. */
+/** A Protobuf payload does not identify its message type. */
 export const protobufMessageOption = {
   type: "string",
   value: "NAME",
-  help: "which message of the Protobuf definition (default: the only one that is no part of others)",
+  help: "Protobuf message type (default: the only one that no other message references)",
 } as const;
 
 interface Named {
-  /** What the registry calls it. */
+  /** The type name in the registry. */
   readonly type: SchemaType;
-  /** What a line of text is then. A `number` of the registry may be either of two. */
+  /** How an input line is interpreted. Absent for `number`, which may be an int64 or a double. */
   readonly kind?: string;
 }
 
-/** What command lines call schemas: the registry's names and those that also say what a line is, in all commands alike. */
+/** Schema type names accepted by all commands: the registry's names, plus aliases that select a line format. */
 const names: Readonly<Record<string, Named>> = {
   avro: { type: "avro", kind: "avro" },
   json: { type: "json_schema", kind: "json" },
@@ -29,13 +29,13 @@ const names: Readonly<Record<string, Named>> = {
   double: { type: "number", kind: "double" },
 };
 
-/** The registry's type of a schema that an option names. */
+/** Resolves an option value to the registry's schema type. */
 export function typeNamed(option: string, name: string | undefined): SchemaType | undefined {
   const known = oneOf(option, name, Object.keys(names));
   return known === undefined ? undefined : names[known]?.type;
 }
 
-/** What lines are, by a name of their schema; the name itself where it says nothing of lines. */
+/** Resolves a schema type name to its line format. Returns `name` if it has none. */
 export function lineKindNamed(name: string): string {
   return (Object.hasOwn(names, name) && names[name]?.kind) || name;
 }

@@ -7,6 +7,6 @@ import { compatibility, register, remove } from "./schema/write.ts";
 /** `danube schema …`: the registry. */
 export const schema: CommandGroup<Command> = group(
   "schema",
-  "A subject is the name of a schema in the registry. Its definitions are its versions, from 1 on.",
+  "Manage the schema registry. A subject is a named schema; its versions are numbered from 1.",
   { register, check, latest, get, versions, subjects, compatibility, delete: remove, attach, policy, topic },
 );

@@ -1,16 +1,16 @@
-/** The word among `known` that was probably meant by `typed`, if there is one. */
+/** Returns the word in `known` that `typed` is most likely a typo of, if any. */
 export function similar(typed: string, known: readonly string[]): string | undefined {
   const word = typed.toLowerCase();
   const [nearest] = known
     .map((other) => ({ other, distance: distance(word, other.toLowerCase()) }))
     .filter(({ other, distance }) => distance <= Math.max(word.length, other.length) / 3)
     .toSorted((a, b) => a.distance - b.distance);
-  // Words are also left off in the middle, or written as others have them: `consumer`, `--attr`.
+  // Fall back to a unique prefix match in either direction: `consumer`, `--attr`.
   const begun = known.filter((other) => word.length > 1 && (other.startsWith(word) || word.startsWith(other)));
   return nearest?.other ?? (begun.length === 1 ? begun[0] : undefined);
 }
 
-/** How many letters were left out, added, mistaken, or exchanged with the next (optimal string alignment). */
+/** Edit distance with insertions, deletions, substitutions and transpositions (optimal string alignment). */
 function distance(a: string, b: string): number {
   let before: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, j) => j);

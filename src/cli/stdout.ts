@@ -2,7 +2,7 @@ import process from "node:process";
 import { printError } from "./output.ts";
 
 function end(error: NodeJS.ErrnoException): void {
-  // A reader of our output that goes away (head, say) is no failure.
+  // A reader that closes the pipe, such as head, is not an error.
   if (error.code === "EPIPE") {
     process.exit(0);
   }
@@ -11,18 +11,18 @@ function end(error: NodeJS.ErrnoException): void {
 }
 
 function unwritable({ message }: Error): string {
-  return `the output cannot be written: ${message}`;
+  return `cannot write to standard output: ${message}`;
 }
 
-/** Ends the process where standard output cannot be written: what fails there is told only by an event, which may come late. */
+/** Exits the process if writing to standard output fails. Node reports that only through an asynchronous event. */
 export function watchOutput(): void {
   process.stdout.on("error", end);
   process.stderr.on("error", () => {});
 }
 
 /**
- * For commands that have to finish something even then. The function resolves with whether the reader is still there, and rejects when
- * it is, and cannot be given anything.
+ * Replaces {@link watchOutput} for commands that must clean up after a write error. The returned function resolves with
+ * `false` if the reader has closed the pipe, and rejects on any other error.
  */
 export function openOutput(): (data: Uint8Array) => Promise<boolean> {
   process.stdout.off("error", end);

@@ -2,10 +2,10 @@ import process from "node:process";
 
 const leastWidth = 8;
 
-/** Programs that read a table get a row a line. */
+/** Piped output is not wrapped, so that each row is one line. */
 const screenWidth = () => (process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY);
 
-/** Rows of text under their headings, in columns, of which the widest are wrapped to fit. What others wrote into them cannot move a terminal's cursor. */
+/** Formats a table, wrapping the widest columns to fit. Control characters in cells are replaced with spaces. */
 export function table(
   headings: readonly string[],
   rows: readonly (readonly string[])[],
@@ -28,14 +28,14 @@ export function table(
   return lines.join("\n");
 }
 
-/** At blanks, where there are some. */
+/** Wraps at spaces where possible. */
 function wrapped(text: string, width: number): string[] {
   return text.length <= width
     ? [text]
     : (text.match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S{1,${width}}`, "gu")) ?? []);
 }
 
-/** Without line ends and other control characters. */
+/** Replaces newlines and other control characters with a space. */
 export function plain(text: string): string {
   return text.replace(/\p{Cc}+/gu, " ");
 }

@@ -3,12 +3,12 @@ import type { Option } from "./options.ts";
 import { similar } from "./similar.ts";
 import { inFlags } from "./wording.ts";
 
-/** The command was called wrongly: exit code 2. */
+/** Invalid command line usage. Results in exit code 2. */
 export class UsageError extends Error {
   override readonly name: string = "UsageError";
 }
 
-/** `parseArgs` of node:util, with its complaints as {@link UsageError}, and with the check of `choices`. */
+/** Wraps `parseArgs` of node:util to validate `choices` and throw {@link UsageError}. */
 export function parse<T extends ParseArgsConfig>(config: T): ReturnType<typeof parseArgs<T>> {
   const options = (config.options ?? {}) as Record<string, Partial<Option>>;
   let parsed: ReturnType<typeof parseArgs<T>>;
@@ -30,15 +30,15 @@ function complaint({ message }: Error, options: Record<string, Partial<Option>>)
   const [, word = "", name = ""] = /'(?:-\w, )?(--?([\w-]+))/.exec(message) ?? [];
   if (/unknown option/i.test(message)) {
     const meant = name.length > 1 ? similar(name, Object.keys(options)) : undefined;
-    return `there is no option ${word}${meant ? `; is --${meant} meant?` : ""}`;
+    return `unknown option ${word}${meant ? `; did you mean --${meant}?` : ""}`;
   }
   if (/ambiguous/i.test(message)) {
-    return `${word} needs a value; one that begins with "-" is given by =, as in --option=-value`;
+    return `${word} requires a value; for a value that starts with "-", use --option=-value`;
   }
-  return /missing/i.test(message) ? `${word} needs a value` : (message.split("\n")[0] as string);
+  return /missing/i.test(message) ? `${word} requires a value` : (message.split("\n")[0] as string);
 }
 
-/** A whole number given as an option, or as an ARGUMENT. */
+/** Parses an integer. `option` is an option name, or an argument name in uppercase. */
 export function wholeNumber(
   option: string,
   text: string | undefined,
@@ -51,14 +51,14 @@ export function wholeNumber(
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < min || value > max) {
     const range = max < Number.MAX_SAFE_INTEGER ? `from ${min} to ${max}` : `of at least ${min}`;
-    throw new UsageError(`${named(option)} must be a whole number ${range}, not ${JSON.stringify(text)}`);
+    throw new UsageError(`${named(option)} must be an integer ${range}; received ${JSON.stringify(text)}`);
   }
   return value;
 }
 
 const units: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
-/** A time given as an option, as `500ms`, `5s` or `1.5m`, in milliseconds. A number alone is one of seconds. */
+/** Parses a duration such as `500ms`, `5s` or `1.5m` into milliseconds. The default unit is seconds. */
 export function duration(option: string, text: string | undefined): number | undefined {
   if (text === undefined) {
     return undefined;
@@ -66,19 +66,21 @@ export function duration(option: string, text: string | undefined): number | und
   const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(text) ?? [];
   const value = Math.round(Number(number) * (units[unit] ?? 1));
   if (!(value > 0 && Number.isSafeInteger(value))) {
-    throw new UsageError(`${named(option)} must be a time, as 500ms, 5s or 1m, not ${JSON.stringify(text)}`);
+    throw new UsageError(
+      `${named(option)} must be a duration such as 500ms, 5s or 1m; received ${JSON.stringify(text)}`,
+    );
   }
   return value;
 }
 
-/** A choice given as an option, or as an ARGUMENT. */
+/** Validates a choice. `option` is an option name, or an argument name in uppercase. */
 export function oneOf<T extends string>(
   option: string,
   text: string | undefined,
   choices: readonly T[],
 ): T | undefined {
   if (text !== undefined && !(choices as readonly string[]).includes(text)) {
-    throw new UsageError(`${named(option)} must be one of ${choices.join(", ")}, not ${JSON.stringify(text)}`);
+    throw new UsageError(`${named(option)} must be one of ${choices.join(", ")}; received ${JSON.stringify(text)}`);
   }
   return text as T | undefined;
 }
@@ -87,7 +89,7 @@ function named(option: string): string {
   return /^[A-Z]/.test(option) ? option : `--${option}`;
 }
 
-/** Does `work`; what the library says about wrong arguments is about the command line. */
+/** Runs `work`, converting the library's `TypeError`s for invalid arguments into usage errors. */
 export async function checked<T>(work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();

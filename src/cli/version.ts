@@ -1,2 +1,2 @@
-/** Of the package: as in package.json and deno.json, which a test looks after. */
+/** The package version. A test checks that it matches package.json and deno.json. */
 export const version = "0.1.0";

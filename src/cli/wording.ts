@@ -21,18 +21,18 @@ const flags: Readonly<Record<string, string>> = {
 };
 
 /**
- * The message of an error or a warning of the library, in the terms of the command line. `sources` says where the values
- * of options came from, if not from their usual flags.
+ * Returns the message of a library error or warning, with option names replaced by CLI flags. `sources` overrides the
+ * flag for options whose value came from elsewhere, such as an environment variable.
  */
 export function inFlags(error: { readonly message: string }, sources: Readonly<Record<string, string>> = {}): string {
   const { invalidTopic, isTopicMissing, timeout } = detailsOf(error);
   const suggestion = invalidTopic === undefined ? undefined : suggestTopic(invalidTopic);
   if (suggestion) {
-    return `TOPIC must be /namespace/topic; is ${suggestion} meant?`;
+    return `TOPIC must be /namespace/topic; did you mean ${suggestion}?`;
   }
 
   let message = timeout ? describeTimeout(timeout, (error as Error).cause) : error.message;
-  // Messages quote those of their causes.
+  // A message may include the messages of its causes.
   for (const { options = [], apiHint } of causesOf(error).map(detailsOf)) {
     for (const option of options) {
       message = message.replaceAll(`"${option}"`, () => flagOf(option, sources));
@@ -42,7 +42,7 @@ export function inFlags(error: { readonly message: string }, sources: Readonly<R
     }
   }
   if (isTopicMissing) {
-    message += `; ${self} topics create makes it`;
+    message += `; create it with ${self} topics create`;
   }
   return isInstalledGlobally() ? message.replaceAll("npm install ", "npm install -g ") : message;
 }
@@ -71,8 +71,8 @@ function flagOf(option: string, sources: Readonly<Record<string, string>>): stri
 }
 
 function describeTimeout({ operation, ms }: NonNullable<ErrorDetails["timeout"]>, cause: unknown): string {
-  const problem = operation.name === "subscribe" ? "not subscribed to" : "no way to send to";
-  return `${problem} ${operation.topic} within ${ms} ms: ${cause instanceof Error ? cause.message : "nothing has answered yet"}`;
+  const action = operation.name === "subscribe" ? "subscribing to" : "creating a producer for";
+  return `timed out after ${ms} ms ${action} ${operation.topic}: ${cause instanceof Error ? cause.message : "no response received"}`;
 }
 
 /** Completes a topic name that lacks its namespace or its leading slash. */

@@ -2,22 +2,22 @@ import type { Admin, BrokerSummary } from "../../admin/admin.ts";
 import { adminAddressOf } from "../../admin/brokers.ts";
 import { DanubeError } from "../../errors.ts";
 
-/** How far a subscription is behind in a topic or a partition. */
+/** The backlog of a subscription in one topic or partition. */
 export interface Backlog {
   topic: string;
   subscription: string;
-  /** Messages. `null`: the broker does not tell. */
+  /** Number of messages, or `null` if the broker does not report it. */
   backlog: number | null;
 }
 
 interface BacklogOptions {
-  /** Where metrics are read, in place of the addresses that brokers name. */
+  /** Metrics URLs to use instead of the addresses that brokers advertise. */
   readonly metrics: readonly string[] | undefined;
   readonly mapBrokerUrl: ((url: string) => string) | undefined;
   readonly timeoutMs: number;
 }
 
-/** The backlog of each subscription in each partition. The administration does not have it; the brokers' metrics do. */
+/** Reads the backlog of each subscription in each partition from broker metrics, as the admin API lacks it. */
 export async function readBacklogs(admin: Admin, topic: string, options: BacklogOptions): Promise<Backlog[]> {
   const { partitions, subscriptions } = await admin.topics.describe(topic);
   const brokers = await admin.brokers.list();
@@ -30,7 +30,7 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
   if (urls.length === 0) {
     throw new DanubeError(
       "UNSUPPORTED",
-      "brokers tell how far subscriptions are behind in their metrics only, and these have none: set ports.prometheus in their configuration",
+      "cannot read backlogs: the brokers do not expose metrics; set ports.prometheus in the broker configuration",
     );
   }
   const known = (await Promise.all(urls.map((url) => fetchMetrics(url, options.timeoutMs)))).flatMap(backlogsIn);
@@ -42,7 +42,7 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
   );
 }
 
-/** Of the brokers that serve a topic: another may still tell what was when it had the topic. Standalone ones are not named. */
+/** Uses only current owners, because a former owner may report stale values. Standalone topics list no owner. */
 function metricsUrls(brokers: readonly BrokerSummary[], serving: readonly (string | undefined)[]): string[] {
   return brokers
     .filter(({ id, metricsAddress }) => metricsAddress !== "" && (serving.includes(id) || serving.includes(undefined)))
@@ -61,13 +61,12 @@ async function fetchMetrics(url: string, timeoutMs: number): Promise<string> {
   } catch (error) {
     const { message, cause } = error as Error;
     const why = cause instanceof Error ? cause.message : message;
-    throw new DanubeError("UNAVAILABLE", `the broker's metrics at ${url}: ${why}; --metrics names another URL`, {
-      cause: error,
-    });
+    const problem = `cannot read broker metrics at ${url}: ${why}`;
+    throw new DanubeError("UNAVAILABLE", `${problem}; pass --metrics to use another URL`, { cause: error });
   }
 }
 
-/** What a broker says in its metrics, in the text format of Prometheus. */
+/** Extracts backlogs from metrics in the Prometheus text format. */
 function backlogsIn(metrics: string): Backlog[] {
   return metrics.split("\n").flatMap((line) => {
     const [, labels, value] = /^danube_subscription_lag_messages\{(.*)\}\s+(\S+)/.exec(line) ?? [];

@@ -8,25 +8,25 @@ import { inFlags } from "../wording.ts";
 
 const ownOptions = {
   json: { type: "boolean", help: "print JSON" },
-  "timeout-ms": { type: "string", value: "MS", help: "for each request to a broker (default: 10000)" },
+  "timeout-ms": { type: "string", value: "MS", help: "timeout for each request (default: 10000)" },
   broker: {
     type: "string",
     short: "b",
     multiple: true,
     value: "URL",
-    help: "a broker, or several of a cluster with commas; may be repeated (default: $DANUBE_URL, or one on this machine)",
-    heading: "To connect",
+    help: "broker URLs of one cluster, comma-separated; may be repeated (default: $DANUBE_URL, or a local broker)",
+    heading: "Connection",
   },
 } as const;
 
-/** The options of every command about the administration of brokers. */
+/** The options of every command that uses the admin API. */
 export const adminOptions: typeof ownOptions & typeof ownPortOption & typeof accessOptions = {
   ...ownOptions,
   ...ownPortOption,
   ...accessOptions,
 };
 
-/** Does `work` with the administration, and closes the connections. */
+/** Runs `work` with an admin client, then closes it. */
 export async function withAdmin<T>(
   values: Values<typeof adminOptions>,
   work: (admin: Admin) => Promise<T>,
@@ -40,7 +40,7 @@ export async function withAdmin<T>(
   }
 }
 
-/** What was typed goes before the environment, which may name another cluster. */
+/** Flags take precedence over the environment, which may point to another cluster. */
 function connectTo(values: Values<typeof adminOptions>, timeoutMs: number | undefined): Admin {
   const variable = values.broker === undefined ? process.env["DANUBE_ADMIN_URL"] || undefined : undefined;
   const url = values.admin ?? variable;

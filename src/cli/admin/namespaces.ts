@@ -5,10 +5,10 @@ import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
 
 export const list: Listed<Command> = {
-  summary: "all namespaces",
+  summary: "list namespaces",
   ...command({
     name: "namespaces list",
-    about: "The names of all namespaces.",
+    about: "List all namespaces.",
     options: adminOptions,
     async run(values) {
       const namespaces = (await withAdmin(values, (admin) => admin.namespaces.list())).toSorted();
@@ -19,11 +19,11 @@ export const list: Listed<Command> = {
 };
 
 export const describe: Listed<Command> = {
-  summary: "the limits of a namespace",
+  summary: "show the limits of a namespace",
   ...command({
     name: "namespaces describe",
     arguments: ["NAMESPACE"],
-    about: "The limits of a namespace, which the brokers' configuration sets.",
+    about: "Show the limits of a namespace, as set in the broker configuration.",
     options: adminOptions,
     async run(values, [namespace = ""]) {
       const policies = await withAdmin(values, (admin) => admin.namespaces.policies(namespace));
@@ -42,28 +42,28 @@ export const create: Listed<Command> = {
   ...command({
     name: "namespaces create",
     arguments: ["NAMESPACE"],
-    about: "Creates a namespace, to which topics can then belong. If it is there, nothing happens.",
+    about: "Create a namespace. Does nothing if it already exists.",
     options: adminOptions,
     async run(values, [namespace = ""]) {
       const created = await withAdmin(values, (admin) => admin.namespaces.create(namespace));
-      print(values.json ? toJson({ namespace, created }) : `${namespace}: ${created ? "created" : "is there already"}`);
+      print(values.json ? toJson({ namespace, created }) : `${namespace}: ${created ? "created" : "already exists"}`);
       return 0;
     },
   }),
 };
 
 export const deleteNamespace: Listed<Command> = {
-  summary: "delete a namespace that has no topics",
+  summary: "delete an empty namespace",
   ...command({
     name: "namespaces delete",
     arguments: ["NAMESPACE"],
-    about: "Deletes a namespace that has no topics. If there is none, nothing happens.",
+    about: "Delete a namespace that has no topics. Does nothing if it does not exist.",
     options: removeOptions,
     run: (values, [namespace = ""]) =>
       remove(values, {
         of: { namespace },
         find: async (admin) => ((await admin.namespaces.list()).includes(namespace) ? namespace : undefined),
-        loss: () => "to which no topic can belong any more",
+        loss: () => "after which no topics can be created in it",
         remove: (admin) => admin.namespaces.delete(namespace),
       }),
   }),

@@ -6,20 +6,20 @@ import { print, toJson } from "../output.ts";
 import { plain } from "../table.ts";
 import { adminOptions, withAdmin } from "./connection.ts";
 
-/** The options of every command that {@link remove}s something. */
+/** The options of every command that calls {@link remove}. */
 export const removeOptions: typeof confirmOptions & typeof adminOptions = { ...confirmOptions, ...adminOptions };
 
 interface Removal<T> {
-  /** What it is, from the smallest on: `{ subscription, topic }`. */
+  /** Identifies the resource, innermost name first: `{ subscription, topic }`. */
   readonly of: Readonly<Record<string, string>>;
-  /** `undefined`, or a `TOPIC_NOT_FOUND`, where it is not there. */
+  /** Resolves with `undefined`, or rejects with `TOPIC_NOT_FOUND`, if the resource does not exist. */
   find(admin: Admin): Promise<T | undefined>;
-  /** What is lost. */
+  /** Describes the consequences, to complete the sentence "This deletes NAME, …". */
   loss(found: T): string;
   remove(admin: Admin): Promise<unknown>;
 }
 
-/** Deletes something if it is there, and the user confirms it, and gives the exit code. */
+/** Deletes a resource, if it exists, after confirmation. Resolves with the exit code. */
 export async function remove<T>(
   values: Values<typeof removeOptions>,
   { of, find, loss, remove }: Removal<T>,
@@ -44,6 +44,6 @@ export async function remove<T>(
   if (deleted === undefined) {
     return 1;
   }
-  print(values.json ? toJson({ ...of, deleted }) : plain(`${name}: ${deleted ? "deleted" : "there is none"}`));
+  print(values.json ? toJson({ ...of, deleted }) : plain(`${name}: ${deleted ? "deleted" : "not found"}`));
   return 0;
 }

@@ -18,11 +18,11 @@ import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
 
 export const list: Listed<Command> = {
-  summary: "the subscriptions of a topic",
+  summary: "list the subscriptions of a topic",
   ...command({
     name: "subscriptions list",
     arguments: ["TOPIC"],
-    about: "The names of a topic's subscriptions.",
+    about: "List the subscriptions of a topic.",
     options: adminOptions,
     async run(values, [topic = ""]) {
       const { subscriptions } = await withAdmin(values, (admin) => admin.topics.describe(topic));
@@ -35,18 +35,18 @@ export const list: Listed<Command> = {
 };
 
 export const backlog: Listed<Command> = {
-  summary: "how far the subscriptions of a topic are behind",
+  summary: "show the backlog of each subscription of a topic",
   ...command({
     name: "subscriptions backlog",
     arguments: ["TOPIC"],
-    about: `How many messages the subscriptions of a reliable topic are behind, as the brokers' metrics have it: since a consumer has acknowledged
-something, and as it was when one was last connected. Where nothing is known, there is a question mark.`,
+    about: `Show how many messages each subscription of a reliable topic is behind, according to broker metrics. Brokers report a backlog only
+after the first acknowledgement, and update it only while a consumer is connected. An unknown backlog is shown as "?".`,
     options: {
       metrics: {
         type: "string",
         multiple: true,
         value: "URL",
-        help: "a broker's metrics, as http://host:9040/metrics; may be repeated (default: the addresses that brokers name)",
+        help: "broker metrics URL, such as http://host:9040/metrics; may be repeated (default: the addresses that brokers advertise)",
       },
       ...adminOptions,
     },
@@ -65,17 +65,17 @@ something, and as it was when one was last connected. Where nothing is known, th
 };
 
 export const explain: Listed<Command> = {
-  summary: "why a subscription gets nothing",
+  summary: "diagnose why a subscription receives no messages",
   ...command({
     name: "subscriptions explain",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: "Tells what brokers know of a subscription, and what would help. Needs Danube 0.17 or later.",
+    about: "Show the broker's diagnosis of a subscription, with suggested fixes. Requires Danube 0.17 or later.",
     options: adminOptions,
     async run(values, [topic = "", subscription = ""]) {
       const found = await withAdmin(values, (admin) => admin.subscriptions.explain(topic, subscription));
       const lines = found.flatMap((one) => [
         adviceOf(one.topic, one),
-        ...[one.diagnosis, ...one.suggestions].map((words) => `  the broker: ${words}`),
+        ...[one.diagnosis, ...one.suggestions].map((words) => `  broker: ${words}`),
       ]);
       print(values.json ? toJson(found) : lines.join("\n"));
       return 0;
@@ -84,12 +84,12 @@ export const explain: Listed<Command> = {
 };
 
 export const create: Listed<Command> = {
-  summary: "have a topic keep messages for consumers that come later",
+  summary: "create a subscription to retain messages for future consumers",
   ...command({
     name: "subscriptions create",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: `Creates a subscription of a reliable topic, before its first consumer: brokers keep what is published from then on. If it is there, nothing happens, and
-its consumers are not disturbed.
+    about: `Create a subscription on a reliable topic before its first consumer connects, so that brokers retain messages published from now on.
+Does not affect an existing subscription or its consumers.
 
   danube topics create /default/orders --reliable
   danube subscriptions create /default/orders billing --type exclusive`,
@@ -97,7 +97,7 @@ its consumers are not disturbed.
       type: {
         type: "string",
         value: "TYPE",
-        help: "that of its consumers (default: shared)",
+        help: "subscription type (default: shared)",
         choices: subscriptionTypes,
       },
       ...adminOptions,
@@ -105,7 +105,7 @@ its consumers are not disturbed.
     async run(values, [topic = "", subscription = ""]) {
       const { type = "shared", admin: adminUrl = process.env["DANUBE_ADMIN_URL"] || undefined } = values;
       if (adminUrl !== undefined && namedBrokers(values) === undefined) {
-        throw new UsageError("--broker is missing: a subscription is created where consumers connect");
+        throw new UsageError("--broker is required: subscriptions are created on the client port, not the admin port");
       }
       const created = await withNearAdmin({ ...values, adminTimeoutMs: values["timeout-ms"] }, async (admin) => {
         const missing = await partitionsWithout(admin, topic, subscription);
@@ -129,26 +129,26 @@ its consumers are not disturbed.
         }
         return missing.length > 0;
       });
-      const what = created ? `created, ${type}` : "is there already";
+      const what = created ? `created, ${type}` : "already exists";
       print(values.json ? toJson({ subscription, topic, created }) : `${subscription} of ${topic}: ${what}`);
       return 0;
     },
   }),
 };
 
-/** The numbers of the partitions that keep nothing for the subscription; `undefined` is a topic without any. */
+/** The partitions on which the subscription does not exist. `undefined` stands for a non-partitioned topic. */
 async function partitionsWithout(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
   const { dispatch, partitions } = await admin.topics.describe(topic);
   if (dispatch !== "reliable") {
-    throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable: its brokers keep no messages for anybody`);
+    throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable and does not store messages`);
   }
   const kept = await Promise.all(partitions.map((one) => admin.subscriptions.exists(one.topic, subscription)));
   return kept.flatMap((isKept, i) => (isKept ? [] : [partitions[i]?.topic === topic ? undefined : i]));
 }
 
 /**
- * From 0.17 on, brokers also list a subscription that only has a failure policy, and keeps nothing. Returns the partitions
- * where a consumer can make sure of it without receiving a message, and warns of the others.
+ * Brokers 0.17 or later also list a subscription that has only a failure policy and retains nothing. Returns the
+ * partitions where a consumer can safely create it without receiving a message, and warns about the others.
  */
 async function partitionsInDoubt(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
   const [diagnoses, ranges] = await Promise.all([
@@ -161,14 +161,14 @@ async function partitionsInDoubt(admin: Admin, topic: string, subscription: stri
       return [];
     }
     if (last && backlog > last.offset) {
-      const fix = "if it only has a failure policy, it keeps no messages until its first consumer starts";
+      const fix = "if the subscription has only a failure policy, no messages are retained until a consumer connects";
       printError(`danube: ${name} reports no cursor for ${subscription}: ${fix}`);
     }
     return last ? [] : [name === topic ? undefined : i];
   });
 }
 
-/** Brokers that know no failure policies are of before 0.10. */
+/** Rejects on brokers before 0.10, which are detected by their lack of failure policies. */
 async function refuseForgetful(admin: Admin, topic: string, subscription: string): Promise<void> {
   try {
     await admin.subscriptions.failurePolicy(topic, subscription);
@@ -181,40 +181,48 @@ const policyOptions = {
   "ack-timeout-ms": {
     type: "string",
     value: "MS",
-    help: "until a message that is not acknowledged is delivered again (30000 at first)",
+    help: "time before an unacknowledged message is redelivered (broker default: 30000)",
   },
-  redeliveries: { type: "string", value: "N", help: "how often it is delivered again (5 at first)" },
-  "delay-ms": { type: "string", value: "MS", help: "between a failure and the next delivery (1000 at first)" },
-  "max-delay-ms": { type: "string", value: "MS", help: "the longest of these delays (60000 at first)" },
+  redeliveries: { type: "string", value: "N", help: "maximum number of redeliveries (broker default: 5)" },
+  "delay-ms": {
+    type: "string",
+    value: "MS",
+    help: "delay before redelivering a failed message (broker default: 1000)",
+  },
+  "max-delay-ms": { type: "string", value: "MS", help: "maximum redelivery delay (broker default: 60000)" },
   backoff: {
     type: "string",
-    value: "WORD",
-    help: "whether the delay doubles each time (exponential at first)",
+    value: "STRATEGY",
+    help: "redelivery backoff strategy (broker default: exponential)",
     choices: ["exponential", "fixed"],
   },
   poison: {
     type: "string",
-    value: "WORD",
-    help: "what follows the last delivery: the subscription waits for the message (block, as at first), or goes on without it",
+    value: "ACTION",
+    help: "action when a message exhausts its redeliveries (broker default: block the subscription)",
     choices: ["block", "drop"],
   },
-  "dead-letter": { type: "string", value: "TOPIC", help: "goes on without it, and publishes it to this topic" },
+  "dead-letter": {
+    type: "string",
+    value: "TOPIC",
+    help: "move messages that exhaust their redeliveries to this topic",
+  },
 } as const;
 
 export const policy: Listed<Command> = {
-  summary: "what happens to messages that fail; sets it, too",
+  summary: "show or set the failure policy of a subscription",
   ...command({
     name: "subscriptions policy",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: `Tells what the broker does with messages of a reliable subscription that are not acknowledged, or sets what is given. Brokers read it when the
-subscription gets its first consumer: set it before.
+    about: `Show or set how the broker handles unacknowledged messages of a subscription on a reliable topic. Omitted settings keep their current values.
+Set the policy before the first consumer connects, because that is when brokers read it.
 
   danube subscriptions policy /default/orders billing --ack-timeout-ms 600000`,
     options: { ...policyOptions, ...adminOptions },
     async run(values, [topic = "", subscription = ""]) {
       const changes = changesIn(values);
       const found = await withAdmin(values, async (admin) => {
-        // Of a topic that is not there, brokers know no policy either.
+        // Check that the topic exists: for a missing topic, brokers just report no policy.
         await admin.topics.describe(topic);
         const before = await admin.subscriptions.failurePolicy(topic, subscription);
         if (Object.keys(changes).length === 0) {
@@ -226,18 +234,18 @@ subscription gets its first consumer: set it before.
       const rows = Object.entries(found ?? {}).flatMap(([name, value]) =>
         value === undefined ? [] : [[name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`), String(value)]],
       );
-      const none = `${subscription}: no policy yet; brokers begin with their defaults`;
+      const none = `${subscription}: no policy set; broker defaults apply`;
       print(values.json ? toJson(found ?? null) : found ? table(["SETTING", "VALUE"], rows) : none);
       return 0;
     },
   }),
 };
 
-/** Only what is given. */
+/** The policy settings specified on the command line. */
 function changesIn(values: Values<typeof policyOptions>): Partial<FailurePolicy> {
   const { backoff, poison, "dead-letter": deadLetterTopic } = values;
   if (poison !== undefined && deadLetterTopic !== undefined) {
-    throw new UsageError("--poison and --dead-letter exclude each other");
+    throw new UsageError("--poison and --dead-letter are mutually exclusive");
   }
   const number = (option: keyof typeof policyOptions, min: number) => wholeNumber(option, values[option], min);
   const changes = {
@@ -253,20 +261,20 @@ function changesIn(values: Values<typeof policyOptions>): Partial<FailurePolicy>
 }
 
 export const unsubscribe: Listed<Command> = {
-  summary: "delete a subscription, with its place in the topic",
+  summary: "delete a subscription and its cursor",
   ...command({
     name: "subscriptions unsubscribe",
     arguments: ["TOPIC", "SUBSCRIPTION"],
-    about: `Deletes a subscription that has no consumers. One of the same name begins anew, with the next message. If there is none, nothing happens.`,
+    about: `Delete a subscription that has no consumers. A new subscription with the same name starts at the next published message. Does nothing if the subscription does not exist.`,
     options: removeOptions,
     run: (values, [topic = "", subscription = ""]) =>
       remove(values, {
         of: { subscription, topic },
         find: async (admin) =>
           (await admin.topics.describe(topic)).subscriptions.includes(subscription) ||
-          // Brokers cut the names that they list off at a slash.
+          // Brokers truncate listed names at the first slash.
           (await admin.subscriptions.failurePolicy(topic, subscription)),
-        loss: () => "with its place in the topic: what it has not handled yet, it never will",
+        loss: () => "including its cursor, so its unacknowledged messages will never be delivered",
         remove: (admin) => admin.subscriptions.unsubscribe(topic, subscription),
       }),
   }),

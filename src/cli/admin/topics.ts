@@ -9,11 +9,11 @@ import { adminOptions, withAdmin } from "./connection.ts";
 import { remove, removeOptions } from "./remove.ts";
 
 export const list: Listed<Command> = {
-  summary: "all topics, or those of a namespace",
+  summary: "list topics",
   ...command({
     name: "topics list",
     arguments: ["[NAMESPACE]"],
-    about: "All topics, or those of a namespace.",
+    about: "List all topics, or the topics of one namespace.",
     options: adminOptions,
     async run(values, [namespace]) {
       const topics = await withAdmin(values, async (admin) => {
@@ -29,18 +29,18 @@ export const list: Listed<Command> = {
 };
 
 export const describe: Listed<Command> = {
-  summary: "a topic: its dispatch, partitions and subscriptions",
+  summary: "show a topic's dispatch mode, partitions and subscriptions",
   ...command({
     name: "topics describe",
     arguments: ["TOPIC"],
-    about: "Tells how a topic delivers messages, which brokers serve it, and which subscriptions it has.",
+    about: "Show a topic's dispatch mode, partitions, brokers and subscriptions.",
     options: adminOptions,
     async run(values, [topic = ""]) {
       const found = await withAdmin(values, (admin) => admin.topics.describe(topic));
       const rows = [
         ["dispatch", found.dispatch],
         ["partitions", partitionsOf(found) || "none"],
-        ["brokers", brokersOf(found) || "not told in standalone mode"],
+        ["brokers", brokersOf(found) || "not reported in standalone mode"],
         ["subscriptions", found.subscriptions.join(", ") || "none"],
       ];
       print(values.json ? toJson(found) : table(["topic", topic], rows));
@@ -54,24 +54,24 @@ export const create: Listed<Command> = {
   ...command({
     name: "topics create",
     arguments: ["TOPIC"],
-    about: `Creates a topic, or the partitions that it lacks. If all is there, nothing happens. TOPIC is /namespace/topic.
+    about: `Create a topic, or its missing partitions. Does nothing if the topic already exists. TOPIC has the form /namespace/topic.
 
   danube topics create /default/orders --reliable --partitions 4`,
     options: {
-      reliable: { type: "boolean", help: "the broker keeps messages until they are acknowledged" },
-      "non-reliable": { type: "boolean", help: "the broker gives them to whoever is connected (default)" },
-      partitions: { type: "string", value: "N", help: "how many partitions (default: none, a plain topic)" },
+      reliable: { type: "boolean", help: "store messages until they are acknowledged" },
+      "non-reliable": { type: "boolean", help: "deliver to connected consumers only; do not store messages (default)" },
+      partitions: { type: "string", value: "N", help: "number of partitions (default: not partitioned)" },
       ...adminOptions,
     },
     async run(values, [topic = ""]) {
       if (values.reliable && values["non-reliable"]) {
-        throw new UsageError("--reliable and --non-reliable exclude each other");
+        throw new UsageError("--reliable and --non-reliable are mutually exclusive");
       }
       const dispatch = values.reliable ? "reliable" : "non-reliable";
       const partitions = wholeNumber("partitions", values.partitions, 1);
       const created = await withAdmin(values, (admin) => admin.topics.create(topic, { dispatch, partitions }));
       print(
-        values.json ? toJson({ topic, created }) : `${topic}: ${created ? `created, ${dispatch}` : "is there already"}`,
+        values.json ? toJson({ topic, created }) : `${topic}: ${created ? `created, ${dispatch}` : "already exists"}`,
       );
       return 0;
     },
@@ -83,7 +83,7 @@ export const deleteTopic: Listed<Command> = {
   ...command({
     name: "topics delete",
     arguments: ["TOPIC"],
-    about: "Deletes a topic, with its messages and subscriptions. If there is none, nothing happens.",
+    about: "Delete a topic, with its messages and subscriptions. Does nothing if the topic does not exist.",
     options: removeOptions,
     run: (values, [topic = ""]) =>
       remove(values, {
@@ -108,17 +108,17 @@ export const deleteTopic: Listed<Command> = {
 };
 
 export const unload: Listed<Command> = {
-  summary: "have a topic served by another broker",
+  summary: "move a topic to another broker",
   ...command({
     name: "topics unload",
     arguments: ["TOPIC"],
-    about: `Has a reliable topic served by another broker of the cluster. Producers and consumers follow it.
+    about: `Move a reliable topic to another broker in the cluster. Producers and consumers reconnect automatically.
 
-Others cannot be moved. When the broker of such a topic stops, another one takes it.`,
-    options: { yes: { type: "boolean", short: "y", help: "no effect: nothing is asked" }, ...adminOptions },
+Non-reliable topics cannot be moved; they are reassigned when their broker stops.`,
+    options: { yes: { type: "boolean", short: "y", help: "ignored; this command does not prompt" }, ...adminOptions },
     async run(values, [topic = ""]) {
       await withAdmin(values, (admin) => admin.topics.unload(topic));
-      print(values.json ? toJson({ topic, unloaded: true }) : `${topic}: goes to another broker`);
+      print(values.json ? toJson({ topic, unloaded: true }) : `${topic}: moving to another broker`);
       return 0;
     },
   }),
@@ -126,7 +126,7 @@ Others cannot be moved. When the broker of such a topic stops, another one takes
 
 type Listing = Omit<TopicDescription, "subscriptions">;
 
-/** Brokers list partitions one by one. */
+/** Groups partitions, which brokers list individually, by topic. */
 function grouped(all: readonly TopicSummary[]): Listing[] {
   const topics = new Map<string, Listing>();
   for (const one of all) {

@@ -10,15 +10,15 @@ import { registryOptions, withRegistry } from "./registry.ts";
 export const modes: readonly Compatibility[] = ["none", "backward", "forward", "full"];
 
 export const check: Listed<Command> = {
-  summary: "whether a subject would take a definition as its next version",
+  summary: "check whether a definition is compatible with a subject",
   ...command({
     name: "schema check",
     arguments: ["SUBJECT", "[FILE|-]"],
-    about: `Says whether a subject would take the definition in a file, or on standard input, as its next version. Ends with 0 if it would, with 1
-and the reasons if not.
+    about: `Check whether a subject would accept a definition, read from a file or standard input, as its next version. Exits with status 0 if it is
+compatible; otherwise prints the reasons and exits with status 1.
 
-Brokers look at little: at the top level of a JSON Schema, at the names of Avro's fields, and of Protobuf at nothing; and they compare it with
-the latest version only. What else speaks against the definition is told on standard error.
+Brokers compare only the top level of a JSON Schema and the field names of an Avro schema, do not compare Protobuf, and consider only the
+latest version. Incompatibilities that they miss are reported on standard error.
 
   danube schema check orders-value next.schema.json --type json --strict`,
     options: {
@@ -26,10 +26,10 @@ the latest version only. What else speaks against the definition is told on stan
       compatibility: {
         type: "string",
         value: "MODE",
-        help: "what to check by (default: the subject's)",
+        help: "compatibility mode (default: the subject's mode)",
         choices: modes,
       },
-      strict: { type: "boolean", help: "end with 1 also for what brokers do not look at" },
+      strict: { type: "boolean", help: "also exit with status 1 for incompatibilities that brokers miss" },
       ...registryOptions,
     },
     async run(values, [subject = "", file]) {
@@ -48,14 +48,14 @@ the latest version only. What else speaks against the definition is told on stan
           : `${subject}: ${compatible ? "" : "not "}compatible${lines(errors)}`,
       );
       if (warnings.length > 0 && !values.json) {
-        printError(`danube: brokers do not look at everything. This speaks against it:${lines(warnings)}`);
+        printError(`danube: the broker's check does not cover these possible incompatibilities:${lines(warnings)}`);
       }
       return compatible && !(strict && warnings.length > 0) ? 0 : 1;
     },
   }),
 };
 
-/** Brokers refuse an Avro definition without a word about its fields. */
+/** Appends reasons to Avro errors, because brokers do not report which fields are incompatible. */
 async function explained(
   errors: readonly string[],
   schemas: Schemas,
@@ -75,7 +75,7 @@ async function faultsOf(schemas: Schemas, subject: string, given: Given, mode?: 
   return compare(given, await versionsOf(schemas, latest), mode ?? latest.compatibility);
 }
 
-/** All versions, oldest first. Who may not ask for them by their numbers gets the latest. */
+/** All versions, oldest first. Returns only the latest if the client may not fetch schemas by ID. */
 async function versionsOf(schemas: Schemas, latest: RegisteredSchema): Promise<RegisteredSchema[]> {
   try {
     const others = (await schemas.versions(latest.subject)).filter(({ version }) => version !== latest.version);
@@ -89,7 +89,7 @@ async function versionsOf(schemas: Schemas, latest: RegisteredSchema): Promise<R
   }
 }
 
-/** The same for the error of a registration. */
+/** Applies {@link explained} to a registration error. */
 export async function explainedError(
   error: unknown,
   schemas: Schemas,

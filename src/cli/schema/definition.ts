@@ -5,17 +5,17 @@ import { typeNamed } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";
 import { includeOption, withOtherFiles } from "./several-files.ts";
 
-/** The options that say what a definition is. */
+/** The options of commands that read a schema definition. */
 export const typeOption = {
   type: {
     type: "string",
     value: "TYPE",
-    help: "avro, json or protobuf; or bytes, string or number, which have no definition (default for a .avsc or .proto file: what it is)",
+    help: "schema type: avro, json or protobuf, or bytes, string or number, which take no definition (default: inferred from a .avsc or .proto extension)",
   },
   include: includeOption as typeof includeOption,
 } as const;
 
-/** A definition as it was given, for the registry; `text` is `""` where the type has none. */
+/** A definition to send to the registry. `definition` is `""` for types that have none. */
 export interface Given {
   readonly type: SchemaType;
   readonly definition: string;
@@ -24,7 +24,7 @@ export interface Given {
 /** A .json file need not be a JSON Schema. */
 const byExtension: Readonly<Record<string, SchemaType>> = { ".avsc": "avro", ".proto": "protobuf" };
 
-/** What the command line says of a definition, and the file or standard input has. */
+/** Determines the schema type and reads the definition from `file` or standard input. */
 export async function readDefinition(
   file: string | undefined,
   typeName: string | undefined,
@@ -32,11 +32,11 @@ export async function readDefinition(
 ): Promise<Given> {
   const type = typeNamed("type", typeName) ?? byExtension[extname(file ?? "")];
   if (type === undefined) {
-    throw new UsageError("--type is needed: avro, json, protobuf, bytes, string or number");
+    throw new UsageError("--type is required: avro, json, protobuf, bytes, string or number");
   }
   if (type === "bytes" || type === "string" || type === "number") {
     if (file !== undefined) {
-      throw new UsageError(`--type ${typeName} has no definition to read from ${file}`);
+      throw new UsageError(`unexpected file ${file}: --type ${typeName} does not take a definition`);
     }
     return { type, definition: "" };
   }

@@ -8,17 +8,17 @@ import { plain, table } from "../table.ts";
 import { wholeNumber } from "../usage.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
 
-// The commands that only look.
+// Read-only schema commands.
 
-const aboutOutput = `The definition goes to standard output, as it was registered, and what else is known to standard error; with --json all
-of it to standard output, as one object.`;
+const aboutOutput = `The definition is written to standard output as registered, and its metadata to standard error. With --json, both are
+written to standard output as one object.`;
 
 export const latest: Listed<Command> = {
-  summary: "the newest version of a subject: its definition",
+  summary: "print the latest definition of a subject",
   ...command({
     name: "schema latest",
     arguments: ["SUBJECT"],
-    about: `The newest version of a subject.\n\n${aboutOutput}`,
+    about: `Print the latest version of a subject.\n\n${aboutOutput}`,
     options: registryOptions,
     async run(values, [subject = ""]) {
       show(await withRegistry(values, (schemas) => schemas.latest(subject)), values.json);
@@ -28,22 +28,26 @@ export const latest: Listed<Command> = {
 };
 
 export const get: Listed<Command> = {
-  summary: "a version of a subject: its definition",
+  summary: "print the definition of a specific version",
   ...command({
     name: "schema get",
     arguments: ["SUBJECT", "VERSION"],
-    about: `A version of a subject, by its number.\n\n${aboutOutput}`,
+    about: `Print a specific version of a subject.\n\n${aboutOutput}`,
     options: registryOptions,
     async run(values, [subject = "", given]) {
       const version = wholeNumber("VERSION", given, 1, maxVersion);
       const found = await withRegistry(values, async (schemas) => {
-        // Versions are asked for by the number of their subject, which its newest version tells.
+        // Versions are fetched by schema ID, which the latest version provides.
         const newest = await schemas.latest(subject);
         return schemas.get(newest.schemaId, version).catch((cause: unknown) => {
           throw isDanubeError(cause) && cause.code === "SCHEMA_NOT_FOUND"
-            ? new DanubeError(cause.code, `${subject} has no version ${version}; its latest is ${newest.version}`, {
-                cause,
-              })
+            ? new DanubeError(
+                cause.code,
+                `version ${version} of ${subject} not found; the latest is ${newest.version}`,
+                {
+                  cause,
+                },
+              )
             : cause;
         });
       });
@@ -54,11 +58,11 @@ export const get: Listed<Command> = {
 };
 
 export const versions: Listed<Command> = {
-  summary: "all versions of a subject",
+  summary: "list the versions of a subject",
   ...command({
     name: "schema versions",
     arguments: ["SUBJECT"],
-    about: "All versions of a subject, oldest first.",
+    about: "List all versions of a subject, oldest first.",
     options: registryOptions,
     async run(values, [subject = ""]) {
       const found = await withRegistry(values, (schemas) => schemas.versions(subject));
@@ -77,10 +81,10 @@ export const versions: Listed<Command> = {
 };
 
 export const subjects: Listed<Command> = {
-  summary: "all subjects",
+  summary: "list subjects",
   ...command({
     name: "schema subjects",
-    about: "All subjects of the registry, by name.",
+    about: "List all subjects in the registry, sorted by name.",
     options: registryOptions,
     async run(values) {
       const found = await withRegistry(values, (schemas) => schemas.subjects());
@@ -100,19 +104,19 @@ export const subjects: Listed<Command> = {
 };
 
 export const topic: Listed<Command> = {
-  summary: "the schema of a topic: its definition",
+  summary: "print the schema definition of a topic",
   ...command({
     name: "schema topic",
     arguments: ["TOPIC"],
-    about: `The schema of a topic: that of its subject in the registry, or the one that a broker before 0.6 keeps with it.
-\`danube schema policy\` tells what the broker does with messages that do not have it.
+    about: `Print the schema of a topic: the latest version of its subject or, before Danube 0.6, the schema stored with the topic.
+Use \`danube schema policy\` to see how the broker handles messages without that schema.
 
 ${aboutOutput}`,
     options: registryOptions,
     async run(values, [name = ""]) {
       const found = await withRegistry(values, (schemas) => schemas.ofTopic(name));
       if (!found) {
-        throw new DanubeError("SCHEMA_NOT_FOUND", `${name} has no schema; ${self} schema attach gives it one`);
+        throw new DanubeError("SCHEMA_NOT_FOUND", `${name} has no schema; attach one with ${self} schema attach`);
       }
       if (values.json) {
         print(toJson(found));
@@ -141,7 +145,7 @@ function show(schema: RegisteredSchema, asJson: boolean | undefined): void {
   writeText(schema.definition);
 }
 
-/** To the second, which is what brokers keep. */
+/** Omits milliseconds, because brokers store whole seconds. */
 function timeOf(ms: number): string {
   return new Date(ms).toISOString().replace(".000Z", "Z");
 }

@@ -4,21 +4,21 @@ import type { Values } from "../options.ts";
 import { checked, wholeNumber } from "../usage.ts";
 
 const resultOptions = {
-  json: { type: "boolean", help: "print JSON; schema ids are strings in it" },
+  json: { type: "boolean", help: "print JSON, with schema IDs as strings" },
   "timeout-ms": {
     type: "string",
     value: "MS",
-    help: "for the whole, waiting for brokers included (default: 60000)",
+    help: "timeout for each registry operation, including waiting for brokers (default: 60000)",
   },
 } as const;
 
-/** The options of every command about the registry. */
+/** The options of every schema command. */
 export const registryOptions: typeof resultOptions & typeof connectionOptions = {
   ...resultOptions,
   ...connectionOptions,
 };
 
-/** Does `work` with the registry, and closes the connections. */
+/** Runs `work` with the schema registry, then closes the client. */
 export async function withRegistry<T>(
   values: Values<typeof registryOptions>,
   work: (schemas: Schemas) => Promise<T>,

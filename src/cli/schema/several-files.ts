@@ -10,10 +10,10 @@ export const includeOption = {
   short: "I",
   multiple: true,
   value: "FOLDER",
-  help: "where else the files are that the definition uses, beside its own folder; may be repeated",
+  help: "additional directory to search for files that the definition references; may be repeated",
 } as const;
 
-/** A definition with what it uses of other files. One that uses none stays as it is written. Nothing is fetched. */
+/** Bundles a definition with the local files that it references. Returns it unchanged if there are none. */
 export async function withOtherFiles(
   type: string,
   text: string,
@@ -27,14 +27,18 @@ export async function withOtherFiles(
     if (!imports.some(([, name = ""]) => find(name))) {
       return text;
     }
-    const { bundleProto } = await withPackage("protobufjs", "imports need", () => import("../protobuf-source.ts"));
+    const { bundleProto } = await withPackage(
+      "protobufjs",
+      "resolving Protobuf imports requires",
+      () => import("../protobuf-source.ts"),
+    );
     return bundleProto(text, (name) => find(name) && textOf(find(name) as string));
   }
   let schema: unknown;
   try {
     schema = parse(text);
   } catch {
-    // The caller says what is wrong with it.
+    // The caller reports the syntax error.
     return text;
   }
   const beside = () => folders.flatMap((folder) => readdirSync(folder).map((name) => resolve(folder, name)));
@@ -60,7 +64,7 @@ export async function withOtherFiles(
 
 const textOf = (path: string) => new TextDecoder().decode(readFileSync(path));
 
-/** Whole numbers that JavaScript would round become marked strings. */
+/** Parses JSON, turning integers that JavaScript could round into strings with a NUL prefix. */
 function parse(text: string): unknown {
   return JSON.parse(
     text.replace(/"(?:[^"\\]|\\.)*"|[-\d][-+.\de]*/gi, (token) =>

@@ -7,35 +7,35 @@ import { plain } from "../table.ts";
 import { oneOf } from "../usage.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
 
-// The commands that change what a topic's messages must be.
+// Commands that configure schema validation for a topic.
 
 const policies: readonly ValidationPolicy[] = ["none", "warn", "enforce"];
 
 const payloadOption = {
   "payload-validation": {
     type: "string",
-    value: "ON",
-    help: "whether the broker also validates payloads by the definition (default: as it is, and off at first)",
+    value: "MODE",
+    help: "broker-side validation of payloads against the schema (default: unchanged, initially off)",
     choices: ["on", "off"],
   },
 } as const;
 
-const policyHelp = `  none       accepts them
-  warn       accepts them, and writes a line to its log (at first)
-  enforce    refuses them`;
+const policyHelp = `  none       accept the message
+  warn       accept the message and log a warning (initial policy)
+  enforce    reject the message`;
 
 export const attach: Listed<Command> = {
-  summary: "give a topic the subject that its messages must have",
+  summary: "attach a subject to a topic",
   ...command({
     name: "schema attach",
     arguments: ["TOPIC", "SUBJECT"],
-    about: `Ties a topic to a subject of the registry. The topic's policy says what the broker does with messages that have no schema, or another:
+    about: `Attach a registry subject to a topic. The topic's validation policy determines how the broker handles a message with a missing or different schema:
 
 ${policyHelp}
 
   danube schema attach /default/orders orders-value --policy enforce`,
     options: {
-      policy: { type: "string", value: "POLICY", help: "the policy (default: as it is)", choices: policies },
+      policy: { type: "string", value: "POLICY", help: "validation policy (default: unchanged)", choices: policies },
       ...payloadOption,
       ...registryOptions,
     },
@@ -53,11 +53,11 @@ ${policyHelp}
 };
 
 export const policy: Listed<Command> = {
-  summary: "what becomes of messages without the schema; sets it, too",
+  summary: "show or set the validation policy of a topic",
   ...command({
     name: "schema policy",
     arguments: ["TOPIC", "[POLICY]"],
-    about: `Says what the broker does with messages that do not have the topic's schema, or sets it. POLICY is one of
+    about: `Show or set how the broker handles a message that does not have the topic's schema. POLICY is one of:
 
 ${policyHelp}
 
@@ -91,10 +91,11 @@ function changed(
   };
 }
 
-/** What brokers up to 0.15.1 make of payloads that they validate. */
+/** Limitations of payload validation in brokers 0.15.1 and earlier. */
 const limits: { readonly [type in SchemaType]?: string } = {
-  avro: "brokers up to 0.15.1 take Avro only as container (danube produce --avro-encoding container)",
-  protobuf: "brokers up to 0.15.1 cannot validate Protobuf: sending to the topic fails until --payload-validation off",
+  avro: "Danube 0.15.1 and earlier accept only Avro container files; use danube produce --avro-encoding container",
+  protobuf:
+    "Danube 0.15.1 and earlier cannot validate Protobuf; publishing to this topic will fail until you set --payload-validation off",
 };
 
 function tell(topic: string, config: TopicSchemaConfig & { type: SchemaType | undefined }, asJson = false): void {

@@ -12,20 +12,20 @@ import { registryOptions, withRegistry } from "./registry.ts";
 // The commands that change a subject.
 
 export const register: Listed<Command> = {
-  summary: "register a definition: a new subject, or a new version of one",
+  summary: "register a new subject or a new version",
   ...command({
     name: "schema register",
     arguments: ["SUBJECT", "[FILE|-]"],
-    about: `Registers the definition in a file, or on standard input: as version 1 of a new subject, as the next version of one that does not have
-it yet, or not at all. \`danube schema check\` tells before what speaks against it.
+    about: `Register a definition from a file or standard input, as version 1 of a new subject or as the next version of an existing one.
+Does nothing if the subject already has the definition. Use \`danube schema check\` to check compatibility first.
 
   danube schema register orders-value order.schema.json --type json
   danube schema register payments-value payment.avsc`,
     options: {
       ...typeOption,
-      description: { type: "string", value: "TEXT", help: "for people" },
-      "created-by": { type: "string", value: "NAME", help: "who registers it (default: danube-js)" },
-      tag: { type: "string", multiple: true, value: "TAG", help: "for people; may be repeated" },
+      description: { type: "string", value: "TEXT", help: "description of the version" },
+      "created-by": { type: "string", value: "NAME", help: "author of the version (default: danube-js)" },
+      tag: { type: "string", multiple: true, value: "TAG", help: "tag to add to the version; may be repeated" },
       ...registryOptions,
     },
     async run(values, [subject = "", file]) {
@@ -50,11 +50,11 @@ it yet, or not at all. \`danube schema check\` tells before what speaks against 
       print(
         values.json
           ? toJson({ subject, schemaId, version, isNewVersion, fingerprint })
-          : `${subject}: version ${version} (${isNewVersion ? "new" : "had it already"}), schema id ${schemaId}`,
+          : `${subject}: version ${version} (${isNewVersion ? "new" : "already registered"}), schema id ${schemaId}`,
       );
       if (isDeleted) {
         printError(
-          `danube: version ${version} was deleted, and brokers do not bring it back. With any change, as of a description in it, the definition is a new version.`,
+          `danube: version ${version} was deleted and cannot be restored; change the definition, even just a description in it, to register a new version`,
         );
       }
       return 0;
@@ -63,16 +63,16 @@ it yet, or not at all. \`danube schema check\` tells before what speaks against 
 };
 
 export const compatibility: Listed<Command> = {
-  summary: "which new versions a subject takes; sets it, too",
+  summary: "show or set the compatibility mode of a subject",
   ...command({
     name: "schema compatibility",
     arguments: ["SUBJECT", "[MODE]"],
-    about: `Says which new versions a subject takes, or sets it. MODE is one of
+    about: `Show or set the compatibility mode, which determines the new versions that a subject accepts. MODE is one of:
 
-  backward   it reads what the one before it wrote (default of new subjects)
-  forward    the version before reads what a new one writes
-  full       both
-  none       any`,
+  backward   a new version can read data of the previous version (default)
+  forward    the previous version can read data of a new version
+  full       both backward and forward
+  none       any new version is accepted`,
     options: registryOptions,
     async run(values, [subject = "", given]) {
       const mode = oneOf("MODE", given, modes);
@@ -94,10 +94,10 @@ export const remove: Listed<Command> = {
   ...command({
     name: "schema delete",
     arguments: ["SUBJECT", "VERSION"],
-    about: `Deletes a version of a subject, for good. Messages that carry it stay; consumers that need its definition to read them, as those of Avro
-without a container, fail then.
+    about: `Permanently delete a version of a subject. Messages written with it are kept, but consumers that need the definition to decode them, as with
+Avro outside a container file, will fail.
 
-Brokers up to 0.15.1 still give a deleted version as the latest, and do not register the same definition again.`,
+Danube 0.15.1 and earlier still return a deleted version as the latest, and do not register the same definition again.`,
     options: { ...confirmOptions, ...registryOptions },
     async run(values, [subject = "", given]) {
       const version = wholeNumber("VERSION", given, 1, maxVersion) as number;
@@ -105,9 +105,12 @@ Brokers up to 0.15.1 still give a deleted version as the latest, and do not regi
         const versions = (await schemas.versions(subject)).map((one) => one.version);
         if (!versions.includes(version)) {
           const has = versions.length > 0 ? versions.join(", ") : "none";
-          throw new DanubeError("SCHEMA_NOT_FOUND", `${subject} has no version ${version}; it has ${has}`);
+          throw new DanubeError(
+            "SCHEMA_NOT_FOUND",
+            `version ${version} of ${subject} not found; available versions: ${has}`,
+          );
         }
-        if (!(await isConfirmed(`This deletes version ${version} of ${subject}, for good`, values))) {
+        if (!(await isConfirmed(`This permanently deletes version ${version} of ${subject}`, values))) {
           return false;
         }
         await schemas.delete(subject, version);
@@ -121,7 +124,7 @@ Brokers up to 0.15.1 still give a deleted version as the latest, and do not regi
   }),
 };
 
-/** What cannot be asked for is taken to be there. */
+/** Assumes that the version exists if the versions cannot be listed. */
 async function hasVersion(schemas: Schemas, subject: string, version: number): Promise<boolean> {
   const versions = await schemas.versions(subject).catch(() => undefined);
   return versions?.some((one) => one.version === version) ?? true;

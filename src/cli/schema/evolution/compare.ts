@@ -2,7 +2,7 @@ import type { Compatibility } from "../../../registry/schemas.ts";
 import type { SchemaType } from "../../../schema/schema.ts";
 import { withPackage } from "../../optional-package.ts";
 
-/** What a reader with one definition cannot read of what was written with another. Throws an Error for a text that is no definition. */
+/** Lists the reasons why `reader` cannot read data written with `writer`. Throws for an invalid definition. */
 type Faults = (reader: string, writer: string) => string[];
 
 interface Definition {
@@ -10,16 +10,17 @@ interface Definition {
   readonly definition: string;
 }
 
-const compared = "it is only compared with";
+const compared = "comparing definitions requires";
 
-// Brokers compare the top level of JSON Schemas, the names of Avro's fields, and of Protobuf nothing; and all of it with the latest version only.
+// Brokers compare only the top level of JSON Schemas and the field names of Avro schemas, do not compare Protobuf, and
+// consider only the latest version.
 const comparisons: { readonly [type in SchemaType]?: () => Promise<Faults> } = {
   json_schema: async () => (await import("../../../schema/json/evolution.ts")).jsonFaults,
   protobuf: () => withPackage("protobufjs", compared, async () => (await import("./protobuf.ts")).protobufFaults),
   avro: () => withPackage("avsc", compared, async () => (await import("../../../schema/avro/evolution.ts")).avroFaults),
 };
 
-/** A text that speaks against a definition, and the versions that it is about. */
+/** An incompatibility and the versions that it affects. */
 interface Found {
   readonly who: string;
   readonly fault: string;
@@ -27,8 +28,8 @@ interface Found {
 }
 
 /**
- * What speaks against a definition as the next one after `versions`, by what the mode promises: that it reads the messages of those before it,
- * or that their consumers read its messages.
+ * Lists the incompatibilities between `next` and the earlier `versions`. Depending on `mode`, `next` must be able to
+ * read their messages, their consumers must be able to read its messages, or both.
  */
 export async function compare(
   next: Definition,

@@ -7,7 +7,7 @@ import {
   type ProtobufMessages,
 } from "../../../schema/protobuf/evolution.ts";
 
-/** Compares definitions that may also be the text of .proto files. What these import is not needed. */
+/** Compares descriptor sets or .proto source files. Imported files are not needed. */
 export function protobufFaults(reader: string, writer: string): string[] {
   return messageFaults(messagesIn(reader), messagesIn(writer));
 }
@@ -15,7 +15,7 @@ export function protobufFaults(reader: string, writer: string): string[] {
 function messagesIn(definition: string): ProtobufMessages {
   const messages = isDescriptorSet(definition) ? describedMessages(definition) : writtenMessages(definition);
   if (messages.size === 0) {
-    throw new Error("it has no message");
+    throw new Error("the Protobuf definition contains no message types");
   }
   return messages;
 }
@@ -36,12 +36,12 @@ function writtenMessages(text: string): ProtobufMessages {
   try {
     look("", protobufjs.parse(text, { keepCase: true }).root);
   } catch (cause) {
-    throw new Error(`it is no .proto file: ${(cause as Error).message}`, { cause });
+    throw new Error(`invalid .proto file: ${(cause as Error).message}`, { cause });
   }
   return messages;
 }
 
-/** Of editions: a field has those of its file, unless it says otherwise. */
+/** Resolves an editions feature, which a field inherits from its enclosing scopes unless it overrides it. */
 function featureOf(one: protobufjs.ReflectionObject | null, name: string): unknown {
   return one && (one.options?.["features"]?.[name] ?? one.options?.[`features.${name}`] ?? featureOf(one.parent, name));
 }
