@@ -14,7 +14,7 @@ export function checkName(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   if (!/^\/[^/]*\//.test(topic)) {
     const invalidTopic = topic.slice(0, 200);
-    const error = new TypeError(`"topic" must be "/namespace/topic", not ${JSON.stringify(invalidTopic)}`);
+    const error = new TypeError(`"topic" must be "/namespace/topic"; received ${JSON.stringify(invalidTopic)}`);
     throw withDetails(error, { options: ["topic"], invalidTopic });
   }
 }

@@ -50,7 +50,7 @@ function checkNamespace(namespace: unknown): asserts namespace is string {
   if (!/^(?!\.\.?$)[\w.-]+$/.test(namespace)) {
     throw optionError(
       "namespace",
-      `must contain only letters, digits, "_", "-" and ".", not ${JSON.stringify(namespace.slice(0, 200))}`,
+      `must contain only letters, digits, "_", "-" and "."; received ${JSON.stringify(namespace.slice(0, 200))}`,
     );
   }
 }

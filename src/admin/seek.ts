@@ -21,7 +21,7 @@ export function checkPosition(name: string, position: unknown): asserts position
   const isDate = classOf(position) === "Date";
   const number = isDate ? Math.max(0, Number(position)) : position;
   if (position !== "next" && position !== "beginning" && !(Number.isSafeInteger(number) && (number as number) >= 0)) {
-    throw optionError(name, `must be "next", "beginning", a valid Date or an offset, not ${describe(position)}`);
+    throw optionError(name, `must be "next", "beginning", a valid Date or an offset; received ${describe(position)}`);
   }
 }
 

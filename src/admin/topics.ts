@@ -126,7 +126,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       }
       checkNonEmptyString("namespace", of.namespace);
       if (of.namespace.includes("/")) {
-        throw optionError("namespace", `must be a name without slashes, not ${JSON.stringify(of.namespace)}`);
+        throw optionError("namespace", `must be a name without slashes; received ${JSON.stringify(of.namespace)}`);
       }
       return topicsIn(calls, of.namespace);
     },

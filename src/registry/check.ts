@@ -49,7 +49,7 @@ export function checkCompatibility(compatibility: unknown): asserts compatibilit
 
 export function checkSchemaId(schemaId: unknown): asserts schemaId is bigint {
   if (typeof schemaId !== "bigint" || schemaId < 0n || schemaId >= 2n ** 64n) {
-    throw optionError("schemaId", `must be an unsigned 64-bit bigint, not ${String(schemaId)}`);
+    throw optionError("schemaId", `must be an unsigned 64-bit bigint; received ${String(schemaId)}`);
   }
 }
 
