@@ -1,85 +1,94 @@
 import type { RpcMethod } from "../wire/rpc.ts";
 import type { CallFailure } from "./call-failure.ts";
 import type { BrokerTransportOptions } from "./transport-options.ts";
-/** The bytes of a gRPC message before it: whether it is compressed, and its length. */
+/** Size of the prefix before each gRPC message: the compression flag and the length. */
 export const prefixBytes = 5;
 
-/** Nothing a broker answers is near this. */
+/** Size limit for responses, far above anything that a broker sends. */
 export const maxReceiveBytes: number = 64 * 1024 * 1024;
 
-/** gRPC writes a time-out with eight digits at most. */
+/** The `grpc-timeout` header holds at most eight digits. */
 export const maxTimeoutMs = 99_999_999;
 
-/** Request metadata, as pairs of a lowercase name and a value. Not `Headers`, whose first use makes Node load all of `fetch`. */
+/**
+ * Request metadata, as pairs of a lowercase name and a value. Avoids `Headers`, whose first use makes Node load all of
+ * `fetch`.
+ */
 export type Metadata = Iterable<[name: string, value: string]>;
 
-/** A unary call, in bytes. */
+/** An encoded unary request. */
 export interface UnaryRequest {
   rpc: RpcMethod;
-  /** The encoded message, behind its gRPC prefix of five bytes. After `onAnswer` another one may lie in these bytes. */
+  /** The encoded message, including its five-byte gRPC prefix. The caller may reuse the buffer after `onAnswer`. */
   request: Uint8Array;
-  /** The metadata. May be kept, and is not to be changed after. */
+  /** Request metadata. The transport may retain it, so the caller must not modify it afterwards. */
   header: Metadata;
-  /** Milliseconds until the call is given up, with a {@link CallFailure} of kind `"deadline"`. */
+  /** Timeout in milliseconds, after which the call fails with a {@link CallFailure} of kind `"deadline"`. */
   timeoutMs: number;
 }
 
-/** Told once what a call came to; perhaps before the function that begins it has returned. Must not throw. */
+/** Receives the result of a call exactly once, possibly synchronously. Must not throw. */
 export interface UnaryListener {
-  /** The encoded message of the answer, behind its prefix. */
+  /** Called with the encoded response message, including its prefix. */
   onAnswer(answer: Uint8Array): void;
-  /** Why there is none. */
+  /** Called if the call fails. */
   onFailure(failure: CallFailure): void;
 }
 
-/** A call under way. */
+/** A call in flight. */
 export interface Cancelable {
-  /** Gives it up: its listener is told nothing more. */
+  /** Cancels the call. Its listener receives no further events. */
   cancel(): void;
 }
 
-/** A call that is answered with a stream of messages, in bytes. */
+/** An encoded server-streaming request. */
 export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs"> {
-  /** Milliseconds until the stream is given up, with a {@link CallFailure} of kind `"deadline"`. `undefined`: it may stay open. */
+  /**
+   * Timeout in milliseconds, after which the stream fails with a {@link CallFailure} of kind `"deadline"`. `undefined`
+   * disables the timeout.
+   */
   timeoutMs: number | undefined;
 }
 
-/** Told what comes on a stream, in order; a failure perhaps before the function that begins it has returned. Must not throw. */
+/** Receives the events of a stream in order. A failure may be reported synchronously. Must not throw. */
 export interface StreamListener {
-  /** The broker begins to answer. Some servers do so before they look whether they refuse the call. */
+  /** Called when the response starts. Some servers start it before they decide whether to reject the call. */
   onOpen(): void;
-  /** An encoded message, behind its prefix. */
+  /** Called with each encoded message, including its prefix. */
   onMessage(message: Uint8Array): void;
-  /** The stream ended as it should. Nothing follows. */
+  /** Called when the stream ends successfully. No events follow. */
   onEnd(): void;
-  /** It ended otherwise. Nothing follows. */
+  /** Called when the stream fails. No events follow. */
   onFailure(failure: CallFailure): void;
 }
 
-/** A stream under way. */
+/** An open response stream. */
 export interface MessageStream extends Cancelable {
-  /** The reader is done with so many bytes of what `onMessage` gave. The broker sends about a MiB more than was taken, or one message. */
+  /**
+   * Releases flow-control credit for `bytes` of the messages passed to `onMessage`. The broker can send about 1 MiB, or
+   * one message, ahead of the reader.
+   */
   taken(bytes: number): void;
 }
 
-/** A way to one broker. Without promises, which would be most of what a call costs. */
+/** A transport to one broker. Uses callbacks, because promises would dominate the cost of a call. */
 export interface BrokerTransport {
-  /** Makes a call. Throws for metadata that cannot be sent. */
+  /** Starts a unary call. Throws if the metadata is invalid. */
   unary(call: UnaryRequest, listener: UnaryListener): Cancelable;
-  /** Opens a stream. Throws for metadata that cannot be sent. Left out where an entry point has nothing that reads streams. */
+  /** Opens a stream. Throws if the metadata is invalid. Omitted in entry points that never read streams. */
   stream?(call: StreamRequest, listener: StreamListener): MessageStream;
   /**
-   * For how long calls have waited since the broker was heard last, in milliseconds: of transports that ask a silent one for signs of life. One
-   * that gives them is slow, and its connection is well.
+   * Milliseconds that calls have waited since data last arrived from the broker. Only implemented by transports that
+   * send keepalive pings. A broker that responds to pings is slow, but its connection is healthy.
    */
   silentMs?(): number;
-  /** Ends the connection and every call on it. */
+  /** Closes the connection and fails all calls on it. */
   close(): void;
 }
 
 export type StreamingTransport = BrokerTransport & Required<Pick<BrokerTransport, "stream">>;
 
-/** Makes the transport for a broker's URL (`http://host:port`, `https://host:port`). Does no I/O yet. */
+/** Creates the transport for a broker URL (`http://host:port` or `https://host:port`). Performs no I/O. */
 export type CreateTransport = (url: string, options: BrokerTransportOptions) => BrokerTransport;
 
 export type CreateStreamingTransport = (url: string, options: BrokerTransportOptions) => StreamingTransport;

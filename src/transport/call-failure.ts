@@ -1,57 +1,72 @@
 import { detailsOf, withDetails } from "../lib/error-details.ts";
 
 /**
- * How a call failed, in the terms that recovery needs. Every transport translates its runtime's errors into
- * these; nothing above a transport looks at a runtime's error codes.
+ * The category of a failed call, which determines how the client recovers. Transports translate runtime errors into
+ * these categories, so recovery does not depend on runtime-specific error codes.
  */
 export type FailureKind =
-  /** The broker answered with a gRPC status. */
+  /** The broker responded with a gRPC error status. */
   | "status"
-  /** No connection could be made. Nothing was sent. */
+  /** The connection could not be established. Nothing was sent. */
   | "unreachable"
-  /** The broker said that it did not process the call (REFUSED_STREAM, GOAWAY). */
+  /** The broker reported that it did not process the call (REFUSED_STREAM or GOAWAY). */
   | "refused"
-  /** The connection ended with the call in flight: the broker may have processed it. */
+  /** The connection closed while the call was in flight. The broker may have processed the call. */
   | "lost"
-  /** The broker broke the call off without an answer, and the connection stands: it may have processed it. */
+  /** The broker reset the stream, but the connection is still open. The broker may have processed the call. */
   | "reset"
-  /** The connection was closed before a word of HTTP/2 came (over fetch: of HTTP): no broker, TLS expected, or a proxy without one behind it. */
+  /**
+   * The connection closed before any HTTP/2 data (with `fetch`, any HTTP data) arrived. The peer is not a broker,
+   * expects TLS, or is a proxy with no broker behind it.
+   */
   | "silent"
-  /** The attempt's time was over: the broker may have processed it. */
+  /** The attempt timed out. The broker may have processed the call. */
   | "deadline"
-  /** The caller's signal ended it. */
+  /** The caller's signal aborted the call. */
   | "aborted"
-  /** TLS: one side does not trust the other, or does not speak TLS. Nothing was sent. */
+  /** The TLS handshake failed: one side does not trust the other, or does not use TLS. Nothing was sent. */
   | "untrusted"
-  /** The program is not allowed to connect there, by the runtime that it runs in (Deno's `--allow-net`) or a proxy. Nothing was sent. */
+  /** The runtime (for example, Deno without `--allow-net`) or a proxy denied the connection. Nothing was sent. */
   | "forbidden"
-  /** The peer does not speak gRPC, or the runtime cannot make the connection. Retrying does not help. */
+  /** The peer does not support gRPC, or the runtime cannot open the connection. Not retryable. */
   | "garbled";
 
-/** Options of {@link CallFailure}. */
+/** Options for the {@link CallFailure} constructor. */
 export interface CallFailureOptions {
   /** The gRPC status code. */
   status?: number | undefined;
-  /** The headers and trailers of the answer. */
+  /** The response headers and trailers. */
   metadata?: Headers | undefined;
-  /** The runtime's own error. */
+  /** The underlying runtime error. */
   cause?: unknown;
 }
 
-/** A failed call, as transports report it. The transport of your own `TransportFactory` may reject with it, too. */
+/**
+ * A failed call, as reported by a transport. A custom transport (see `TransportFactory`) can reject with this error to
+ * control how the client recovers.
+ *
+ * @example
+ * ```ts
+ * throw new CallFailure("unreachable", "the tunnel is not open");
+ * ```
+ */
 export class CallFailure extends Error {
   /** Always `"CallFailure"`. */
   override readonly name: string = "CallFailure";
-  /** What happened. */
+  /** The category of the failure. */
   readonly kind: FailureKind;
   /**
-   * The gRPC status code if `kind` is `"status"`. If it is `"garbled"`, the code for the HTTP status, if there was one.
+   * The gRPC status code if `kind` is `"status"`. If `kind` is `"garbled"` and the peer sent an HTTP error status, the
+   * gRPC code that the HTTP status maps to.
    */
   readonly status: number | undefined;
-  /** The headers and trailers of the answer if `kind` is `"status"`. Old brokers put details there. */
+  /**
+   * The response headers and trailers, if `kind` is `"status"` and the response has custom metadata. Older brokers send
+   * error details in them.
+   */
   readonly metadata: Headers | undefined;
 
-  /** For transports of your own. */
+  /** Creates a failure of the given kind. Intended for custom transports. */
   constructor(kind: FailureKind, message: string, options: CallFailureOptions = {}) {
     super(message, { cause: options.cause });
     this.kind = kind;
@@ -60,12 +75,12 @@ export class CallFailure extends Error {
   }
 }
 
-/** Whether a broker said so, and not the client or the network. */
+/** Whether `reason` is a status from a broker, as opposed to a client or network failure. */
 export function isAnswer(reason: unknown): reason is CallFailure {
   return reason instanceof CallFailure && reason.kind === "status";
 }
 
-/** A copy of `failure` with another message and cause, and without its metadata. */
+/** Returns a copy of `failure` with a different message and cause, and without its metadata. */
 export function reworded(failure: CallFailure, message: string, cause: unknown): CallFailure {
   return withDetails(new CallFailure(failure.kind, message, { status: failure.status, cause }), detailsOf(failure));
 }

@@ -1,19 +1,19 @@
 import { isError } from "../lib/cross-realm.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 
-/** What to look at when a server turns out not to speak HTTP/2. */
+/** Returns troubleshooting advice for a server that does not support HTTP/2. */
 export function notHttp2Hint(url: string): string {
   return url.startsWith("https:")
-    ? "is it a broker, with HTTP/2 (ALPN h2)?"
-    : "is it a broker, and without TLS? For TLS the URL begins with https://";
+    ? "check that it is a broker and supports HTTP/2 (ALPN h2)"
+    : "check that it is a broker; if it requires TLS, use an https:// URL";
 }
 
-/** Whether the runtime has been told not to let the program connect there: Deno, and Node with its permission model. */
+/** Whether the permission system of Deno or Node denied the connection. */
 export function isForbidden(text: string): boolean {
   return /Requires net access|ERR_ACCESS_DENIED/.test(text);
 }
 
-/** The messages along a chain of causes, without repeats. `wordsOf`: that of one of them. */
+/** Joins the messages in a chain of causes, without duplicates. `wordsOf` returns the message of one cause. */
 export function chainText(reason: unknown, wordsOf: (cause: unknown) => string = messageOf): string {
   const texts: string[] = [];
   findCause(reason, (cause) => {
@@ -32,7 +32,7 @@ export function messageOf(cause: unknown): string {
   return isError(cause) ? cause.message : "";
 }
 
-/** The first error along the chain of causes that `is` accepts. */
+/** Returns the first error in the chain of causes that satisfies `is`. */
 export function findCause(reason: unknown, is: (cause: unknown) => boolean): unknown {
   const seen = new Set<unknown>();
   for (let cause = reason; cause !== null && typeof cause === "object" && !seen.has(cause); ) {
@@ -45,7 +45,7 @@ export function findCause(reason: unknown, is: (cause: unknown) => boolean): unk
   return undefined;
 }
 
-/** Without Connect, which not every bundle has. */
+/** Detects a `ConnectError` without importing Connect, which some bundles omit. */
 export function isConnectError(error: unknown): boolean {
   return isError(error) && error.name === "ConnectError";
 }

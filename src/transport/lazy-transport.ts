@@ -10,7 +10,7 @@ import type {
 import { CallFailure } from "./call-failure.ts";
 import type { BrokerTransportOptions } from "./transport-options.ts";
 
-/** A transport whose code is loaded with the first call on it: clients with another one do not wait for it. */
+/** Loads a transport on its first call, so that clients that use a different transport do not pay for the import. */
 export function lazily(
   load: (url: string, options: BrokerTransportOptions) => Promise<CreateStreamingTransport>,
 ): CreateStreamingTransport {
@@ -41,7 +41,7 @@ export function lazily(
       return loading;
     }
 
-    /** Makes a call as soon as there is something to make it with. */
+    /** Starts a call as soon as the transport has loaded. */
     function begin<C extends Cancelable>(
       make: (transport: StreamingTransport) => C,
       listener: Pick<UnaryListener, "onFailure">,
@@ -60,7 +60,7 @@ export function lazily(
             call.running = make(transport);
           }
         })
-        // Also for metadata that cannot be sent.
+        // Also catches errors thrown for invalid metadata.
         .catch((reason) => canceled || listener.onFailure(reason));
       return call;
     }
@@ -73,14 +73,14 @@ export function lazily(
       },
       close() {
         closed = true;
-        // A user's own may end later, or fail to: the caller looks at what it gives.
+        // A custom transport may close asynchronously or fail, so the caller inspects the result.
         return made?.close();
       },
     };
   };
 }
 
-/** Browsers load code over the network, which may recover. A module that is missing or throws will do so again. */
+/** Browsers load code over the network, so a failure may be transient. A missing or throwing module is permanent. */
 function loadFailure(url: string, cause: unknown): CallFailure {
   if (cause instanceof CallFailure) {
     return cause;
@@ -90,11 +90,11 @@ function loadFailure(url: string, cause: unknown): CallFailure {
   return new CallFailure(isTransient ? "unreachable" : "garbled", message, { cause });
 }
 
-/** After its end there is no caller to be told how that went. */
+/** Closes a transport that finished loading after `close()`. */
 function end(transport: BrokerTransport): void {
   try {
     syncResult(transport.close() as unknown);
   } catch {
-    // It is over all the same.
+    // There is no caller left to report the error to.
   }
 }

@@ -3,32 +3,48 @@ import type { CreateTransport } from "./broker-transport.ts";
 import type { BrokerTransportOptions, DialOptions, TransportOptions } from "./transport-options.ts";
 
 /**
- * The transports that come with the library. `"auto"`: the one that suits the runtime. `"socket"`: gRPC over our own HTTP/2, where there are
- * sockets. `"node"`: gRPC over node:http2, in Node, Deno and Bun. `"fetch"`: gRPC-Web over `fetch`, to a proxy that speaks it.
+ * Names of the built-in transports.
+ *
+ * - `"auto"`: the default transport for the runtime.
+ * - `"socket"`: gRPC over the library's HTTP/2 implementation, in runtimes that have sockets.
+ * - `"node"`: gRPC over `node:http2`, in Node, Deno and Bun.
+ * - `"fetch"`: gRPC-Web over `fetch`. Requires a gRPC-Web proxy.
  */
 export type TransportName = "auto" | "node" | "socket" | "fetch";
 
 /**
- * Makes a Connect transport for a broker's URL. The transport may have a `close`, and its calls may reject with a
- * {@link CallFailure}.
+ * Creates a custom Connect transport for a broker URL. If the transport has a `close` method, the client calls it to
+ * close the connection. Calls may reject with a {@link CallFailure}.
+ *
+ * @example
+ * ```ts
+ * import { createGrpcTransport } from "@connectrpc/connect-node";
+ *
+ * const transport: TransportFactory = (baseUrl, { interceptors = [] }) =>
+ *   createGrpcTransport({ baseUrl, interceptors });
+ * const danube = connect({ brokers: "http://localhost:6650", transport });
+ * ```
  */
 export type TransportFactory = (url: string, options: TransportOptions) => Transport & { close?(): void };
 
-/** A transport, as an entry point has it. */
+/** A transport provided by an entry point. */
 export interface BuiltInTransport {
   readonly create: CreateTransport;
-  /** The same with interceptors around every call. Left out: it has none. */
+  /** The variant that supports interceptors. Omitted if the entry point has none. */
   readonly intercepted?: CreateTransport;
-  /** Throws `TypeError` for what it cannot dial with; or why it takes neither TLS settings nor a proxy. */
+  /**
+   * A function that throws a `TypeError` for invalid dial options, or the reason why TLS and proxy settings are
+   * unsupported.
+   */
   readonly dials: ((options: DialOptions) => void) | string;
 }
 
 /**
- * The transports of an entry point, and of those that it does not have, why. Which runtime it is for is said by the
- * `exports` conditions of package.json: nothing looks for it at run time.
+ * The transports of an entry point. A string explains why a transport is unavailable. The `exports` conditions in
+ * package.json select the table, so there is no runtime detection.
  */
 export type TransportTable = { readonly [name in TransportName]: BuiltInTransport | string } & {
-  /** What lets users' own transports be ways to brokers. */
+  /** Adapts a custom transport. */
   readonly adapt: ((create: TransportFactory, options: DialOptions) => CreateTransport) | string;
 };
 
@@ -38,20 +54,20 @@ export interface TransportChoice extends BrokerTransportOptions {
   transport: TransportName | TransportFactory;
 }
 
-/** The transport that the options ask for. Throws `TypeError` where it is not there, or cannot do what they want. */
+/** Returns the selected transport. Throws a `TypeError` if it is unavailable or does not support the options. */
 export function selectTransport(options: TransportChoice, table: TransportTable): CreateTransport {
   const { transport, proxy, interceptors = [] } = options;
   const { adapt } = table;
   if (typeof transport === "function") {
     if (typeof adapt === "string") {
-      throw new TypeError(`"transport" cannot be a function here: ${adapt}`);
+      throw new TypeError(`"transport" cannot be a function in this entry point: ${adapt}`);
     }
-    refuse({ proxy }, "your transport dials by itself");
+    refuse({ proxy }, "a custom transport opens its own connections");
     return adapt(transport, options);
   }
   const own = table[transport];
   if (typeof own === "string") {
-    throw new TypeError(`"transport" cannot be "${transport}" here: ${own}`);
+    throw new TypeError(`"transport" cannot be "${transport}" in this environment: ${own}`);
   }
   if (typeof own.dials === "string") {
     refuse(options, own.dials);
@@ -62,7 +78,7 @@ export function selectTransport(options: TransportChoice, table: TransportTable)
     return own.create;
   }
   if (!own.intercepted) {
-    throw new TypeError(`"interceptors" cannot be had here: ${adapt}`);
+    throw new TypeError(`"interceptors" is not supported in this entry point: ${adapt}`);
   }
   return own.intercepted;
 }
@@ -71,7 +87,7 @@ function refuse({ tls, proxy }: DialOptions, why: string): void {
   const settings = Object.entries(tls ?? {}).map(([name, value]) => [`tls.${name}`, value]);
   for (const [name, value] of [["proxy", proxy], ["tls", typeof tls === "function" || undefined], ...settings]) {
     if (value !== undefined) {
-      throw new TypeError(`"${name}" cannot be honoured here: ${why}`);
+      throw new TypeError(`"${name}" is not supported by this transport: ${why}`);
     }
   }
 }

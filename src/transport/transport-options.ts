@@ -1,56 +1,56 @@
 import type { Interceptor } from "@connectrpc/connect";
 
-/** TLS settings of a connection. Certificates and keys are given as PEM, not as paths. */
+/** TLS settings for broker connections. Certificates and keys are PEM data, not file paths. */
 export interface TlsOptions {
-  /** Certificates of the authorities to trust. Default: those of the runtime. */
+  /** CA certificates to trust, in PEM format. Default: the runtime's trust store. */
   ca?: string | Uint8Array | (string | Uint8Array)[] | undefined;
-  /**
-   * The client's certificate, for brokers that want one (mutual TLS), followed by the intermediate certificates. Needs
-   * `key`.
-   */
+  /** Client certificate for mutual TLS, in PEM format, followed by any intermediate certificates. Requires `key`. */
   cert?: string | Uint8Array | undefined;
-  /** The private key of `cert`. */
+  /** Private key for `cert`, in PEM format. */
   key?: string | Uint8Array | undefined;
-  /** The passphrase of `key`, if it is encrypted. */
+  /** Passphrase that decrypts `key`. Required if the key is encrypted. */
   passphrase?: string | undefined;
-  /** The name that the broker's certificate must have. Default: the host of the URL. */
+  /** Host name to verify the broker's certificate against. Default: the host of the broker URL. */
   serverName?: string | undefined;
 }
 
-/** {@link TlsOptions}, each of which may be a function that returns it. */
+/**
+ * {@link TlsOptions} in which each value can also be a function that returns the value or a promise for it. Functions
+ * are called for each new connection.
+ */
 export type TlsSettings = {
   [name in keyof TlsOptions]:
     | TlsOptions[name]
     | (() => NonNullable<TlsOptions[name]> | Promise<NonNullable<TlsOptions[name]>>);
 };
 
-/** TLS settings, or a function that returns them; see `ConnectOptions.tls`. */
+/** TLS settings, or a function that returns them. See `ConnectOptions.tls`. */
 export type TlsSource = TlsSettings | (() => TlsSettings | Promise<TlsSettings>);
 
-/** What a {@link TransportFactory} gets. It is the same for every broker of a client. */
+/** Options passed to a {@link TransportFactory}. They are the same for all brokers of a client. */
 export interface TransportOptions {
-  /** TLS settings for `https://` URLs, as they are when the transport is made. */
+  /** TLS settings for `https://` URLs, resolved when the transport is created. */
   tls?: TlsOptions | undefined;
-  /** Connect interceptors for every call. */
+  /** Connect interceptors to apply to every call. */
   interceptors?: Interceptor[] | undefined;
 }
 
-/** How brokers are dialled. */
+/** Options for connecting to brokers. */
 export interface DialOptions {
-  /** Read at each dial. */
+  /** Resolved for each connection attempt. */
   tls?: TlsSource | undefined;
-  /** The URL of the HTTP proxy that everything goes through. */
+  /** URL of the HTTP proxy for all connections. */
   proxy?: string | undefined;
-  /** Milliseconds that the proxy, and functions in `tls`, have for their answer. Default 5,000. */
+  /** Timeout for the proxy's response and for functions in `tls`, in milliseconds. Default: 5,000. */
   patienceMs?: number | undefined;
-  /** To be called, also again and again, while a broker that calls wait for gives no sign of life. */
+  /** Called repeatedly while a broker with pending calls is unresponsive. */
   onDoubt?: (() => void) | undefined;
-  /** To be called whenever a broker says how many calls and streams it takes on a connection at a time. */
+  /** Called whenever a broker advertises its limit of concurrent streams per connection. */
   onMaxStreams?: ((count: number) => void) | undefined;
 }
 
-/** What the library makes transports with. */
+/** Options for the built-in transports. */
 export interface BrokerTransportOptions extends DialOptions {
-  /** Connect interceptors for every call. */
+  /** Connect interceptors to apply to every call. */
   interceptors?: Interceptor[] | undefined;
 }

@@ -3,7 +3,10 @@ import type { CallFailure, FailureKind } from "../call-failure.ts";
 import * as ErrorCode from "../http2/error-code.ts";
 import { StreamFailure } from "../http2/failures.ts";
 
-/** The status of a call that came to no answer, for interceptors: what gRPC makes of it over HTTP/2. The failure is its cause. */
+/**
+ * Converts a failure for interceptors, using the status code that gRPC over HTTP/2 specifies. The failure becomes the
+ * cause.
+ */
 export function toConnectError(failure: CallFailure): ConnectError {
   return new ConnectError(failure.message, codeOf(failure), undefined, undefined, failure);
 }
@@ -22,7 +25,7 @@ const byKind: { readonly [kind in FailureKind]: Code } = {
   garbled: Code.Unknown,
 };
 
-/** Of the codes of RST_STREAM, those that are not INTERNAL ("Errors" in gRPC's PROTOCOL-HTTP2). */
+/** The RST_STREAM codes that do not map to INTERNAL (see "Errors" in gRPC's PROTOCOL-HTTP2). */
 const byReset: ReadonlyMap<number | undefined, Code> = new Map([
   [ErrorCode.cancel, Code.Canceled],
   [ErrorCode.refusedStream, Code.Unavailable],

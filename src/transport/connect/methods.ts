@@ -20,16 +20,19 @@ const byPath: ReadonlyMap<string, DescMethod> = new Map(
   services.flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method])),
 );
 
-/** A message without fields passes on what comes as it is. (Protobuf's own, Empty, would come with all the others of its kind.) */
+/**
+ * A message without fields preserves all data as unknown fields. Protobuf's `Empty` would pull in all other well-known
+ * types.
+ */
 const anything = ListSubjectsRequestSchema;
 
-/** A call without its messages, as those of the administration are, whose descriptors would make every bundle larger. */
+/** Describes a method without its message types. Used for admin calls, whose descriptors would enlarge every bundle. */
 function opaque({ path, name }: RpcMethod): DescMethod {
   const parent = { ...ConsumerService, typeName: path.split("/")[1] as string };
   return { ...ConsumerService.method.ack, name, parent, input: anything, output: anything };
 }
 
-/** Those whose messages are not the ones that their services have now. */
+/** Methods whose message types differ from the current service definitions. */
 const others: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod>([
   [subscribeWithNumber, { ...ConsumerService.method.subscribe, input: anything }],
   [extendNothing, { ...ConsumerService.method.extendVisibility, input: anything }],
@@ -38,7 +41,7 @@ const others: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod
   [getInlineSchema, Discovery4.method.getSchema],
 ]);
 
-/** The call as protobuf-es and Connect know it, and with them interceptors and transports of users' own. */
+/** Returns the protobuf-es descriptor of a method, which Connect, interceptors and custom transports require. */
 export function methodOf<D extends DescMethod>(rpc: RpcMethod): D {
   return (others.get(rpc) ?? byPath.get(rpc.path) ?? opaque(rpc)) as D;
 }

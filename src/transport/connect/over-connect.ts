@@ -11,20 +11,20 @@ import { promisedStream } from "../grpc/promised-stream.ts";
 import { methodOf } from "./methods.ts";
 import { unmistakable } from "./unmistakable.ts";
 
-/** A Connect transport with an end, whose calls reject with {@link CallFailure}. */
+/** A closable Connect transport whose calls reject with {@link CallFailure}. */
 export interface ConnectTransport extends Transport {
   close(): void;
 }
 
 /**
- * Connect's own time-out comes so many milliseconds after ours: in a process that was held up, it would come before answers that are
- * there. It is left for transports that do not end when they are told to.
+ * Connect's timeout is this many milliseconds longer than ours, because in a stalled process it would fire before
+ * pending responses are read. It remains as a fallback for transports that ignore the abort signal.
  */
 const laterMs = 10_000;
 
 /**
- * A way to a broker over a Connect transport: with interceptors, over node:http2, or by one of the user's own. What the client has as
- * bytes is a message there.
+ * Adapts a Connect transport, converting between encoded bytes and message objects. Used for interceptors, node:http2
+ * and custom transports.
  */
 export function overConnect(transport: ConnectTransport, url: string): StreamingTransport {
   return {
@@ -33,14 +33,14 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
       let over = false;
       const stopWaiting = expireAfter(timeoutMs, () => {
         cancel();
-        listener.onFailure(new CallFailure("deadline", `${url} did not answer in time`));
+        listener.onFailure(new CallFailure("deadline", `${url} did not respond in time`));
       });
       function cancel(): void {
         over = true;
         stopWaiting();
         ended.abort();
       }
-      /** Whether the caller still waits for what came of it. */
+      /** Stops the timer and returns whether the caller still waits for the result. */
       function end(): boolean {
         stopWaiting();
         return !over;
@@ -70,7 +70,7 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
             await full;
           }
           if (signal.aborted) {
-            // Whether the transport takes note of the signal or not.
+            // The transport may ignore the signal.
             return;
           }
         }
@@ -84,16 +84,16 @@ function later(timeoutMs: number): number {
   return Math.min(maxTimeoutMs, timeoutMs + laterMs);
 }
 
-/** A copy: interceptors get hold of it, and around it lie other messages. */
+/** Decodes from a copy, because interceptors can access the buffer and it also holds other messages. */
 function decoded<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
   return fromBinary(input, request.slice(prefixBytes));
 }
 
-/** What a transport of the user's, or an interceptor, gives may be anything. */
+/** A custom transport or an interceptor can return any value. */
 function encoded(output: DescMessage, answer: { message: unknown } | undefined): Uint8Array {
   try {
     return prefixed(toBinary(output, syncResult((answer as { message: MessageShape<DescMessage> }).message)));
   } catch (cause) {
-    throw new CallFailure("garbled", `the answer is no ${output.typeName}: ${errorText(cause)}`, { cause });
+    throw new CallFailure("garbled", `the response is not a valid ${output.typeName}: ${errorText(cause)}`, { cause });
   }
 }

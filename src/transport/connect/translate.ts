@@ -8,9 +8,9 @@ import type { TransportOptions } from "../transport-options.ts";
 import { type CallFacts, httpStatus, toCallFailure } from "./failure.ts";
 import { type ConnectTransport, overConnect } from "./over-connect.ts";
 
-/** The connection below a Connect transport of ours. */
+/** The connection underneath a built-in Connect transport. */
 interface Connection {
-  /** See {@link CallFacts}. Absent where that cannot be seen. */
+  /** See {@link CallFacts}. Omitted if unknown. */
   spokeHttp2?(): boolean;
   connected?(): boolean;
   /** Ends all calls, including future ones. */
@@ -23,7 +23,7 @@ export function withCallFailures(transport: Transport, url: string, connection: 
 
   function toFailure(reason: unknown, signal: AbortSignal | undefined): CallFailure {
     if (closed && !signal?.aborted) {
-      return new CallFailure("lost", `the connection to ${url} was given up`, { cause: reason });
+      return new CallFailure("lost", `the connection to ${url} was closed by the client`, { cause: reason });
     }
     const facts: CallFacts = {
       url,
@@ -43,7 +43,7 @@ export function withCallFailures(transport: Transport, url: string, connection: 
   };
 }
 
-/** `transport`, with its failures as `failure` understands them. */
+/** Wraps `transport` so that its errors are translated by `failure`. */
 function translated(
   transport: Transport,
   failure: (reason: unknown, signal: AbortSignal | undefined) => CallFailure,
@@ -75,18 +75,18 @@ async function* messages<T>(source: AsyncIterable<T>, failure: (reason: unknown)
   }
 }
 
-/** What transports make up themselves; other codes are the broker's word. */
+/** Codes that transports generate locally. All other codes are assumed to come from the broker. */
 const ownCodes: readonly Code[] = [Code.Canceled, Code.Unknown, Code.DeadlineExceeded, Code.Internal];
 
 /**
- * Lets any Connect transport be a way to a broker. It need not have an end, nor know {@link CallFailure}. Functions in `tls` are not asked
- * here: it gets the settings as they are given.
+ * Adapts a custom Connect transport, which does not need to implement `close` or use {@link CallFailure}. Passes `tls`
+ * to the factory unchanged, without calling any functions in it.
  */
 export function adapted(create: TransportFactory): CreateStreamingTransport {
   return (url, options) => {
     const given = syncResult(create(url, options as TransportOptions));
     if (typeof given?.unary !== "function") {
-      throw new TypeError(`"transport" must give a Connect transport, not ${describe(given)}`);
+      throw new TypeError(`"transport" must return a Connect transport, received ${describe(given)}`);
     }
     const failure = (reason: unknown, signal: AbortSignal | undefined) =>
       reason instanceof ConnectError &&

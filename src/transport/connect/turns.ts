@@ -2,12 +2,12 @@ import { expireAfter } from "../../lib/expiry.ts";
 import type { Cancelable, CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 
-/** So many leave before the server has said how many it takes, as over node:http2. */
+/** Concurrent stream limit until the server advertises one. Matches node:http2. */
 const atFirst = 100;
 
 /**
- * Has calls wait until the server takes one more. Those that are made by Connect would wait below it, which it does not tell, and in the time that the broker
- * has for its answer.
+ * Queues calls until the server's concurrent stream limit allows them. Otherwise they would queue invisibly below
+ * Connect, and the wait would count against the broker's response timeout.
  */
 export function inTurns(create: CreateStreamingTransport): CreateStreamingTransport {
   return (url, options) => {
@@ -34,7 +34,7 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
       }
     }
 
-    /** One more leaves. Gives what is to be called when it is over. */
+    /** Occupies a stream slot and returns a function that releases it. */
     function leave(): () => void {
       let isOver = false;
       used++;
@@ -67,7 +67,7 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
         };
         const stopWaiting = expireAfter(call.timeoutMs, () => {
           waiting.delete(begin);
-          listener.onFailure(new CallFailure("refused", `${url} did not take the call in time`));
+          listener.onFailure(new CallFailure("refused", `${url} did not accept the call in time`));
         });
         waiting.add(begin);
         beginNext();
@@ -81,7 +81,7 @@ export function inTurns(create: CreateStreamingTransport): CreateStreamingTransp
         };
       },
       stream(call, listener) {
-        // The caller has looked for room (cluster/stream-room.ts).
+        // The caller has already checked for capacity (cluster/stream-room.ts).
         const end = leave();
         const { cancel, taken } = transport.stream(call, {
           onOpen: () => listener.onOpen(),

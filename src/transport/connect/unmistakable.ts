@@ -3,8 +3,8 @@ import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 
 /**
- * CreateProducer names a version in two fields of a oneof, so that brokers of 0.5 cannot mistake it (registry/registry-client.ts). protobuf-es keeps the
- * last one only: the other is put before it again.
+ * CreateProducer sets two fields of the version oneof, so that 0.5 brokers cannot misread it
+ * (registry/registry-client.ts). protobuf-es keeps only the last field, so this function restores the first.
  */
 export function unmistakable<M extends Message>(message: M): M {
   const { schemaRef } = message as Partial<ProducerRequest>;
@@ -18,7 +18,7 @@ export function unmistakable<M extends Message>(message: M): M {
   const { useLatest, minVersion } = SchemaReferenceSchema.field;
   const [field, value] = versionRef.case === "minVersion" ? [minVersion, versionRef.value] : [useLatest, 1];
   const both = create(SchemaReferenceSchema, { subject, versionRef: { case: "pinnedVersion", value: 1 } });
-  // Unknown fields are written behind the known ones.
+  // Unknown fields are serialized after known fields.
   both.$unknown = [{ no: field.number, wireType: WireType.Varint, data: new BinaryWriter().uint32(value).finish() }];
   return { ...message, schemaRef: both };
 }

@@ -2,37 +2,40 @@ import { nextMicrotask } from "../../lib/next-microtask.ts";
 import type { CallFailure } from "../call-failure.ts";
 import type { DialOptions } from "../transport-options.ts";
 
-/** The bytes of a connection, on their way to the other side. Nothing here throws. */
+/** The writable side of a connection. No method throws. */
 export interface ByteStream {
-  /** Takes bytes, also before the connection stands; they may not be changed until `isTaken()`. `false`: no more until `onDrain`. */
+  /**
+   * Writes bytes, even before the connection opens. They must not be modified until `isTaken()` is true. Returns
+   * `false` if the caller should wait for `onDrain`.
+   */
   write(bytes: Uint8Array): boolean;
-  /** Whether the runtime has read everything that was written: it is on its way, or will never be. */
+  /** Whether the runtime has finished reading all written buffers, because it has sent or discarded them. */
   isTaken(): boolean;
-  /** No more will be written: what was, still goes out. */
+  /** Closes the writable side after pending writes are flushed. */
   end(): void;
-  /** Ends it at once. */
+  /** Closes the connection immediately. */
   destroy(): void;
-  /** Whether it may keep the process alive. In the beginning it does. */
+  /** Sets whether the connection keeps the process alive. Initially, it does. */
   ref(on: boolean): void;
 }
 
-/** Told what becomes of a {@link ByteStream}. Nothing is told before the dialler has returned. */
+/** Receives the events of a {@link ByteStream}. Never called before the dialer returns. */
 export interface ByteStreamListener {
-  /** The connection stands; with TLS, the handshake is done. */
+  /** Called when the connection is open and the TLS handshake, if any, is complete. */
   onOpen(): void;
-  /** Bytes came. They may be kept. */
+  /** Called with received bytes, which the listener may retain. */
   onBytes(chunk: Uint8Array): void;
-  /** It takes bytes again. */
+  /** Called when writing can resume. */
   onDrain(): void;
-  /** It is over: told once, whatever it ended with. `failure`: it never stood, or broke. */
+  /** Called exactly once, when the connection closes. `failure` is set if it failed to open or broke. */
   onClose(failure: CallFailure | undefined): void;
 }
 
-/** For a dialler whose runtime gives it no socket at all: tells so when it has returned. */
+/** Returns a stream that reports `failure` asynchronously. Used if the runtime cannot create a socket. */
 export function failedStream(listener: ByteStreamListener, failure: CallFailure): ByteStream {
   nextMicrotask(() => listener.onClose(failure));
   return { write: () => true, isTaken: () => true, end() {}, destroy() {}, ref() {} };
 }
 
-/** Opens a connection to a broker's URL (`http://host:port`; `https:` with TLS). */
+/** Opens a connection to a broker URL (`http://host:port`, or `https:` for TLS). */
 export type Dial = (url: string, options: DialOptions | undefined, listener: ByteStreamListener) => ByteStream;

@@ -5,25 +5,25 @@ import type { TlsOptions, TlsSettings } from "../transport-options.ts";
 
 export const tlsNames: readonly (keyof TlsOptions)[] = ["ca", "cert", "key", "passphrase", "serverName"];
 
-/** Throws `TypeError` for settings that no connection can be made with. What functions give is not asked here. */
+/** Throws a `TypeError` for invalid TLS settings. Does not call settings that are functions. */
 export function checkTls(tls: TlsSettings): void {
   for (const name of ["ca", "cert", "key"] as const) {
     const value: unknown = tls[name];
     const values = name === "ca" && Array.isArray(value) ? value : [value];
     const isPem = (one: unknown) => (typeof one === "string" && one !== "") || isBytes(one);
-    // With an empty list Bun goes by its own authorities.
+    // With an empty list, Bun falls back to its default CAs.
     if (value !== undefined && typeof value !== "function" && (values.length === 0 || !values.every(isPem))) {
-      throw optionError(`tls.${name}`, "must be the PEM itself, a string or bytes, and not empty");
+      throw optionError(`tls.${name}`, "must be non-empty PEM data, as a string or bytes");
     }
   }
   if ((tls.cert === undefined) !== (tls.key === undefined)) {
-    throw optionError("tls.cert", 'and "tls.key" go together', "tls.key");
+    throw optionError("tls.cert", 'and "tls.key" must be set together', "tls.key");
   }
   const { passphrase, serverName } = tls;
   if (passphrase !== undefined && typeof passphrase !== "function") {
     checkString("tls.passphrase", passphrase);
     if (tls.key === undefined) {
-      throw optionError("tls.passphrase", 'is that of "tls.key", which is missing', "tls.key");
+      throw optionError("tls.passphrase", 'requires "tls.key"', "tls.key");
     }
   }
   if (serverName !== undefined && typeof serverName !== "function") {

@@ -1,4 +1,4 @@
-// What is used of it: @cloudflare/workers-types would make globals of everything that Workers have.
+// Declares only the parts in use, because @cloudflare/workers-types would declare all Workers APIs as globals.
 declare module "cloudflare:sockets" {
   export interface Socket {
     readonly readable: ReadableStream<Uint8Array>;

@@ -5,12 +5,12 @@ import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions, TlsSettings } from "../transport-options.ts";
 import { checkTls, tlsNames } from "./check-tls.ts";
 
-/** How long a dial waits for others' answers, by default. */
+/** Default timeout for the proxy and for functions in `tls`, in milliseconds. */
 export const defaultPatienceMs = 5_000;
 
 /**
- * The TLS settings of this moment, for one dial. Rejects with a {@link CallFailure}: a function that fails or hangs may do better the next
- * time; one that gives what no connection can be made with is as a broker that is not trusted.
+ * Resolves the TLS settings for one connection attempt. Rejects with a {@link CallFailure}: `"unreachable"` (retryable)
+ * if a function throws or times out, and `"untrusted"` if the resulting settings are invalid.
  */
 export async function currentTls(
   url: string,
@@ -26,13 +26,13 @@ export async function currentTls(
     checkOptions('"tls"', settings, tlsNames);
     const values = tlsNames.map(async (name) => [name, await given(`tls.${name}`, settings[name])] as const);
     const all = await unlessAborted(Promise.all(values), limit.signal);
-    // Only what was given: users' transports spread it over settings of their own.
+    // Omit undefined values, because custom transports spread this object over their own settings.
     const current: TlsOptions = Object.fromEntries(all.filter(([, value]) => value !== undefined));
     checkTls(current);
     return current;
   } catch (cause) {
     throw limit.signal.aborted
-      ? new CallFailure("unreachable", `cannot connect to ${url}: a function in "tls" took more than ${patienceMs} ms`)
+      ? new CallFailure("unreachable", `cannot connect to ${url}: a function in "tls" timed out after ${patienceMs} ms`)
       : tlsFailure(url, cause);
   } finally {
     limit.end();
@@ -43,7 +43,7 @@ export async function currentTls(
       return value;
     }
     const asked = (async () => value())().catch((cause) => {
-      // Without the function's own words, which may hold secrets; they are in the cause.
+      // Omit the function's error message, which may contain secrets. It remains available in the cause.
       const { code } = Object(cause) as { code?: unknown };
       const known = typeof code === "string" && /^E[A-Z_]+$/.test(code) ? ` (${code})` : "";
       throw new CallFailure("unreachable", `cannot connect to ${url}: the function "${name}" failed${known}`, {
@@ -51,17 +51,19 @@ export async function currentTls(
       });
     });
     const answer = await unlessAborted(asked, limit.signal);
-    // Nothing would mean the runtime's own authorities.
+    // `undefined` would silently select the runtime's default CAs.
     if (answer === undefined || typeof answer === "function") {
-      throw new TypeError(`the function "${name}" gave ${kindOf(answer)}`);
+      throw new TypeError(`the function "${name}" must return a setting, received ${kindOf(answer)}`);
     }
     return answer;
   }
 }
 
-/** What is wrong with the settings themselves. */
+/** Creates the failure for invalid TLS settings. */
 export function tlsFailure(url: string, cause: unknown): CallFailure {
   return cause instanceof CallFailure
     ? cause
-    : new CallFailure("untrusted", `no TLS with ${url}: ${cause instanceof Error ? cause.message : ""}`, { cause });
+    : new CallFailure("untrusted", `invalid TLS settings for ${url}: ${cause instanceof Error ? cause.message : ""}`, {
+        cause,
+      });
 }

@@ -5,7 +5,7 @@ import { findCause, isForbidden, messageOf } from "../error-causes.ts";
 import { plainWords } from "../error-words.ts";
 import { endpointOf } from "./endpoint.ts";
 
-/** How runtimes report an unreachable host. Any other failure of a TLS connection is one of TLS itself. */
+/** How runtimes report an unreachable host. Any other failure of a TLS connection is treated as a TLS error. */
 const networkTrouble =
   /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
 
@@ -71,7 +71,7 @@ function runtimeFailure(url: string, reason: unknown): CallFailure {
 
 function tlsHint(text: string): string {
   if (/wrong.version.number|InvalidContentType/i.test(text)) {
-    return "; a broker without TLS has a URL that begins with http://";
+    return "; if the broker does not use TLS, use an http:// URL";
   }
-  return unknownAuthority.test(text) ? '; is its authority in "tls.ca"?' : "";
+  return unknownAuthority.test(text) ? '; add the CA certificate to "tls.ca"' : "";
 }

@@ -5,32 +5,32 @@ import { CallFailure } from "../call-failure.ts";
 import { plainWords } from "../error-words.ts";
 import { permissionDenial } from "./failure.ts";
 
-/** An HTTP proxy that connects to others (CONNECT, RFC 9110 §9.3.6). */
+/** An HTTP proxy that supports CONNECT tunnels (RFC 9110 §9.3.6). */
 export interface HttpProxy {
-  /** Its URL without the password, for people. */
+  /** The proxy URL without credentials, for messages. */
   name: string;
   host: string;
   port: number;
-  /** The header with the user and the password. */
+  /** The value of the `Proxy-Authorization` header. */
   authorization: string | undefined;
 }
 
-/** Reads the option "proxy". Throws a `TypeError` that repeats no password. */
+/** Parses the "proxy" option. Throws a `TypeError` whose message never contains the password. */
 export function readProxy(given: unknown): HttpProxy {
   const wrong = (why: string) =>
     optionError("proxy", `must be http://host:port or http://user:password@host:port${why}`);
   if (typeof given !== "string") {
-    throw wrong(`, not ${kindOf(given)}`);
+    throw wrong(`, received ${kindOf(given)}`);
   }
   const url = parsed(given);
   if (url?.protocol === "https:") {
-    throw wrong("; proxies that are spoken to by TLS themselves are not supported");
+    throw wrong("; HTTPS proxies are not supported");
   }
   if (url?.protocol !== "http:" || !/^https?:\/\//i.test(given.trim())) {
-    throw wrong("; in a password, characters such as / # ? are percent-encoded");
+    throw wrong("; percent-encode characters such as / # ? in the password");
   }
   if (url.pathname !== "/" || url.search !== "" || url.hash !== "") {
-    throw wrong(", with nothing behind the port");
+    throw wrong(", without a path, query or fragment");
   }
   const { username, password, hostname, port } = url;
   return {
@@ -48,21 +48,21 @@ function parsed(text: string): URL | undefined {
   try {
     return new URL(text);
   } catch {
-    // Some runtimes repeat the text.
+    // Some runtimes include the URL, and so the password, in the error.
     return undefined;
   }
 }
 
-/** A percent sign that begins no byte stands for itself. */
+/** Percent-decodes a string. A percent sign that does not start an escape is kept literally. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text.replace(/%(?![0-9a-f]{2})/gi, "%25"));
   } catch {
-    throw optionError("proxy", "has a user or a password that is no percent-encoded UTF-8");
+    throw optionError("proxy", "has a user name or password that is not valid percent-encoded UTF-8");
   }
 }
 
-/** More than any proxy says before the tunnel begins. */
+/** Size limit for the proxy's response header, in bytes. */
 const longestHead = 65_536;
 
 /** A CONNECT request and its response, independent of the socket that carries them. */
@@ -93,7 +93,7 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
     const end = text.indexOf("\r\n\r\n");
     const isHttp = text.startsWith("HTTP/1.".slice(0, text.length));
     if (!isHttp || (end < 0 && head.length > longestHead)) {
-      throw new CallFailure("garbled", `${through} answered with what is no HTTP`);
+      throw new CallFailure("garbled", `${through} sent an invalid HTTP response`);
     }
     if (end < 0) {
       return undefined;
@@ -114,8 +114,8 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
   return {
     request: Buffer.from(`CONNECT ${target} HTTP/1.1\r\nHost: ${target}\r\n${credentials}\r\n`),
     receive,
-    timedOut: (ms) => new CallFailure("unreachable", `${through} did not answer within ${ms} ms`),
-    closed: () => new CallFailure("unreachable", `${through} closed the connection without an answer`),
+    timedOut: (ms) => new CallFailure("unreachable", `${through} did not respond within ${ms} ms`),
+    closed: () => new CallFailure("unreachable", `${through} closed the connection without a response`),
     failed(reason) {
       const denial = permissionDenial(reason, `${proxy.host}:${proxy.port}`);
       const message = `${through} cannot be reached: ${denial ?? plainWords(reason)}`;
@@ -125,18 +125,17 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
 }
 
 function refusal(through: string, status: number): CallFailure {
-  const said = `${through} answered HTTP ${status}`;
+  const said = `${through} responded with HTTP ${status}`;
   if (status === 407) {
-    return withDetails(
-      new CallFailure("forbidden", `${said}: it wants a user and a password, or other ones, in "proxy"`),
-      { httpStatus: status },
-    );
+    return withDetails(new CallFailure("forbidden", `${said}; set a valid user name and password in "proxy"`), {
+      httpStatus: status,
+    });
   }
   if (status === 401 || status === 403) {
-    return new CallFailure("forbidden", `${said}: it does not allow this`);
+    return new CallFailure("forbidden", `${said}: access denied`);
   }
-  // The broker is away, or the proxy is busy.
+  // The broker is unavailable, or the proxy is overloaded.
   return (status >= 500 && status !== 501 && status !== 505) || status === 408 || status === 429
     ? new CallFailure("unreachable", said)
-    : new CallFailure("garbled", `${said}: does it take CONNECT?`);
+    : new CallFailure("garbled", `${said}; check that the proxy supports CONNECT`);
 }

@@ -10,7 +10,7 @@ import { readProxy } from "./http-proxy.ts";
 import { openTunnel } from "./node-tunnel.ts";
 import { readPems } from "./pem.ts";
 
-/** Throws `TypeError` for settings that no connection can be made with. What functions give is looked at when they are asked. */
+/** Throws a `TypeError` for invalid settings. Settings that are functions are validated later, when they are called. */
 export function checkDialOptions({ tls, proxy }: DialOptions): void {
   if (proxy !== undefined) {
     readProxy(proxy);
@@ -32,32 +32,32 @@ function plain<T>(setting: T): Exclude<T, (...all: never) => unknown> | undefine
 }
 
 export interface Opening {
-  /** Where what comes goes, instead of "data" events. Not from behind a proxy. */
+  /** Receives incoming data in place of "data" events. Ignored when a proxy is used. */
   onread?: OnReadOpts;
-  /** The caller has given it up. */
+  /** Aborts the connection attempt. */
   signal: AbortSignal;
-  /** Gets each socket that keeps the process alive, as soon as there is one: below a proxy's TLS there is another. */
+  /** Receives each socket that keeps the process alive, as soon as it exists. TLS through a proxy uses two sockets. */
   onSocket?(socket: Socket): void;
-  /** Gets the socket to the broker, before anything happens to it. */
+  /** Receives the socket to the broker before it emits any event. */
   take(socket: Socket): void;
 }
 
 /**
- * Opens a socket to a broker's URL, with TLS where it says so, and through the proxy where there is one. Rejects with a
- * {@link CallFailure} where it comes to none; what becomes of one is told by its events.
+ * Opens a socket to a broker URL, using TLS and a proxy if configured. Rejects with a {@link CallFailure} if no socket
+ * can be created. Later errors are emitted by the socket.
  */
 export async function openSocket(url: string, options: DialOptions, opening: Opening): Promise<void> {
   const { host, port, authority, secure } = endpointOf(url);
   const { onread, signal, take, onSocket = () => {} } = opening;
   const { proxy, patienceMs = defaultPatienceMs } = options;
   const tls = secure ? tlsOptions(url, host, await currentTls(url, options, signal)) : undefined;
-  // Loading it is a noticeable part of the start of a script that does not need it.
+  // Loading node:tls noticeably slows the startup of a script that does not need it.
   const nodeTls = tls && (await import("node:tls"));
   const tunnel =
     proxy === undefined ? undefined : await openTunnel(readProxy(proxy), authority, { patienceMs, signal, onSocket });
   if (signal.aborted) {
     tunnel?.destroy();
-    throw new CallFailure("aborted", `the connection to ${url} was given up`);
+    throw new CallFailure("aborted", `the connection to ${url} was aborted`);
   }
   let socket: Socket | undefined;
   try {
@@ -78,12 +78,12 @@ export async function openSocket(url: string, options: DialOptions, opening: Ope
 }
 
 function tlsOptions(url: string, host: string, tls: TlsOptions = {}): ConnectionOptions {
-  // An address is no server name (RFC 6066), though certificates may bear it.
+  // An IP address is not a valid server name (RFC 6066), although certificates may contain one.
   const servername = tls.serverName ?? (isIP(host) ? undefined : host);
   try {
     return {
       ALPNProtocols: ["h2"],
-      // Said, so that NODE_TLS_REJECT_UNAUTHORIZED does not take it away from a client whose program has not set it.
+      // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: true,
       ...readPems(tls),
       ...(servername !== undefined && { servername }),
@@ -94,8 +94,9 @@ function tlsOptions(url: string, host: string, tls: TlsOptions = {}): Connection
 }
 
 /**
- * Ends a TCP connection that has come to itself. Where no program listens on a port, systems may choose the same one for the near end, and then both ends
- * are one: it happens to clients that dial a dead broker again and again, if its port is one of those for outgoing connections, as containers' often are.
+ * Rejects a TCP self-connection. If nothing listens on a local port, the system may choose that port as the source port
+ * and connect the socket to itself. This happens when a client keeps reconnecting to a stopped broker whose port is in
+ * the ephemeral range, as container ports often are.
  */
 export function refuseItself(socket: Socket): void {
   socket.once("connect", () => {

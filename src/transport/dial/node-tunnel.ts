@@ -25,7 +25,7 @@ export function openTunnel(
     const socket = connect({ host: proxy.host, port: proxy.port });
     onSocket(socket);
     const cancelTimeout = delay(() => fail(handshake.timedOut(patienceMs)), patienceMs);
-    const onAbort = () => fail(new CallFailure("aborted", `the connection to ${target} was given up`));
+    const onAbort = () => fail(new CallFailure("aborted", `the connection to ${target} was aborted`));
     const onClose = () => fail(handshake.closed());
 
     function stopListening(): void {

@@ -8,16 +8,16 @@ import { openSocket } from "./node-socket.ts";
 import { deferFullReads } from "./old-bun.ts";
 
 const readBytes = 65_536;
-/** What comes in pieces of up to so many bytes lies side by side. */
+/** Chunks of up to this many bytes are copied into a shared slab. */
 const smallBytes = 1_024;
-/** None is freed: readers may keep what they get. */
+/** Buffers are never returned to the pool, because readers may retain them. */
 const pool = createBufferPool(8_192, 0);
 
-/** Dials by node:net and node:tls: Node, Deno and Bun. */
+/** Dials with node:net and node:tls, in Node, Deno and Bun. */
 export const dialNode: Dial = (url, options = {}, givenListener) => {
   const listener = deferFullReads(url, givenListener);
   const abandoned = new AbortController();
-  /** What was written before there was a socket. */
+  /** Bytes written before the socket exists. */
   let early: Uint8Array[] = [];
   let socket: Socket | undefined;
   const held: Socket[] = [];
@@ -28,14 +28,15 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
   let failure: CallFailure | undefined;
   let destroyed = false;
 
-  // One buffer for all that comes, of which a copy is made: a buffer and an event for each read would be much of what an answer costs.
+  // Read into one reusable buffer and copy from it. A new buffer and an event per read would be a large part of the
+  // cost of a response.
   const onread: OnReadOpts = {
     buffer: new Uint8Array(readBytes),
     callback(length, buffer) {
       if (!spoke && isHttp1(buffer.subarray(0, length))) {
         return true;
       }
-      // Not the slice of a Buffer, which is no copy.
+      // Buffer.prototype.slice does not copy.
       listener.onBytes(
         length > smallBytes ? Uint8Array.prototype.slice.call(buffer, 0, length) : beside(buffer, length),
       );
@@ -43,7 +44,7 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
     },
   };
 
-  /** Looks at what comes first. An answer in HTTP/1 is the end. */
+  /** Inspects the first bytes received, and closes the connection if they are an HTTP/1 response. */
   function isHttp1(bytes: Uint8Array): boolean {
     spoke = true;
     failure = http1Failure(url, bytes);
@@ -65,7 +66,7 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
     taken.on("error", (reason) => {
       failure ??= open ? lostConnection(url, reason, spoke) : dialFailure(url, reason);
     });
-    // The peer has nothing more to say: nor have we, and what it has not taken it may never take.
+    // The peer has closed its side and may never read pending writes, so do not wait for them.
     taken.once("end", () => taken.destroy());
     taken.once("close", () => {
       if (!open && !destroyed) {
@@ -74,7 +75,7 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
       listener.onClose(failure);
     });
     if (options.proxy !== undefined) {
-      // What came right behind the proxy's answer is read first.
+      // This also delivers any bytes that arrived together with the proxy's response.
       taken.on("data", (chunk: Uint8Array) => {
         if (spoke || !isHttp1(chunk)) {
           listener.onBytes(chunk);
@@ -140,7 +141,7 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
   };
 };
 
-/** A copy. One that had its own memory would cost more than the rest of what an answer does to a message that is awaited. */
+/** Copies into the pool. A separate allocation would cost more than all other handling of a send response. */
 function beside(buffer: Uint8Array, length: number): Uint8Array {
   const copy = pool.place(length).bytes;
   copy.set(buffer.subarray(0, length));

@@ -4,7 +4,7 @@ import { isRuntimeBefore } from "../../lib/runtime-version.ts";
 import { plainWords } from "../error-words.ts";
 import type { TlsOptions } from "../transport-options.ts";
 
-/** Certificates and keys as every runtime's TLS takes them. */
+/** Certificates and keys in a form that every runtime accepts. */
 export interface Pems {
   ca?: string[];
   cert?: string;
@@ -17,8 +17,8 @@ const canMatchKeys = !isRuntimeBefore("Deno", "2.8");
 type Name = "ca" | "cert" | "key";
 
 /**
- * Reads what is in PEM. Throws a `TypeError` that names the setting and the reason, and repeats nothing of it. The key is unlocked here,
- * since runtimes differ in what their TLS can unlock.
+ * Parses and validates PEM settings. Throws a `TypeError` that identifies the setting and the problem, but never
+ * contains the value. Decrypts the key here, because runtimes differ in which ciphers their TLS stacks support.
  */
 export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, Name | "passphrase">): Pems {
   const chain = cert === undefined ? [] : certificates("cert", cert);
@@ -28,10 +28,10 @@ export function readPems({ ca, cert, key, passphrase }: Pick<TlsOptions, Name | 
     throw others.some((other) => other.checkPrivateKey(secret))
       ? optionError(
           "tls.cert",
-          'must begin with the certificate of "tls.key"; those of authorities come behind it',
+          'must start with the certificate that matches "tls.key", followed by the CA certificates',
           "tls.key",
         )
-      : optionError("tls.key", 'is not the key of "tls.cert"', "tls.cert");
+      : optionError("tls.key", 'does not match "tls.cert"', "tls.cert");
   }
   return {
     ...(ca !== undefined && { ca: [ca].flat().map((one) => joined(certificates("ca", one))) }),
@@ -59,7 +59,7 @@ function certificates(name: Name, value: string | Uint8Array): Certificate[] {
       reason = error;
     }
   }
-  // A bundle of authorities may have some that this runtime does not know how to read.
+  // A CA bundle may contain certificates that this runtime cannot parse.
   if (found.length === 0 || (reason !== undefined && name === "cert")) {
     throw optionError(`tls.${name}`, `has a certificate that cannot be read: ${plainWords(reason)}`);
   }
@@ -73,20 +73,23 @@ function privateKey(value: string | Uint8Array, passphrase: string | undefined):
     return { secret: readKey(() => createPrivateKey(key), "cannot be read"), pem: key };
   }
   if (passphrase === undefined) {
-    throw optionError("tls.key", 'is encrypted, and "tls.passphrase" is missing', "tls.passphrase");
+    throw optionError("tls.key", 'is encrypted; set "tls.passphrase"', "tls.passphrase");
   }
   const secret = readKey(
     () => createPrivateKey({ key, passphrase }),
-    'cannot be opened with "tls.passphrase"',
-    "this runtime does not know how it is encrypted; openssl pkcs8 -topk8 -v2 aes-256-cbc does it as all do",
+    'cannot be decrypted with "tls.passphrase"',
+    "this runtime does not support the key's encryption; re-encrypt it with openssl pkcs8 -topk8 -v2 aes-256-cbc",
   );
   return {
     secret,
-    pem: readKey(() => secret.export({ type: "pkcs8", format: "pem" }) as string, "cannot be unlocked"),
+    pem: readKey(
+      () => secret.export({ type: "pkcs8", format: "pem" }) as string,
+      "cannot be exported after decryption",
+    ),
   };
 }
 
-/** `unknown`: what it is when the words are not about a wrong passphrase. */
+/** `unknown` is the reason to report if the error does not indicate a wrong passphrase. */
 function readKey<T>(work: () => T, problem: string, unknown?: string): T {
   try {
     return work();
@@ -97,36 +100,36 @@ function readKey<T>(work: () => T, problem: string, unknown?: string): T {
   }
 }
 
-/** The blocks of a kind, each a PEM of its own, as OpenSSL wants its lines. */
+/** Extracts the PEM blocks of one kind, with whitespace normalized as OpenSSL requires. */
 function blocks(name: Name, value: string | Uint8Array, kind: RegExp, wanted: string): string[] {
   const text = typeof value === "string" ? value : new TextDecoder().decode(value);
   const all = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----[ \t]*\r?\n.*?\n[ \t]*-----END \1-----/gs)];
   if (all.length === 0) {
-    throw optionError(`tls.${name}`, `must be the PEM itself, and ${whyNot(text)}`);
+    throw optionError(`tls.${name}`, `must be PEM data, but ${whyNot(text)}`);
   }
   const found = all.filter(([, label = ""]) => kind.test(label));
   if (found.length === 0) {
-    throw optionError(`tls.${name}`, `must be a ${wanted}, and this is a ${all[0]?.[1]}`);
+    throw optionError(`tls.${name}`, `must be a ${wanted}, received a PEM block of type ${all[0]?.[1]}`);
   }
   return found.map(([block]) => `${block.replace(/^[ \t]+|[ \t\r]+$/gm, "")}\n`);
 }
 
-/** Why a text is no PEM, for the end of a sentence. */
+/** Explains why a string is not PEM, as the last clause of an error message. */
 function whyNot(text: string): string {
   if (text.trim() === "") {
-    return "this is empty";
+    return "is empty";
   }
   if (/^0[\x80-\x84\ufffd]/.test(text)) {
-    return "this is binary (DER or PKCS #12): openssl converts it";
+    return "is binary (DER or PKCS #12); convert it with openssl";
   }
   if (!text.includes("-----BEGIN ")) {
     return /^[^\n]{1,4096}$/.test(text.trim()) && /[./\\]/.test(text)
-      ? "this looks like the path of a file: read it, and give what is in it"
-      : "this has no -----BEGIN";
+      ? "looks like a file path; read the file and pass its contents"
+      : "has no -----BEGIN line";
   }
   return text.includes("\\n")
-    ? `this has "\\n" as two characters where its lines end: replaceAll("\\\\n", "\\n") puts that right`
+    ? `contains literal "\\n" sequences instead of newlines; fix it with replaceAll("\\\\n", "\\n")`
     : /-----END /.test(text)
-      ? "this has lost the ends of its lines"
-      : "this has no -----END: a part is missing";
+      ? "its newlines are missing"
+      : "is truncated (no -----END line)";
 }

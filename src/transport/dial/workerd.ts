@@ -3,20 +3,20 @@ import { CallFailure } from "../call-failure.ts";
 import { chainText } from "../error-causes.ts";
 import { type ByteStream, type ByteStreamListener, type Dial, failedStream } from "./byte-stream.ts";
 
-/** So many bytes may wait for the socket; then no more are wanted until half of them are gone. */
+/** `write` signals backpressure at this many queued bytes, until half of them are sent. */
 const maxWaitingBytes = 256 * 1024;
 
-/** Dials by cloudflare:sockets: Cloudflare Workers, whose TLS has no settings. */
+/** Dials with cloudflare:sockets, in Cloudflare Workers. This API has no TLS settings. */
 export const dialWorkerd: Dial = (url, _tls, listener) => {
   try {
     return carry(openSocket(url), url, listener);
   } catch (reason) {
-    // Outside of a request there are no sockets.
+    // Sockets are unavailable outside a request.
     return failedStream(listener, dialFailure(url, reason));
   }
 };
 
-/** No ALPN is offered, nor can be: brokers take HTTP/2 for granted. */
+/** Workers cannot offer ALPN, but brokers assume HTTP/2 without it. */
 function openSocket(url: string): Socket {
   const { protocol, hostname, port } = new URL(url);
   const secure = protocol === "https:";
@@ -37,7 +37,7 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
   let waiting = 0;
   let full = false;
 
-  // Reading and writing tell the same; a rejection without a handler would be reported as an error of the Worker's.
+  // Reads and writes report the same errors. An unhandled rejection would be reported as an error of the Worker.
   for (const promise of [socket.closed, reader.closed, writer.closed]) {
     void quietly(() => promise);
   }
@@ -54,7 +54,7 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
       for (let chunk = await reader.read(); !chunk.done && !over; chunk = await reader.read()) {
         listener.onBytes(chunk.value);
       }
-      // The peer has nothing more to say, or was reset: Workers do not tell these apart.
+      // The peer closed or reset the connection. Workers do not distinguish the two.
       finish(undefined);
     } catch (reason) {
       fail(reason);
@@ -63,8 +63,8 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
 
   async function send(bytes: Uint8Array): Promise<void> {
     try {
-      // Resolves when the socket has taken them. What streams have for this, `desiredSize` and `ready`, is always 1 and
-      // resolved here, however much is waiting.
+      // Resolves when the socket has accepted the bytes. The standard backpressure signals do not work here:
+      // `desiredSize` is always 1 and `ready` is always resolved.
       await writer.write(bytes);
     } catch (reason) {
       broken = true;
@@ -91,8 +91,8 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
       return;
     }
     over = true;
-    // By itself, close() would wait until the peer has taken what was written. Where a write has failed, nothing waits, and a promise
-    // out of our reach would be rejected by it (workerd 1.20260730).
+    // Without abort(), close() would wait for the peer to read pending writes. After a failed write nothing is pending,
+    // and abort() would reject a promise that we cannot handle (workerd 1.20260730).
     if (!broken) {
       void quietly(() => writer.abort());
     }
@@ -117,15 +117,15 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
       void quietly(() => writer.close());
     },
     destroy: () => queueMicrotask(() => finish(undefined)),
-    // What keeps a Worker alive is the request that it serves.
+    // A Worker is kept alive by the request that it serves.
     ref() {},
   };
 }
 
-/** Workers give one text for a host that is not there and a certificate that is not trusted: the call may be tried again. */
+/** Workers report an unreachable host and an untrusted certificate identically, so both are retryable. */
 function dialFailure(url: string, reason: unknown): CallFailure {
   const certificate = url.startsWith("https:")
-    ? " (or its certificate is not for this host, or not trusted: Workers do not tell)"
+    ? " (the certificate may also be untrusted or issued for another host; Workers do not report the cause)"
     : "";
   return new CallFailure("unreachable", `cannot connect to ${url}: ${chainText(reason)}${certificate}`, {
     cause: reason,

@@ -1,52 +1,52 @@
 import { CallFailure } from "../call-failure.ts";
 import { createMessageSplitter } from "../grpc/messages.ts";
 
-/** The first byte of a frame with the trailers; of one with a message it is 0. */
+/** The first byte of a trailer frame. Message frames start with 0. */
 const trailerFlag = 0x80;
 
-/** As other transports take of trailers. */
+/** The same limit as in the other transports. */
 const maxTrailerBytes = 64 * 1024;
 
-/** Finds the frames of a gRPC-Web answer, whatever the pieces that it comes in, and throws a {@link CallFailure} when they are none. */
+/** Splits a gRPC-Web response into frames, regardless of chunking. Throws a {@link CallFailure} for malformed input. */
 export interface WebFrames {
-  /** More of the body. Gives the frames that it ends. */
+  /** Consumes a chunk of the body and returns the frames that it completes. */
   push(piece: Uint8Array): Uint8Array[];
-  /** The body ended: throws where it may not. */
+  /** Signals the end of the body. Throws if the response is incomplete. */
   end(): void;
 }
 
-/** Whether a frame has the trailers, which are the last, and not a message. */
+/** Whether a frame is the final trailer frame, as opposed to a message. */
 export function isTrailer(frame: Uint8Array): boolean {
   return frame[0] === trailerFlag;
 }
 
 /**
- * Each frame is a byte that says what it is, four with its length, and so many more. `maxBytes`: a message that is longer is none.
- * `hasStatus`: the header has a status, which counts unless a body follows.
+ * Each frame consists of a flag byte, a four-byte length and the payload. Messages larger than `maxBytes` are rejected.
+ * `hasStatus`: whether the headers contain a status, which applies unless a body follows.
  */
 export function createWebFrames(url: string, maxBytes: number, hasStatus: boolean): WebFrames {
   let trailers = false;
   let hasBody = false;
   let frames: Uint8Array[] = [];
 
-  const garbled = (what: string) => new CallFailure("garbled", `the answer of ${url} ${what}`);
+  const garbled = (what: string) => new CallFailure("garbled", `the response from ${url} ${what}`);
 
   const splitter = createMessageSplitter({
     onPrefix(flag, length) {
       hasBody = true;
       if (trailers) {
-        throw garbled("goes on after its trailer");
+        throw garbled("has unexpected data after the trailer");
       }
       const what = flag === trailerFlag ? "a trailer" : "a message";
       const limit = flag === trailerFlag ? maxTrailerBytes : maxBytes;
       if (flag === 1 || flag === (trailerFlag | 1)) {
-        throw garbled(`has ${what} that is compressed, which nobody asked for`);
+        throw garbled(`has ${what} that is compressed, but compression was not requested`);
       }
       if (flag !== 0 && flag !== trailerFlag) {
-        throw garbled(`is no gRPC-Web: a frame that begins with ${flag}`);
+        throw garbled(`is not valid gRPC-Web: unknown frame flag ${flag}`);
       }
       if (length > limit) {
-        throw garbled(`announces ${what} of ${length} bytes, and at most ${limit} are taken`);
+        throw garbled(`has ${what} of ${length} bytes, which exceeds the limit of ${limit} bytes`);
       }
       trailers = flag === trailerFlag;
     },
@@ -61,15 +61,13 @@ export function createWebFrames(url: string, maxBytes: number, hasStatus: boolea
     },
     end() {
       if (!splitter.isWhole()) {
-        throw garbled(
-          `ends within ${trailers ? "its trailer" : "a message"}: it was cut off on its way, perhaps by a proxy`,
-        );
+        throw garbled(`has a truncated ${trailers ? "trailer" : "message"}; a proxy may have cut it off`);
       }
       if (!trailers && hasStatus && hasBody) {
-        throw garbled("has a status before its body, and none after it");
+        throw garbled("has a body, but its status is in the headers instead of the trailer");
       }
       if (!trailers && !hasStatus) {
-        throw new CallFailure("lost", `the answer of ${url} ended without a status`);
+        throw new CallFailure("lost", `the response from ${url} ended without a status`);
       }
     },
   };

@@ -2,7 +2,7 @@ import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { failureByStatus } from "../grpc/status.ts";
 
-/** What an answer failed with, if it did, by the frame of its trailers, or by its header where there is none. */
+/** Returns the failure, if any, from the trailer frame, or from the headers if there is no trailer. */
 export function failureOf(url: string, header: Headers, trailer: Uint8Array | undefined): CallFailure | undefined {
   if (!trailer) {
     return failureByStatus(url, header, header);
@@ -13,10 +13,10 @@ export function failureOf(url: string, header: Headers, trailer: Uint8Array | un
 
 const decoder = new TextDecoder();
 
-/** As Envoy writes it, and others do, where there is nothing else to say. */
+/** Fast path: the trailer that Envoy and other proxies send for a success without metadata. */
 const isOk = /^grpc-status: ?0\r\n$/;
 
-/** Its lines are fields; what is none is left out. Throws {@link CallFailure} for fields that HTTP could not have. */
+/** Parses a trailer, skipping lines that are not fields. Throws a {@link CallFailure} for invalid HTTP fields. */
 function trailerOf(url: string, text: string): Headers {
   const trailer = new Headers();
   for (const line of text.split("\r\n")) {
@@ -25,7 +25,7 @@ function trailerOf(url: string, text: string): Headers {
       try {
         trailer.append(line.slice(0, colon).trim(), line.slice(colon + 1).trim());
       } catch (cause) {
-        throw new CallFailure("garbled", `the trailer of ${url}'s answer is none`, { cause });
+        throw new CallFailure("garbled", `the response from ${url} has a malformed trailer`, { cause });
       }
     }
   }

@@ -4,10 +4,10 @@ import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
 import type { PostWeb } from "./calls.ts";
 
-/** Connect's idea of an HTTP client, over `fetch`: for every call that has no way of its own. */
+/** An HTTP client for Connect, built on `fetch`. Used for calls that go through Connect. */
 export interface FetchHttpClient {
   send: UniversalClientFn;
-  /** Ends the calls in flight, and those to come. */
+  /** Aborts all calls, including future ones. */
   close(): void;
 }
 
@@ -17,7 +17,7 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
 
   return {
     async send({ url, header, body, signal }) {
-      // Not AbortSignal.any, of which Node keeps something.
+      // AbortSignal.any leaks memory in Node.
       const ended = new AbortController();
       const abort = () => ended.abort();
       const release = () => {
@@ -47,20 +47,21 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
         abort();
       }
       try {
-        // Browsers send a body only whole.
+        // Browsers cannot stream a request body.
         const chunks: Uint8Array[] = [];
         for await (const chunk of body ?? []) {
           chunks.push(chunk);
         }
-        // For pages this is the browser's to say; and where it is not, CORS asks whether it may be said.
+        // Browsers control this header, and those that allow setting it require CORS permission.
         header.delete("user-agent");
         const answer = await post({ path: new URL(url).pathname, header, body: concat(chunks), signal: ended.signal });
         const answered = { status: 200, header: new Headers(answer.header), trailer: new Headers() };
-        // Both were looked at, and Connect is stricter than gRPC.
+        // Both headers are already validated, and Connect is stricter than gRPC.
         answered.header.delete("grpc-encoding");
         answered.header.set("content-type", "application/grpc-web+proto");
         const rest = pieces(answer.frames);
-        // A status in the header counts where no body follows, whatever HTTP's status is: proxies say 503 beside it.
+        // If no body follows, a gRPC status in the headers applies regardless of the HTTP status, which proxies set to
+        // 503.
         const first = answer.header.has("grpc-status") ? (await rest.next()).value : undefined;
         if (first) {
           answered.header.delete("grpc-status");

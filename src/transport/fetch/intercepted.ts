@@ -13,6 +13,6 @@ export function fetchConnect(url: string, options: BrokerTransportOptions): Conn
   return withCallFailures(createTransport(protocolOptions(url, send, options)), url, { close });
 }
 
-/** The transport `"fetch"`, with interceptors around every call. */
+/** The `"fetch"` transport, with interceptors applied to every call. */
 export const interceptedFetch: CreateStreamingTransport = (url, options) =>
   overConnect(fetchConnect(url, options), url);

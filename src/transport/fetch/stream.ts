@@ -8,13 +8,14 @@ import { isTrailer } from "./grpc-web-frames.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 import { createFetchUnary } from "./unary.ts";
 
-/** gRPC-Web over the runtime's `fetch`, with streams. How long one may be silent is the runtime's to say, and the proxy's. */
+/** gRPC-Web over the runtime's `fetch`, with streaming. The runtime and the proxy control idle timeouts. */
 export const streamingFetchTransport: CreateStreamingTransport = (url) => {
   const post = createPostWeb(url, maxReceiveBytes);
   const unary = createFetchUnary(post, url, maxReceiveBytes);
   const open = new Set<PromisedStream>();
   let closed = false;
-  const giveUp = ({ fail }: PromisedStream) => fail(new CallFailure("lost", `the connection to ${url} was given up`));
+  const giveUp = ({ fail }: PromisedStream) =>
+    fail(new CallFailure("lost", `the connection to ${url} was closed by the client`));
 
   return {
     ...unary,
@@ -43,7 +44,7 @@ async function read(
   { signal, onOpen, onMessage }: StreamReading,
 ): Promise<void> {
   try {
-    // A copy: workerd makes none, and a proxy may answer before it has read all of it.
+    // Copy, because workerd does not, and a proxy may respond before it has read the whole body.
     const body = request.slice();
     const answer = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
     let isOpen = !answer.header.has("grpc-status");

@@ -4,12 +4,15 @@ import type { BuiltInTransport } from "../select-transport.ts";
 import { createPostWeb } from "./calls.ts";
 import { createFetchUnary } from "./unary.ts";
 
-/** gRPC-Web over the runtime's `fetch`: for where there are no sockets, to a proxy that speaks it. Connections are the runtime's own. */
+/**
+ * gRPC-Web over the runtime's `fetch`, for runtimes without sockets. Requires a gRPC-Web proxy. The runtime manages the
+ * connections.
+ */
 export const fetchTransport: CreateTransport = (url) =>
   createFetchUnary(createPostWeb(url, maxReceiveBytes), url, maxReceiveBytes);
 
-/** The transport `"fetch"`, which is the same everywhere. */
+/** The `"fetch"` transport, which is the same in all runtimes. */
 export const builtInFetch: BuiltInTransport = {
   create: fetchTransport,
-  dials: `fetch takes no TLS settings and no proxy: those of the runtime hold${bunBuildHint}`,
+  dials: `fetch uses the TLS and proxy settings of the runtime${bunBuildHint}`,
 };

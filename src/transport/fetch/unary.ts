@@ -7,23 +7,23 @@ import type { PostWeb } from "./calls.ts";
 import { brokenOff } from "./failure.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 
-// The bytes there and back, without what Connect does around them. No interceptors.
+// Unary calls that bypass Connect. Interceptors are not supported.
 
 interface FetchCall extends Due<FetchCall> {
-  /** Ends it with that. */
+  /** Cancels the call and reports `failure`. */
   fail(failure: CallFailure): void;
 }
 
-/** Unary calls to one URL. `maxBytes`: an answer that is longer is none. */
+/** Unary calls to one URL. Responses larger than `maxBytes` are rejected. */
 export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<FetchCall>(({ fail }) =>
-    fail(new CallFailure("deadline", `${url} did not answer in time`)),
+    fail(new CallFailure("deadline", `${url} did not respond in time`)),
   );
   const open = deadlines.group();
   let last: { header: Metadata; timeoutMs: number; all: Headers } | undefined;
   let closed = false;
 
-  /** What requests begin with: the same for many of them. */
+  /** Returns the request headers, which are cached because consecutive calls usually share them. */
   function headerOf(header: Metadata, timeoutMs: number): Headers {
     if (last?.header !== header || last.timeoutMs !== timeoutMs) {
       last = { header, timeoutMs, all: webRequestHeader(header, timeoutMs) };
@@ -31,9 +31,9 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
     return last.all;
   }
 
-  /** The message of the answer. */
+  /** Sends the request and resolves to the response message. */
   async function ask({ rpc, request, header, timeoutMs }: UnaryRequest, signal: AbortSignal): Promise<Uint8Array> {
-    // A copy: workerd makes none, and a proxy may answer before it has read all of it.
+    // Copy, because workerd does not, and a proxy may respond before it has read the whole body.
     const body = request.slice();
     const answer = await post({ path: rpc.path, header: headerOf(header, timeoutMs), body, signal });
     const all: Uint8Array[] = [];
@@ -44,13 +44,13 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
         length += frame.length;
       }
       if (length > maxBytes) {
-        throw new CallFailure("garbled", `the answer of ${url} is longer than ${maxBytes} bytes`);
+        throw new CallFailure("garbled", `the response from ${url} exceeds the limit of ${maxBytes} bytes`);
       }
     }
     return messageOf(url, answer.header, all);
   }
 
-  const givenUp = () => new CallFailure("lost", `the connection to ${url} was given up`);
+  const givenUp = () => new CallFailure("lost", `the connection to ${url} was closed by the client`);
 
   return {
     unary(request, listener) {
@@ -69,7 +69,7 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
         finish();
         ended.abort();
       };
-      /** Whether it was still going on. */
+      /** Marks the call as finished and returns whether it was still in flight. */
       const finish = () => {
         const first = !over;
         over = true;
@@ -101,7 +101,10 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
   };
 }
 
-/** The message in an answer, behind its prefix. Throws what else it is. The last frame has the trailers; without one they are in the header. */
+/**
+ * Returns the response message, including its prefix, or throws the failure. The trailers are in the last frame, or in
+ * the headers if there are no frames.
+ */
 function messageOf(url: string, header: Headers, frames: readonly Uint8Array[]): Uint8Array {
   const trailer = frames.at(-1);
   const failure = failureOf(url, header, trailer);
@@ -112,7 +115,7 @@ function messageOf(url: string, header: Headers, frames: readonly Uint8Array[]):
   if (message && frames.length === 2) {
     return message;
   }
-  // It is not known what the broker did.
+  // The broker may or may not have processed the call.
   const messages = Math.max(0, frames.length - 1);
-  throw new CallFailure("lost", `the answer of ${url} to a unary call has ${messages} messages`);
+  throw new CallFailure("lost", `invalid unary response from ${url}: expected 1 message, received ${messages}`);
 }

@@ -1,7 +1,7 @@
 import type { Metadata } from "../broker-transport.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
-/** §8.3.1, and what gRPC over HTTP/2 wants of every request. */
+/** The request fields required by RFC 9113 §8.3.1 and by gRPC over HTTP/2. */
 export function requestFields(protocol: string, host: string, path: string, timeout: string | null): HeaderFields {
   const scheme = protocol.slice(0, -1);
   return [
@@ -19,7 +19,7 @@ export function requestFields(protocol: string, host: string, path: string, time
   ];
 }
 
-/** Without those of {@link requestFields}. */
+/** Flattens metadata, omitting the fields that {@link requestFields} sets. */
 export function toFields(header: Metadata): string[] {
   const fields: string[] = [];
   for (const [name, value] of header) {

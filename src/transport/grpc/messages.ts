@@ -2,7 +2,7 @@ import { concat } from "../../lib/concat.ts";
 import { readUint32, writeUint32 } from "../../lib/uint32.ts";
 import { prefixBytes } from "../broker-transport.ts";
 
-/** A message as gRPC has it on the wire: not compressed, behind its length. */
+/** Frames a message for gRPC: uncompressed and length-prefixed. */
 export function prefixed(message: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(prefixBytes + message.length);
   writeUint32(bytes, 1, message.length);
@@ -10,19 +10,22 @@ export function prefixed(message: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Told what a body has in it. May throw. */
+/** Receives the messages of a body. May throw. */
 export interface MessageListener {
-  /** A message begins: its first byte, and the length of what follows its prefix. */
+  /** Called at the start of a message, with its flag byte and its length excluding the prefix. */
   onPrefix?(flag: number, length: number): void;
-  /** All of a message came. It is behind its prefix, and may be a part of what was pushed. Left out: nothing is kept. */
+  /**
+   * Called with a complete message, including its prefix. It may be a view of a pushed chunk. If omitted, messages are
+   * not buffered.
+   */
   onMessage?(message: Uint8Array): void;
 }
 
-/** Finds gRPC's messages, each behind five bytes with its length, in a body that comes in pieces. */
+/** Splits a chunked body into length-prefixed gRPC messages. */
 export interface MessageSplitter {
-  /** More of the body. */
+  /** Consumes a chunk of the body. */
   push(piece: Uint8Array): void;
-  /** Whether what came ends with the end of a message. */
+  /** Whether the data so far ends at a message boundary. */
   isWhole(): boolean;
 }
 
@@ -30,10 +33,10 @@ export function createMessageSplitter(listener: MessageListener): MessageSplitte
   return new Splitter(listener);
 }
 
-/** A class, because programs may have thousands of streams open: its methods are made once. */
+/** A class, so that thousands of open streams share their methods. */
 class Splitter implements MessageSplitter {
   readonly #listener: MessageListener;
-  // The message that has not come to its end: what there is of it, how much that is, and how long it will be (0: not known yet).
+  // The incomplete message: its chunks, their total size, and its expected length (0 if not yet known).
   #parts: Uint8Array[] = [];
   #held = 0;
   #length = 0;
@@ -55,7 +58,7 @@ class Splitter implements MessageSplitter {
         this.#parts.push(part);
       }
       if (this.#length === 0 && this.#held === prefixBytes) {
-        // It came in pieces.
+        // The prefix was split across chunks.
         this.#parts = [concat(this.#parts)];
         this.#readPrefix(this.#parts[0] as Uint8Array, 0);
       }

@@ -2,25 +2,25 @@ import { expireAfter } from "../../lib/expiry.ts";
 import type { MessageStream, StreamListener } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 
-/** So many bytes are read before the reader has taken them, as over HTTP/2 of our own. */
+/** Read-ahead limit in bytes. Matches the stream window of our HTTP/2 implementation. */
 const aheadBytes = 1 << 20;
 
-/** What a stream is read with: for transports that work by promises. */
+/** Callbacks through which a promise-based transport delivers a stream. */
 export interface StreamReading {
-  /** Ends what is under way: the caller has given it up. */
+  /** Aborts when the stream is canceled. */
   readonly signal: AbortSignal;
   onOpen(): void;
-  /** A message came. What it gives is to be awaited before more is read; nothing where there is room for more. */
+  /** Delivers a message. If the read-ahead limit is reached, returns a promise to await before reading more. */
   onMessage(message: Uint8Array): Promise<void> | undefined;
 }
 
-/** A stream that its caller can end. */
+/** A stream that its transport can fail. */
 export interface PromisedStream extends MessageStream {
-  /** Ends it with that, if it goes on. */
+  /** Fails the stream, unless it has already ended. */
   fail(failure: CallFailure): void;
 }
 
-/** A stream that `read` reads to its end. `read` rejects with a {@link CallFailure} when it ends otherwise. */
+/** Creates a stream from `read`, which resolves when the stream ends or rejects with a {@link CallFailure}. */
 export function promisedStream(
   url: string,
   timeoutMs: number | undefined,
@@ -35,9 +35,9 @@ export function promisedStream(
   const stopWaiting =
     timeoutMs === undefined
       ? () => {}
-      : expireAfter(timeoutMs, () => fail(new CallFailure("deadline", `${url} did not end the stream in time`)));
+      : expireAfter(timeoutMs, () => fail(new CallFailure("deadline", `the stream from ${url} timed out`)));
 
-  /** Whether it went on until now. */
+  /** Marks the stream as finished and returns whether it was still open. */
   function finish(): boolean {
     const first = !over;
     over = true;

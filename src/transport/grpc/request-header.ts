@@ -1,7 +1,7 @@
 import type { Metadata } from "../broker-transport.ts";
 import { requestFields, toFields } from "./header-fields.ts";
 
-/** The fields of a call, in the order that gRPC asks for. */
+/** Returns the header fields of a call, in the order that gRPC specifies. */
 export function callFields(url: string, path: string, metadata: Metadata, timeoutMs: number | undefined): string[] {
   const { protocol, host } = new URL(url);
   return [
@@ -11,7 +11,9 @@ export function callFields(url: string, path: string, metadata: Metadata, timeou
   ];
 }
 
-/** The same for gRPC-Web. Pages cannot set `user-agent`. `timeoutMs`: `undefined` where the call may take as long as it likes. */
+/**
+ * Returns the headers of a gRPC-Web call. Browsers cannot set `user-agent`. An undefined `timeoutMs` means no timeout.
+ */
 export function webRequestHeader(metadata: Metadata, timeoutMs: number | undefined): Headers {
   const header = new Headers([...metadata]);
   header.set("content-type", "application/grpc-web+proto");

@@ -16,23 +16,24 @@ export function isCustomField(name: string): boolean {
   return !standardFields.has(name);
 }
 
-/** What a broker said by its status. `metadata`: the headers and trailers of the answer. */
+/** Creates the failure for a gRPC status from a broker. `metadata` holds the response headers and trailers. */
 export function statusFailure(code: number, words: string, metadata?: Headers, cause?: unknown): CallFailure {
   const hasCustom = metadata !== undefined && [...metadata].some(([name]) => isCustomField(name));
-  // Servers on tonic enforce grpc-timeout themselves and call the result CANCELED.
+  // tonic servers enforce grpc-timeout themselves and report it as CANCELED.
   return code === Code.DeadlineExceeded || (code === Code.Canceled && /timeout expired/i.test(words))
-    ? new CallFailure("deadline", "the broker gave the call up: its time was over", { cause })
+    ? new CallFailure("deadline", "the call timed out on the broker", { cause })
     : new CallFailure("status", words, { status: code, metadata: hasCustom ? metadata : undefined, cause });
 }
 
 /**
- * What an answer failed with by its status, which is in `last`: its trailer, or its header where that is all of it. `undefined`: with
- * nothing. The details beside it (`grpc-status-details-bin`) repeat it in more detail, and brokers send none.
+ * Returns the failure for the status in `last`, or `undefined` on success. `last` is the trailers, or the headers of a
+ * trailers-only response. Ignores `grpc-status-details-bin`, which only elaborates on the status and which brokers do
+ * not send.
  */
 export function failureByStatus(url: string, header: Headers, last: Headers, cause?: unknown): CallFailure | undefined {
   const status = last.get("grpc-status");
   if (status === null) {
-    return new CallFailure("lost", `the answer of ${url} ended without a status`);
+    return new CallFailure("lost", `the response from ${url} ended without a status`);
   }
   if (status === "0") {
     return undefined;
@@ -54,7 +55,7 @@ export function parseStatus(status: string, message: string | null, metadata?: H
     : statusFailure(Code.Unknown, `invalid grpc-status: ${status}`, metadata, cause);
 }
 
-/** gRPC percent-encodes words; those that are not are taken as they are. */
+/** gRPC percent-encodes messages. A message with invalid encoding is returned unchanged. */
 function decoded(words: string): string {
   try {
     return decodeURIComponent(words);
@@ -63,7 +64,7 @@ function decoded(words: string): string {
   }
 }
 
-/** gRPC's codes for HTTP's ("HTTP to gRPC Status Code Mapping"). All others are UNKNOWN. */
+/** Maps HTTP statuses to gRPC codes (see "HTTP to gRPC Status Code Mapping"). All others map to UNKNOWN. */
 const byHttp: Readonly<Record<number, number>> = {
   400: Code.Internal,
   401: Code.Unauthenticated,
@@ -75,26 +76,29 @@ const byHttp: Readonly<Record<number, number>> = {
   504: Code.Unavailable,
 };
 
-/** What proxies answer in the place of a broker that is there: it is away, or not for this client. With others there is none behind them. */
+/**
+ * Codes that a proxy returns if its broker is unavailable or access is denied. Any other code indicates that there is
+ * no broker behind the URL.
+ */
 const ofProxies: readonly number[] = [Code.Unauthenticated, Code.PermissionDenied, Code.Unavailable];
 
-/** What is known of an answer without a status of gRPC's. */
+/** Details of an HTTP response that has no gRPC status. */
 export interface HttpAnswer {
-  /** What it says beside its status. */
+  /** Additional text from the response. */
   said: string | undefined;
-  /** What was asked for. Default: gRPC. */
+  /** The expected protocol. Default: gRPC. */
   wanted?: string;
-  /** What to look at, where there is no broker. */
+  /** Troubleshooting advice, shown if there is no broker behind the URL. */
   hint?: string;
   cause?: unknown;
 }
 
-/** What an answer is that has no status of gRPC's, but one of HTTP's. */
+/** Classifies a response that has an HTTP status but no gRPC status. */
 export function byHttpStatus(url: string, http: number, answer: HttpAnswer): CallFailure {
   const { said, wanted = "gRPC", hint, cause } = answer;
   const status = byHttp[http] ?? Code.Unknown;
   const kind = ofProxies.includes(status) ? "status" : "garbled";
-  const words = `${url} answered with HTTP ${http}${said ? ` (${said})` : ""} instead of ${wanted}`;
+  const words = `${url} responded with HTTP ${http}${said ? ` (${said})` : ""} instead of ${wanted}`;
   return withDetails(
     new CallFailure(kind, kind === "garbled" && hint ? `${words}; ${hint}` : words, { status, cause }),
     { httpStatus: http },
@@ -106,14 +110,17 @@ export function isHttpAnswer(failure: CallFailure): boolean {
   return detailsOf(failure).httpStatus !== undefined;
 }
 
-/** What is said of an answer's `location`, without what in it may be a secret. */
+/** Describes a `location` header, omitting the query and fragment, which may contain secrets. */
 export function redirectTo(location: string | null | undefined): string | undefined {
   return location ? `a redirect to ${location.replace(/[?#].*/s, "")}, which is not followed` : undefined;
 }
 
-/** `grpc-encoding` only says how messages are compressed that have the flag. One that gRPC does not have is refused at once. */
+/**
+ * Rejects an unknown `grpc-encoding`. Known encodings are accepted, because they apply only to messages that have the
+ * compression flag.
+ */
 export function unknownCoding(url: string, coding: string | null): CallFailure | undefined {
   return /^(identity|gzip|deflate|snappy|zstd|br|)$/i.test(coding ?? "")
     ? undefined
-    : new CallFailure("garbled", `the answer of ${url} is in the coding "${coding}"`);
+    : new CallFailure("garbled", `the response from ${url} has the unsupported encoding "${coding}"`);
 }

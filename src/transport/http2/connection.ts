@@ -14,80 +14,83 @@ import * as Setting from "./setting.ts";
 import { initialSettings } from "./settings.ts";
 import { type Http2StreamListener, ignored, newStream, type Stream } from "./stream.ts";
 
-/** A client's HTTP/2 connection (RFC 9113) over bytes that its owner carries. */
+/** The client side of an HTTP/2 connection (RFC 9113). Its owner performs the I/O. */
 export interface Http2Connection<Head> {
   /**
-   * Begins a request: `head` as the encoder takes it, and `body` all of it, unless `more` follows by `write`. When the connection
-   * takes no more requests, the listener is told "refused" at once.
+   * Starts a request. `head` is passed to the encoder. `body` is the whole body, unless `more` is true and `write`
+   * sends the rest. If the connection no longer accepts requests, the listener fails synchronously with "refused".
    */
   request(head: Head, body: Uint8Array | undefined, more: boolean, listener: Http2StreamListener): Stream<Head>;
-  /** Sends more of a request. Its listener's `onDrain` tells when all of it is on its way. */
+  /** Sends more of a request body. The listener's `onDrain` is called when all of it has been sent. */
   write(stream: Stream<Head>, bytes: Uint8Array | undefined, end: boolean): void;
-  /** The reader took so many bytes: the peer may send as many more. */
+  /** Releases flow-control credit for bytes that the reader has consumed. */
   consume(stream: Stream<Head>, bytes: number): void;
-  /** Gives a stream up; its listener is told nothing more. */
+  /** Cancels a stream. Its listener receives no further events. */
   cancel(stream: Stream<Head>): void;
-  /** §6.7: asks the peer for a sign of life. Anything that comes is one; see {@link received}. */
+  /** §6.7: sends a PING. Any incoming data shows that the peer is alive; see {@link received}. */
   ping(): void;
-  /** Whether it takes requests: not after GOAWAY, nor when it has ended or no stream is left to be numbered. */
+  /** Whether new requests are accepted. False after GOAWAY, after closing, or when stream IDs are exhausted. */
   takesRequests(): boolean;
-  /** Streams that are open or waiting to be, and wanted. */
+  /** Number of open or queued streams, excluding canceled ones. */
   load(): number;
-  /** Of these, those that wait until the peer allows one more. */
+  /** Number of streams queued because of the peer's concurrency limit. */
   queued(): number;
-  /** How often bytes have come. */
+  /** Number of chunks received. */
   received(): number;
-  /** How many bytes have been written. */
+  /** Number of bytes written. */
   sent(): number;
-  /** How many bytes of requests the peer may not have taken yet, at most. */
+  /** Upper bound on the request bytes that the peer has not yet read. */
   untaken(): number;
 
-  // Called by the owner, which carries the bytes.
-  /** Bytes came. */
+  // Called by the owner, which performs the I/O.
+  /** Processes received bytes. */
   receive(chunk: Uint8Array): void;
-  /** The socket can take bytes again, after `write` said that it cannot. */
+  /** Resumes sending after `write` signaled backpressure. */
   drained(): void;
-  /** The bytes ended. `cause`: why, where there is a reason. */
+  /** Reports that the socket has closed, with the cause if there is one. */
   ended(cause?: unknown): void;
 }
 
 export interface Http2ConnectionOptions<Head> {
-  /** Takes bytes, and may keep them until `isTaken()`. `false`: no more until `drained()`, please. */
+  /** Writes bytes, and may retain them until `isTaken()` is true. Returns `false` to pause until `drained()`. */
   write(bytes: Uint8Array): boolean;
-  /** Whether the owner has read everything that was written: it may be changed. */
+  /** Whether the owner has finished reading all written buffers, so that they can be reused. */
   isTaken(): boolean;
-  /** Ends the bytes, after those that were written. */
+  /** Closes the socket after pending writes. */
   end(): void;
   /** Runs a function at the end of this turn of the event loop, or soon. */
   schedule(work: () => void): void;
-  /** Runs a function after so many milliseconds, if the process is still there. Gives a function that prevents it. */
+  /** Runs a function after `ms` milliseconds without keeping the process alive. Returns a function that cancels it. */
   delay(work: () => void, ms: number): () => void;
-  /** The header block of a request: called in the order of sending. */
+  /** Encodes the header block of a request. Called in sending order. */
   encodeHead(head: Head): Uint8Array;
-  /** What the peer allows the encoder's table to hold. */
+  /** Called with the peer's size limit for the encoder's dynamic table. */
   onHeaderTableSize(bytes: number): void;
   /**
-   * The fields of a header block, `bytes` from `from` to `end`: called with each that comes. Equal blocks may give the same array.
-   * Throws {@link ConnectionError}, or a StreamError.
+   * Decodes the header block in `bytes` from `from` to `end`. Called for every block. Identical blocks may return the
+   * same array. Throws a {@link ConnectionError} or a StreamError.
    */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
-  /** The peer's SETTINGS came, the first or others. `maxStreams`: how many streams it allows at a time. */
+  /** Called for each SETTINGS frame from the peer, with its concurrent stream limit. */
   onSettings(maxStreams: number): void;
-  /** It has answered a {@link Http2Connection.ping}. */
+  /** Called when the peer acknowledges a {@link Http2Connection.ping}. */
   onPingAck?: (() => void) | undefined;
-  /** It takes no more requests; streams on it go on. `code` and `words`: what the peer says of it. */
+  /**
+   * Called when the connection stops accepting requests. Open streams continue. `code` and `words` are the error code
+   * and debug data of the GOAWAY frame.
+   */
   onDraining(code: number, words: string): void;
-  /** It has ended. `failure`: of the peer's making, or of the way there. */
+  /** Called when the connection has ended. `failure` is set if the peer or the network caused it. */
   onEnd(failure: Error | undefined): void;
-  /** Milliseconds, of any beginning. */
+  /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
-  /** What a stream takes before its reader does, in bytes. Default 1 MiB. */
+  /** Receive window of each stream, in bytes. Default: 1 MiB. */
   streamWindow?: number;
-  /** What all streams together take before the peer is told to go on, in bytes. Default 16 MiB. */
+  /** Receive window of the connection, in bytes. Default: 16 MiB. */
   connectionWindow?: number;
-  /** The largest header block, in bytes, compressed or not. Default 64 KiB. */
+  /** Maximum size of a header block, compressed or decompressed, in bytes. Default: 64 KiB. */
   maxHeaderBytes?: number;
-  /** §5.1.1: the number of the first stream, an odd one. Default 1. */
+  /** §5.1.1: ID of the first stream, which must be odd. Default: 1. */
   firstStreamId?: number;
 }
 
@@ -98,9 +101,9 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   const givenUp = createGivenUp();
   let draining = false;
   let over = false;
-  // What the peer took its leave with, where that was no good one.
+  // The peer's GOAWAY, if it had an error code.
   let leave: { code: number; words: string } | undefined;
-  // Counted, for there is no cheaper clock.
+  // Counters are cheaper than timestamps.
   let received = 0;
   let sent = 0;
 
@@ -146,7 +149,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
 
   writer.preface();
   writer.settings([
-    // §4.3.1: without a table, equal blocks have equal bytes, which the decoder knows how to use.
+    // §4.3.1: without a dynamic table, equal blocks have equal bytes, so the decoder can cache them.
     [Setting.headerTableSize, 0],
     [Setting.enablePush, 0],
     [Setting.initialWindowSize, streamWindow],
@@ -154,11 +157,11 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   ]);
   writer.windowUpdate(0, connectionWindow - 65_535);
 
-  /** The peer's part is over. What of ours it has not waited for is not sent. */
+  /** Handles the end of a response. Any unsent part of the request is discarded. */
   function finish(stream: Stream<Head>): void {
     resets.onAnswer(stream);
     if (!stream.sentEnd) {
-      // §8.1: it needs the rest of the request for nothing.
+      // §8.1: the peer does not need the rest of the request.
       writer.rstStream(stream.id, ErrorCode.noError);
     }
     forget(stream);
@@ -186,7 +189,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     endIfDone();
   }
 
-  /** §6.8: a connection that takes no more requests ends with the last one whose caller waits. */
+  /** §6.8: a draining connection closes when no caller waits for a response. */
   function endIfDone(): void {
     if (draining && load() === 0) {
       end(undefined);
@@ -204,9 +207,9 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     }
     const unprocessed = [...outgoing.waiting, ...outgoing.open.all()].filter(({ id }) => id === 0 || id > lastStreamId);
     for (const stream of unprocessed) {
-      // Those who are told may cancel others.
+      // A listener may cancel other streams.
       if (!stream.done) {
-        // A server that has answered has begun.
+        // A server that has sent headers has started to process the request.
         const kind = stream.gotHeaders ? "lost" : "refused";
         fail(stream, new StreamFailure(kind, "the peer closed the connection", { code }));
       }
@@ -218,7 +221,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     return outgoing.open.size() + outgoing.waiting.size - resets.size();
   }
 
-  /** §6.9: the peer may send as many bytes more: not for every little, and not for streams that are over. */
+  /** §6.9: releases credit, batching window updates and skipping closed streams. */
   function consume(stream: Stream<Head>, bytes: number): void {
     stream.consumed += bytes;
     if (stream.consumed >= streamWindow >> 1 && !stream.done) {
@@ -244,7 +247,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     const why = failure?.message ?? "the connection was closed";
     const words = leave?.words ? `${why} (${leave.words})` : why;
     const tell = (stream: Stream<Head>, kind: StreamFailureKind) => {
-      // Those who are told may cancel others.
+      // A listener may cancel other streams.
       if (!stream.done) {
         stream.done = true;
         stream.listener.onFailure(new StreamFailure(kind, words, { code: leave?.code, cause: failure }));
@@ -264,7 +267,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       const stream = newStream(head, body && body.length > 0 ? [body] : [], listener);
       stream.credit = streamWindow;
       stream.ending = !more;
-      // Time alone may have made room for it.
+      // Pending resets may be due by now, which frees stream slots.
       resets.next();
       if (draining || over) {
         stream.done = true;

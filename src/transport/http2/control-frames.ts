@@ -8,28 +8,28 @@ import { applySettings, type PeerSettings } from "./settings.ts";
 export interface ControlOptions {
   writer: FrameWriter;
   settings: PeerSettings;
-  /** Counts a frame that brings nothing. */
+  /** Counts a frame toward the flood limit. */
   guard(): void;
-  /** §6.5.2: what the encoder may use. */
+  /** §6.5.2: called with the table size that the encoder may use. */
   onHeaderTableSize(bytes: number): void;
-  /** §6.5: after the encoder was told. `maxStreams`: how many streams the peer allows at a time. */
+  /** §6.5: called after `onHeaderTableSize`, with the peer's concurrent stream limit. */
   onSettings(maxStreams: number): void;
-  /** §6.5.3: the peer has read SETTINGS of ours, and all before them. */
+  /** §6.5.3: called when the peer has read our SETTINGS and everything before them. */
   onSettingsAck(): void;
-  /** §6.7: the peer has answered a question of ours. */
+  /** §6.7: called when the peer acknowledges our PING. */
   onPingAck?: (() => void) | undefined;
   /** §6.8. */
   onGoaway(lastStreamId: number, code: number, words: string): void;
 }
 
-/** What frames mean that are of the connection, and of no stream. */
+/** Handlers for connection-level frames. */
 export interface ControlFrames {
   settings(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
   ping(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
   goaway(streamId: number, bytes: Uint8Array, start: number, length: number): void;
 }
 
-/** `onWindowChange`: §6.9.2, by how much the peer's settings have changed the windows of all streams. */
+/** `onWindowChange` receives the amount by which the peer's settings changed all stream windows (§6.9.2). */
 export function createControlFrames(options: ControlOptions, onWindowChange: (by: number) => void): ControlFrames {
   const { writer, settings, guard } = options;
   return {
@@ -71,19 +71,19 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (by
   };
 }
 
-/** What the peer says of its leave, as far as it can be shown to people. Not in pieces: a piece of a token would not be recognized as one. */
+/** Returns GOAWAY debug data as printable text. The limit is high, because a truncated token would escape redaction. */
 function debugText(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(0, 4_096)).replace(/[^ -~]/g, "?");
 }
 
 function ofConnection(streamId: number, frame: string): void {
   if (streamId !== 0) {
-    throw new ConnectionError(ErrorCode.protocolError, `${frame} on stream ${streamId}`);
+    throw new ConnectionError(ErrorCode.protocolError, `unexpected ${frame} frame on stream ${streamId}`);
   }
 }
 
 export function size(right: boolean, frame: string): void {
   if (!right) {
-    throw new ConnectionError(ErrorCode.frameSizeError, `${frame} of a wrong length`);
+    throw new ConnectionError(ErrorCode.frameSizeError, `invalid ${frame} frame length`);
   }
 }

@@ -1,4 +1,4 @@
-// RFC 9113 §7: why a stream or a connection ends, for `import * as ErrorCode`. Any other number may come from a peer.
+// RFC 9113 §7: error codes, for `import * as ErrorCode`. A peer may send any other number.
 
 export const noError = 0x0;
 export const protocolError = 0x1;

@@ -1,4 +1,4 @@
-/** The peer broke a rule (RFC 9113 §5.4). */
+/** A protocol violation by the peer (RFC 9113 §5.4). */
 class RuleError extends Error {
   readonly code: number;
 
@@ -8,27 +8,27 @@ class RuleError extends Error {
   }
 }
 
-/** The connection has to end (§5.4.1): GOAWAY with the code, and the close. */
+/** A connection error (§5.4.1): send GOAWAY with the code, then close. */
 export class ConnectionError extends RuleError {}
 
-/** One stream has to end (§5.4.2): RST_STREAM with the code. */
+/** A stream error (§5.4.2): send RST_STREAM with the code. */
 export class StreamError extends RuleError {}
 
 /** How a stream failed, as far as its caller is concerned. */
 export type StreamFailureKind =
-  /** The peer did not begin with it, or it never went out: it may be made again on another connection. */
+  /** The request was not sent or not processed, so it can be retried on another connection. */
   | "refused"
-  /** The peer ended it (RST_STREAM). What it did before that is not known. */
+  /** The peer sent RST_STREAM. It may have processed the request. */
   | "reset"
-  /** The connection ended under it. What the peer did before that is not known. */
+  /** The connection closed. The peer may have processed the request. */
   | "lost"
-  /** The peer broke the protocol. */
+  /** The peer violated the protocol. */
   | "malformed";
 
-/** What a stream ends with when it does not come to its end. */
+/** The error of a stream that did not complete. */
 export class StreamFailure extends Error {
   readonly kind: StreamFailureKind;
-  /** The error code of RST_STREAM or GOAWAY, where one came. */
+  /** The error code of the RST_STREAM or GOAWAY frame, if any. */
   readonly code: number | undefined;
 
   constructor(kind: StreamFailureKind, message: string, options: { code?: number | undefined; cause?: unknown } = {}) {
@@ -38,7 +38,7 @@ export class StreamFailure extends Error {
   }
 }
 
-// By their numbers.
+// Indexed by error code.
 const names = [
   "NO_ERROR",
   "PROTOCOL_ERROR",

@@ -7,13 +7,13 @@ import { HpackError } from "./hpack/hpack-error.ts";
 
 /** Decodes the header blocks of a connection. Throws {@link ConnectionError} and {@link StreamError}. */
 export function createFieldsDecoder(): (bytes: Uint8Array, from: number, end: number) => HeaderFields {
-  // Peers are asked to have no table. Some do not listen (Bun's), and need the one that there is by default.
+  // We advertise a table size of 0, but some peers (Bun) ignore it and use the default size.
   const decoder = createDecoder({ maxTableSize: defaultTableSize, maxListSize: 1 << 16 });
   return (bytes, from, end) => {
     try {
       return decoder.decode(bytes, from, end);
     } catch (error) {
-      // With nothing in the table, what is too long for one call means nothing to the others.
+      // If the table is empty, an oversized block cannot affect other streams.
       const bomb = error instanceof HpackError && error.code === "LIST_TOO_LARGE" && decoder.table.length === 0;
       throw bomb
         ? new StreamError(ErrorCode.enhanceYourCalm, error.message)

@@ -1,20 +1,22 @@
 import * as ErrorCode from "./error-code.ts";
 import { StreamError } from "./failures.ts";
 
-/** A list of fields, flat: a name, its value, the next name, … Names and values are characters up to 0xff, as they came. */
+/** A flat list of alternating names and values. Each character is one octet as received (up to 0xff). */
 export type HeaderFields = readonly string[];
 
-/** §8.3.2, §8.2: the status of a response that is well-formed. Throws {@link StreamError} for one that is not. */
+/**
+ * §8.3.2, §8.2: validates response headers and returns the status. Throws a {@link StreamError} if they are malformed.
+ */
 export function statusOf(fields: HeaderFields): number {
   const status = fields[0] === ":status" ? fields[1] : undefined;
   if (status === undefined || !/^[1-9]\d\d$/.test(status)) {
-    throw malformed(status === undefined ? "a response without a status" : `the status ${status}`);
+    throw malformed(status === undefined ? "missing :status in response" : `invalid :status ${status}`);
   }
   checkFields(fields, 2);
   return Number(status);
 }
 
-/** §8.2.2: those speak of a connection, and have no place on a stream. */
+/** §8.2.2: connection-specific fields, which HTTP/2 forbids. */
 const connectionFields: ReadonlySet<string> = new Set([
   "connection",
   "proxy-connection",
@@ -23,11 +25,14 @@ const connectionFields: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
-// Blocks repeat; the names that are right need not be looked at again.
+// Blocks repeat, so valid names are cached.
 const goodNames = new Set<string>();
 const mostGoodNames = 1_000;
 
-/** §8.2, of those from an index on: as trailers, which have no pseudo-header fields (§8.1). Throws {@link StreamError}. */
+/**
+ * §8.2: validates the fields from index `from`, rejecting pseudo-header fields as in trailers (§8.1). Throws a
+ * {@link StreamError}.
+ */
 export function checkFields(fields: HeaderFields, from: number): void {
   for (let i = from; i < fields.length; i += 2) {
     const name = fields[i] as string;
@@ -36,15 +41,15 @@ export function checkFields(fields: HeaderFields, from: number): void {
     }
     // §8.2.1.
     if (/[\0\r\n]/.test(fields[i + 1] as string)) {
-      throw malformed(`a line break in the value of ${name}`);
+      throw malformed(`line break or NUL in the value of header ${name}`);
     }
   }
 }
 
 function checkName(name: string): void {
-  // §8.2.1: no upper case, no colon but the first of a pseudo-header field, which comes before all others.
+  // §8.2.1: no uppercase letters and no colons. Pseudo-header fields must precede the fields checked here.
   if (!/^[!#$%&'*+\-.^_`|~0-9a-z]+$/.test(name) || connectionFields.has(name)) {
-    throw malformed(`the field name ${JSON.stringify(name.slice(0, 100))}`);
+    throw malformed(`invalid header name ${JSON.stringify(name.slice(0, 100))}`);
   }
   if (goodNames.size < mostGoodNames) {
     goodNames.add(name);

@@ -1,27 +1,27 @@
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 
-/** Frames that cost us something and bring nothing: so many at once, and so many a second after that. */
+/** Rate limit for frames that cost work but carry no data: an initial burst, then a rate per second. */
 const burst = 10_000;
 const perSecond = 330;
 
-/** And so many for each frame of a request: servers answer these by what is lawful, and as frequent as they are. */
+/** Extra allowance per request frame, because servers may legitimately respond to each with control frames. */
 const perRequestFrame = 3;
 
 /** See {@link createFloodGuard}. */
 export interface FloodGuard {
-  /** Counts a frame that brings nothing. Throws {@link ConnectionError} when they are too many. */
+  /** Counts a frame that carries no data. Throws a {@link ConnectionError} if the limit is exceeded. */
   count(): void;
   /**
-   * We sent a frame of a request. Some servers measure the way by a PING for every DATA that finds none under way (grpc-go), open
-   * windows of streams that are over, or reset streams that they have answered.
+   * Records a sent request frame. Some servers estimate bandwidth with a PING per DATA frame unless one is in flight
+   * (grpc-go), update the windows of closed streams, or reset streams after responding.
    */
   sent(): void;
 }
 
 /**
- * Counts the frames by which a peer could keep us busy at little cost of its own (RFC 9113 §10.5): PING, SETTINGS, PRIORITY,
- * empty DATA, frames of streams that are over.
+ * Limits the frames that a peer could use for a cheap denial of service (RFC 9113 §10.5): PING, SETTINGS, PRIORITY,
+ * empty DATA, and frames on closed streams.
  */
 export function createFloodGuard(now: () => number): FloodGuard {
   let allowed = burst;
@@ -35,7 +35,7 @@ export function createFloodGuard(now: () => number): FloodGuard {
       allowed = Math.min(burst, ((at - since) / 1_000) * perSecond) - 1;
       since = at;
       if (allowed < 0) {
-        throw new ConnectionError(ErrorCode.enhanceYourCalm, "a flood of empty frames");
+        throw new ConnectionError(ErrorCode.enhanceYourCalm, "too many empty or control frames");
       }
     },
     sent() {

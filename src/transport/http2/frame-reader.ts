@@ -3,7 +3,7 @@ import { defaultMaxFrameSize, frameHeaderBytes } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 
-/** A frame as it lies in the bytes that came: the payload is `bytes` from `start` on, and only good until the next call. */
+/** Receives a frame without copying. The payload starts at `start` in `bytes` and is valid only until the next call. */
 export type OnFrame = (
   type: number,
   flags: number,
@@ -14,27 +14,27 @@ export type OnFrame = (
 ) => void;
 
 /**
- * Finds the frames in what comes (§4.1), however it is cut. Throws {@link ConnectionError} for one that is too large
- * (§4.2), and what `onFrame` throws.
+ * Splits incoming data into frames (§4.1), regardless of chunking. Throws a {@link ConnectionError} for an oversized
+ * frame (§4.2), and propagates errors from `onFrame`.
  */
 export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void {
-  // What is there of a frame that has not come to its end.
+  // The bytes of an incomplete frame.
   let rest = new Uint8Array(0);
   let held = 0;
 
-  /** Reads the whole frames of `bytes`. Gives where the first begins that is not. */
+  /** Reads the complete frames in `bytes` and returns the offset of the first incomplete one. */
   function read(bytes: Uint8Array, end: number): number {
     let at = 0;
     while (end - at >= frameHeaderBytes) {
       const length = readUint32(bytes, at) >>> 8;
       if (length > defaultMaxFrameSize) {
-        throw new ConnectionError(ErrorCode.frameSizeError, `a frame of ${length} bytes`);
+        throw new ConnectionError(ErrorCode.frameSizeError, `frame of ${length} bytes exceeds the maximum frame size`);
       }
       const start = at + frameHeaderBytes;
       if (end - start < length) {
         break;
       }
-      // §4.1: the first bit of the stream's number means nothing.
+      // §4.1: the first bit of the stream ID is reserved.
       const streamId = readUint32(bytes, at + 5) & 0x7f_ff_ff_ff;
       onFrame(bytes[at + 3] as number, bytes[at + 4] as number, streamId, bytes, start, length);
       at = start + length;
@@ -42,11 +42,11 @@ export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void
     return at;
   }
 
-  /** Puts what came behind what was held. */
+  /** Appends a chunk to the buffered bytes. */
   function append(chunk: Uint8Array, from: number): void {
     const needed = held + chunk.length - from;
     if (rest.length < needed) {
-      // As large as the largest frame at once, so that one that comes byte by byte is not copied as often.
+      // Allocate for the largest frame, so that a frame that arrives byte by byte is not copied repeatedly.
       const larger = new Uint8Array(Math.max(needed, frameHeaderBytes + defaultMaxFrameSize));
       larger.set(rest.subarray(0, held));
       rest = larger;
@@ -66,7 +66,7 @@ export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void
     append(chunk, 0);
     const end = held;
     const done = read(rest, end);
-    // A frame may have handed out views of `rest`: what is left is moved to bytes of its own.
+    // Listeners may hold views of `rest`, so the remainder moves to a new buffer.
     held = end - done;
     if (done > 0) {
       rest = rest.slice(done, end);

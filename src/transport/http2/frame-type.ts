@@ -1,4 +1,4 @@
-// RFC 9113 §6: the frames. For `import * as FrameType`: bundlers put constants where they are used.
+// RFC 9113 §6: frame types, for `import * as FrameType`, which lets bundlers inline the constants.
 
 export const data = 0x0;
 export const headers = 0x1;

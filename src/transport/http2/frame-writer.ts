@@ -3,36 +3,36 @@ import { frameHeaderBytes } from "./constants.ts";
 import * as Flag from "./flag.ts";
 import * as FrameType from "./frame-type.ts";
 
-/** §3.4: what a client begins with, before its SETTINGS. */
+/** §3.4: the client connection preface, sent before SETTINGS. */
 export const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/** Where frames go. The bytes of one turn of the event loop leave together. */
+/** Serializes frames. Frames written in one turn of the event loop are sent together. */
 export interface FrameWriter {
   /** §3.4. */
   preface(): void;
   /** §6.5. */
   settings(settings: readonly (readonly [id: number, value: number])[]): void;
-  /** §6.2, §6.10: a header block, in as many frames as it takes. */
+  /** §6.2, §6.10: writes a header block, split into as many frames as needed. */
   headers(streamId: number, block: Uint8Array, endStream: boolean, maxFrameSize: number): void;
-  /** §6.1: bytes of `body` from `start`; no longer than the peer's largest frame. */
+  /** §6.1: writes part of `body`. `length` must not exceed the peer's maximum frame size. */
   data(streamId: number, body: Uint8Array, start: number, length: number, endStream: boolean): void;
   rstStream(streamId: number, code: number): void;
   settingsAck(): void;
   ping(payload: Uint8Array, ack: boolean): void;
-  /** §6.8: `lastStreamId` is the last one of the peer's that was processed. Servers open none with a client. */
+  /** §6.8: `lastStreamId` is the last peer-initiated stream that was processed, which is 0 for a client. */
   goaway(code: number, lastStreamId?: number): void;
   windowUpdate(streamId: number, increment: number): void;
-  /** Hands over what has been written so far. */
+  /** Sends all buffered frames. */
   flush(): void;
 }
 
-/** More than a turn usually writes: 64 messages of 1 KiB, and what is around them. */
+/** More than a typical turn of the event loop writes: 64 messages of 1 KiB, plus framing. */
 const arenaBytes = 131_072;
 
 export interface FrameWriterOptions {
-  /** Gets the bytes, and may keep them until `isTaken` says that it does not. */
+  /** Sends bytes, and may retain them until `isTaken()` is true. */
   send(bytes: Uint8Array): void;
-  /** Whether nothing that was sent is looked at any more. */
+  /** Whether all sent buffers can be reused. */
   isTaken(): boolean;
   /** Runs a function at the end of this turn of the event loop, or soon. */
   schedule(flush: () => void): void;
@@ -53,10 +53,9 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     }
   }
 
-  /** Room for `bytes` more, and a flush for them. */
+  /** Reserves space for `bytes` more and schedules a flush. */
   function reserve(bytes: number): void {
-    // From its beginning, when no other frame is in it: a new arena for each turn would be work for the collector. One that was made for a
-    // longer frame is not kept.
+    // Reuse the arena once it is free, to reduce garbage collection. An oversized arena is not reused.
     if (from === at && at > 0 && arena.length === arenaBytes && isTaken()) {
       from = 0;
       at = 0;
@@ -91,7 +90,7 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     uint32(streamId);
   }
 
-  /** Most pieces are whole: a view would cost more than a small copy. */
+  /** Most chunks are copied whole, which avoids a view that would cost more than a small copy. */
   function copy(bytes: Uint8Array, start: number, length: number): void {
     arena.set(start === 0 && length === bytes.length ? bytes : bytes.subarray(start, start + length), at);
     at += length;

@@ -1,31 +1,31 @@
 import type { Stream } from "./stream.ts";
 
-/** What a frame on a stream is that does not live any more. */
+/** Classification of a frame on a closed stream. */
 export type Late =
-  /** Under way when the stream was given up. */
+  /** The frame could have been in flight when the stream was reset. */
   | "expected"
-  /** More than could have been. */
+  /** The frame exceeds what could have been in flight. */
   | "surplus"
-  /** The stream was not given up, but came to its end. */
+  /** The stream was not reset, but ended normally. */
   | "never";
 
-/** Streams that we gave up (RST_STREAM): what was under way then still comes, and is lawful (RFC 9113 §5.1). */
+/** Tracks the streams that we reset. Frames that were in flight may still arrive on them (RFC 9113 §5.1). */
 export interface GivenUp {
   add(stream: Pick<Stream<unknown>, "id" | "credit" | "gotHeaders">): void;
-  /** DATA came. `end`: nothing follows. */
+  /** Classifies a DATA frame. `end` is its END_STREAM flag. */
   data(streamId: number, length: number, end: boolean): Late;
-  /** A header block came. */
+  /** Classifies a header block. */
   headers(streamId: number, end: boolean): Late;
-  /** RST_STREAM came. */
+  /** Records a RST_STREAM frame from the peer. */
   reset(streamId: number): void;
   size(): number;
 }
 
-/** `most`: so many are remembered. */
+/** `most` is the maximum number of streams to track. */
 export function createGivenUp(most = 10_000): GivenUp {
-  // A whole answer, and as much of a long one as its window takes, may be under way for each of them, all at once.
+  // Each stream may have a whole response in flight, up to the size of its window.
   const streams = new Map<number, { credit: number; gotHeaders: boolean }>();
-  // Of those up to here nothing is known any more.
+  // The highest stream ID that has been evicted.
   let forgotten = 0;
 
   function unknown(streamId: number): Late {

@@ -3,20 +3,20 @@ import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 import * as Flag from "./flag.ts";
 
-/** A header block that is whole: `bytes` from `from` to `end`, only good during the call. */
+/** Receives a complete header block: `bytes` from `from` to `end`, valid only during the call. */
 export type OnBlock = (streamId: number, endStream: boolean, bytes: Uint8Array, from: number, end: number) => void;
 
-/** Puts header blocks together (§4.3): a HEADERS frame, and what CONTINUATIONs add to it. */
+/** Assembles header blocks (§4.3) from HEADERS and CONTINUATION frames. */
 export interface HeaderBlocks {
   /** §6.2. */
   headers(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
   /** §6.10. */
   continuation(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
-  /** Whether nothing but a CONTINUATION may come now. */
+  /** Whether the next frame must be a CONTINUATION. */
   unfinished(): boolean;
 }
 
-/** `maxBytes`: of one block, compressed. More is a bomb, and so are more frames than it can take. */
+/** `maxBytes` limits the compressed size of a block. The number of frames is also limited, to prevent flooding. */
 export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBlocks {
   const maxFrames = 64;
   let pending: { streamId: number; endStream: boolean; parts: Uint8Array[]; bytes: number } | undefined;
@@ -28,13 +28,13 @@ export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBl
       if (flags & (Flag.padded | Flag.priority)) {
         from = contentStart(flags, bytes, start, length);
         end = contentEnd(flags, bytes, start, length);
-        // §6.2: the priority of old is of no interest.
+        // §6.2: skip the deprecated priority fields.
         from += flags & Flag.priority ? 5 : 0;
         if (from > end) {
           const cut = from > start + length;
           throw cut
-            ? new ConnectionError(ErrorCode.frameSizeError, "HEADERS too short")
-            : new ConnectionError(ErrorCode.protocolError, "more padding than frame");
+            ? new ConnectionError(ErrorCode.frameSizeError, "HEADERS frame is too short")
+            : new ConnectionError(ErrorCode.protocolError, "padding exceeds the frame length");
         }
       }
       const endStream = (flags & Flag.endStream) !== 0;
@@ -46,12 +46,12 @@ export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBl
     },
     continuation(flags, streamId, bytes, start, length) {
       if (pending?.streamId !== streamId) {
-        throw new ConnectionError(ErrorCode.protocolError, "a CONTINUATION of nothing");
+        throw new ConnectionError(ErrorCode.protocolError, "unexpected CONTINUATION frame");
       }
       pending.parts.push(bytes.slice(start, start + length));
       pending.bytes += length;
       if (pending.bytes > maxBytes || pending.parts.length > maxFrames) {
-        throw new ConnectionError(ErrorCode.enhanceYourCalm, "a header block without end");
+        throw new ConnectionError(ErrorCode.enhanceYourCalm, "header block is too large or has too many frames");
       }
       if (!(flags & Flag.endHeaders)) {
         return;
@@ -65,21 +65,21 @@ export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBl
   };
 }
 
-/** §6.1, §6.2: where the content begins of a frame that may be padded. */
+/** §6.1, §6.2: returns the start offset of the content of a possibly padded frame. */
 export function contentStart(flags: number, bytes: Uint8Array, start: number, length: number): number {
   if (!(flags & Flag.padded)) {
     return start;
   }
   if (length === 0) {
-    throw new ConnectionError(ErrorCode.frameSizeError, "padding without a length");
+    throw new ConnectionError(ErrorCode.frameSizeError, "padded frame has no pad length");
   }
   if ((bytes[start] as number) >= length) {
-    throw new ConnectionError(ErrorCode.protocolError, "more padding than frame");
+    throw new ConnectionError(ErrorCode.protocolError, "padding exceeds the frame length");
   }
   return start + 1;
 }
 
-/** And where it ends. To be asked after {@link contentStart}, which knows whether there is such a place. */
+/** Returns the end offset of the content. Call {@link contentStart} first, because it validates the padding. */
 export function contentEnd(flags: number, bytes: Uint8Array, start: number, length: number): number {
   return start + length - (flags & Flag.padded ? (bytes[start] as number) : 0);
 }

@@ -13,47 +13,53 @@ import type { Stream } from "./stream.ts";
 
 export interface IncomingOptions<Head> extends ControlOptions {
   outgoing: Outgoing<Head>;
-  /** Of a header block, in the order of their coming: HPACK needs all of them. Throws {@link ConnectionError}, {@link StreamError}. */
+  /**
+   * Decodes a header block. HPACK requires every block, in arrival order. Throws a {@link ConnectionError} or a
+   * {@link StreamError}.
+   */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
   maxHeaderBytes: number;
-  /** §6.9: what the peer may send on the whole connection before it is told to go on. */
+  /** §6.9: the receive window of the connection. */
   connectionWindow: number;
-  /** Streams that we gave up. */
+  /** Streams that we reset. */
   givenUp: GivenUp;
-  /** Bytes of a stream that its listener does not get. */
+  /** Called for padding, which counts against the window but is not passed to the listener. */
   onPadding(stream: Stream<Head>, bytes: number): void;
-  /** The response has come to its end. */
+  /** Called when the response is complete. */
   onEnd(stream: Stream<Head>): void;
-  /** The stream has failed: it is to be forgotten, and its listener told. `code`: the peer is told, too. */
+  /** Called to remove a failed stream and notify its listener. If `code` is set, RST_STREAM must also be sent. */
   onFailure(stream: Stream<Head>, failure: StreamFailure, code?: number): void;
 }
 
-/** The half of a connection that receives: what each frame means (§6). Throws {@link ConnectionError}. */
+/** The receiving half of a connection, which interprets frames (§6). Throws a {@link ConnectionError}. */
 export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
   const { writer, outgoing, guard, givenUp, connectionWindow } = options;
   const control = createControlFrames(options, outgoing.adjust);
   const blocks = createHeaderBlocks(options.maxHeaderBytes, onHeaderBlock);
   let began = false;
-  // What came on the connection since the peer was told to go on.
+  // Bytes received since the last connection-level WINDOW_UPDATE.
   let received = 0;
-  // Equal blocks may give the same array: what was right about the last one is right about it.
+  // Identical blocks may decode to the same array, which does not need to be validated again.
   let lastHeader: HeaderFields | undefined;
   let lastTrailer: HeaderFields | undefined;
 
-  /** A frame on a stream that does not live: we gave it up, or it is over. */
+  /** Handles a frame on a stream that we reset or that has ended. */
   function onLate(streamId: number, late: Late): void {
     if (late === "never") {
-      throw new ConnectionError(ErrorCode.streamClosed, `a frame on stream ${streamId}, which is over`);
+      throw new ConnectionError(ErrorCode.streamClosed, `unexpected frame on closed stream ${streamId}`);
     }
     if (late === "surplus") {
       guard();
     }
   }
 
-  /** §5.1, §5.1.1: only we open streams, with odd numbers. */
+  /** §5.1, §5.1.1: only the client opens streams, with odd IDs. */
   function refuseIdle(streamId: number): void {
     if (streamId === 0 || streamId % 2 === 0 || streamId >= outgoing.nextId()) {
-      throw new ConnectionError(ErrorCode.protocolError, `a frame on stream ${streamId}, which nobody opened`);
+      throw new ConnectionError(
+        ErrorCode.protocolError,
+        `unexpected frame on stream ${streamId}, which was never opened`,
+      );
     }
   }
 
@@ -63,8 +69,8 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     const from = contentStart(flags, bytes, start, length);
     const to = contentEnd(flags, bytes, start, length);
     refuseIdle(streamId);
-    // §6.9.1: also of streams that are over. Given back in any case: what a reader does not take is bounded by the window of
-    // its stream, and must not stop others.
+    // §6.9.1: closed streams count too. Connection credit is always released: the stream window already bounds unread
+    // data, and a slow reader must not block other streams.
     received += length;
     if (received >= connectionWindow >> 1) {
       writer.windowUpdate(0, received);
@@ -76,11 +82,11 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
       return;
     }
     if (!stream.gotHeaders) {
-      throw new StreamError(ErrorCode.protocolError, "DATA before HEADERS");
+      throw new StreamError(ErrorCode.protocolError, "received DATA before HEADERS");
     }
     stream.credit -= length;
     if (stream.credit < 0) {
-      throw new StreamError(ErrorCode.flowControlError, "more than the window");
+      throw new StreamError(ErrorCode.flowControlError, "DATA exceeds the flow-control window");
     }
     if (from === to && !end) {
       guard();
@@ -100,14 +106,14 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     if (!stream) {
       onLate(streamId, givenUp.headers(streamId, endStream));
     }
-    // §4.3: also of one that means nothing any more.
+    // §4.3: decode blocks of closed streams too, to keep the HPACK state in sync.
     const fields = options.decodeFields(bytes, from, end);
     if (!stream) {
       return;
     }
     if (stream.gotHeaders) {
       if (!endStream) {
-        throw new StreamError(ErrorCode.protocolError, "trailers that are not the end");
+        throw new StreamError(ErrorCode.protocolError, "received trailers without END_STREAM");
       }
       if (fields !== lastTrailer) {
         checkFields(fields, 0);
@@ -130,10 +136,10 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     stream.listener.onHeaders(fields, endStream);
   }
 
-  /** §8.1: the response is still to come. §8.6: 101 is not for HTTP/2. */
+  /** §8.1: the final response follows. §8.6: HTTP/2 does not allow status 101. */
   function onInterim(status: number, endStream: boolean): void {
     if (endStream || status === 101) {
-      throw new StreamError(ErrorCode.protocolError, `an interim response of ${status}`);
+      throw new StreamError(ErrorCode.protocolError, `invalid interim response with status ${status}`);
     }
     guard();
   }
@@ -149,7 +155,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
       givenUp.reset(streamId);
       return;
     }
-    // §8.7: refused before anything was done. A server that has answered has done something.
+    // §8.7: REFUSED_STREAM means that nothing was processed, which cannot be true if the server has sent headers.
     const kind = code === ErrorCode.refusedStream && !stream.gotHeaders ? "refused" : "reset";
     options.onFailure(stream, new StreamFailure(kind, "the peer reset the stream", { code }));
   }
@@ -160,7 +166,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     const increment = readUint32(bytes, start) & 0x7f_ff_ff_ff;
     if (streamId === 0) {
       if (increment === 0) {
-        throw new ConnectionError(ErrorCode.protocolError, "a WINDOW_UPDATE by 0");
+        throw new ConnectionError(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
       }
       outgoing.widen(undefined, increment);
       return;
@@ -172,7 +178,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
       return;
     }
     if (increment === 0) {
-      throw new StreamError(ErrorCode.protocolError, "a WINDOW_UPDATE by 0");
+      throw new StreamError(ErrorCode.protocolError, "WINDOW_UPDATE increment must not be 0");
     }
     outgoing.widen(stream, increment);
   }
@@ -187,12 +193,12 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
   ): void {
     // §3.4: the first frame is the peer's SETTINGS.
     if (!began && (type !== FrameType.settings || flags & Flag.ack)) {
-      throw new ConnectionError(ErrorCode.protocolError, "no SETTINGS");
+      throw new ConnectionError(ErrorCode.protocolError, "expected SETTINGS as the first frame");
     }
     began = true;
     // §6.10.
     if (blocks.unfinished() && type !== FrameType.continuation) {
-      throw new ConnectionError(ErrorCode.protocolError, "an unfinished header block");
+      throw new ConnectionError(ErrorCode.protocolError, "incomplete header block: expected a CONTINUATION frame");
     }
     switch (type) {
       case FrameType.data:
@@ -221,18 +227,18 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
         control.goaway(streamId, bytes, start, length);
         break;
       case FrameType.priority:
-        // §5.3.2, §6.3: of no interest, but it has a form.
+        // §5.3.2, §6.3: validated, then ignored.
         if (streamId === 0) {
-          throw new ConnectionError(ErrorCode.protocolError, "PRIORITY on stream 0");
+          throw new ConnectionError(ErrorCode.protocolError, "unexpected PRIORITY frame on stream 0");
         }
         size(length === 5, "PRIORITY");
         guard();
         break;
       case FrameType.pushPromise:
-        // §8.4: we said that we take none.
-        throw new ConnectionError(ErrorCode.protocolError, "a PUSH_PROMISE");
+        // §8.4: our SETTINGS disable push.
+        throw new ConnectionError(ErrorCode.protocolError, "unexpected PUSH_PROMISE frame");
       default:
-        // §5.5: of no interest.
+        // §5.5: unknown frame types are ignored.
         guard();
     }
   }
@@ -244,7 +250,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
       if (!(error instanceof StreamError)) {
         throw error;
       }
-      // §5.4.2: what is wrong with one stream ends that one; with one that we gave up nothing can be wrong any more.
+      // §5.4.2: a stream error ends only that stream. Errors on streams that we already reset are ignored.
       const stream = outgoing.open.get(streamId);
       if (stream) {
         options.onFailure(stream, new StreamFailure("malformed", error.message, { code: error.code }), error.code);

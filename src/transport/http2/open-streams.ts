@@ -1,23 +1,24 @@
-/** The streams of a connection that are open, by their numbers. */
+/** The open streams of a connection, by ID. */
 export interface OpenStreams<S> {
   add(stream: S): void;
   get(id: number): S | undefined;
   delete(id: number): void;
   size(): number;
-  /** All of them, the oldest first. */
+  /** Returns all streams, oldest first. */
   all(): S[];
   clear(): void;
 }
 
 /**
- * Streams are numbered one after the other and most are over soon, so that the low bits of a number say where its stream is kept.
+ * Stream IDs are sequential and most streams are short-lived, so the low bits of an ID select a slot in an array.
  *
- * It is no Map, because one whose entries come and go moves from table to table, and each table knows the next: as soon as the collector takes
- * one for long-lived, all that were in later ones live on with it. That cost V8 a third to a half of the time that a message takes.
+ * A Map with high turnover keeps replacing its backing table, and each old table references the next. Once the garbage
+ * collector promotes one table, it retains the entries of all later ones. In V8, that costs a third to a half of the
+ * time per message.
  */
 export function createOpenStreams<S extends { readonly id: number }>(): OpenStreams<S> {
   let slots = emptySlots<S>(64);
-  // Those that were still open when their place was wanted again.
+  // Streams that were still open when their slot was reused.
   const old = new Map<number, S>();
   let size = 0;
 

@@ -6,43 +6,43 @@ import { createOpenStreams, type OpenStreams } from "./open-streams.ts";
 import type { PeerSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
 
-/** The half of a connection that sends: which streams are open, and what each may send when. */
+/** The sending half of a connection, which tracks open streams and applies flow control. */
 export interface Outgoing<Head> {
   readonly open: OpenStreams<Stream<Head>>;
-  /** §5.1.2: those that wait until the peer allows one more. */
+  /** §5.1.2: streams queued because of the peer's concurrency limit. */
   readonly waiting: Set<Stream<Head>>;
-  /** Begins a stream, now or when the peer allows it. */
+  /** Starts a stream, or queues it until the peer allows it. */
   begin(stream: Stream<Head>): void;
-  /** Sends what the stream has, as far as the windows go. */
+  /** Sends the pending data of a stream, as far as the windows allow. */
   pump(stream: Stream<Head>): void;
-  /** Sends nothing more of a stream, which stays open. */
+  /** Discards the pending data of a stream, which stays open. */
   drop(stream: Stream<Head>): void;
-  /** The stream is over: another one may begin. */
+  /** Removes a closed stream, so that a queued one can start. */
   leave(stream: Stream<Head>): void;
-  /** §6.9: the peer takes more, of a stream or (0) of the connection. Throws for more than there is. */
+  /** §6.9: increases the window of a stream, or of the connection if `stream` is undefined. Throws on overflow. */
   widen(stream: Stream<Head> | undefined, increment: number): void;
   /** §6.9.2, §6.5.2: the peer's settings changed. */
   adjust(windowChange: number): void;
-  /** Whether the socket takes no more for the moment. */
+  /** Pauses or resumes sending for socket backpressure. */
   hold(on: boolean): void;
-  /** The connection is over: nothing goes out any more. Gives the streams that were on it. */
+  /** Removes and returns all streams when the connection ends. */
   clear(): { waiting: Stream<Head>[]; open: Stream<Head>[] };
-  /** §6.9: how many bytes the peer may not have taken yet, at most. */
+  /** §6.9: upper bound on the bytes that the peer has not yet read. */
   untaken(): number;
-  /** The number of the next stream to be opened: those below it were. */
+  /** The ID of the next stream. All lower IDs have been used. */
   nextId(): number;
 }
 
 export interface OutgoingOptions<Head> {
   writer: FrameWriter;
   settings: PeerSettings;
-  /** The header block of a request. Called when it goes out, in the order of sending: HPACK needs it so. */
+  /** Encodes the header block of a request. Called in sending order, as HPACK requires. */
   encodeHead(head: Head): Uint8Array;
-  /** A frame of a request went out. */
+  /** Called for each request frame that is sent. */
   onSent(): void;
-  /** §5.1.1: there are no numbers left. */
+  /** §5.1.1: called when stream IDs are exhausted. */
   onExhausted(): void;
-  /** The number of the first stream. */
+  /** The ID of the first stream. */
   firstStreamId: number;
 }
 
@@ -50,8 +50,8 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   const { writer, settings, encodeHead, onSent, onExhausted } = options;
   const open = createOpenStreams<Stream<Head>>();
   const waiting = new Set<Stream<Head>>();
-  // Could send, if the connection let them. Those whose own window is used up are not among them: a peer that opens the
-  // window of the connection by 1 and again by 1 would make us look at all of them each time.
+  // Streams blocked only by the connection. Streams with an exhausted window of their own are excluded, or a peer could
+  // force a scan of all streams with each one-byte update of the connection window.
   const blocked = new Set<Stream<Head>>();
   let window = defaultWindow;
   let widest = window;
@@ -126,7 +126,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       if (held || window <= 0) {
         return;
       }
-      // Sends all it may: it is blocked again only when the connection is, and then stands behind the others.
+      // If the connection blocks the stream again, the stream moves to the end of the queue.
       pump(stream);
     }
   }
@@ -157,14 +157,14 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     widen(stream, increment) {
       if (stream) {
         if (stream.window + increment > maxWindow) {
-          throw new StreamError(ErrorCode.flowControlError, "a window beyond 2^31-1");
+          throw new StreamError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
         }
         stream.window += increment;
         pump(stream);
         return;
       }
       if (window + increment > maxWindow) {
-        throw new ConnectionError(ErrorCode.flowControlError, "a window beyond 2^31-1");
+        throw new ConnectionError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
       }
       window += increment;
       widest = Math.max(widest, window);
@@ -174,7 +174,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       for (const stream of open.all()) {
         stream.window += windowChange;
         if (stream.window > maxWindow) {
-          throw new ConnectionError(ErrorCode.flowControlError, "a window beyond 2^31-1");
+          throw new ConnectionError(ErrorCode.flowControlError, "flow-control window exceeds 2^31-1");
         }
         pump(stream);
       }

@@ -1,42 +1,46 @@
-// A server that is made to take requests which are given up again ends the connection, and every call on it (CVE-2023-44487). h2, which
-// brokers are made of, bears 20 that it has not come to: after a moment's pause of the broker that many are nothing. nghttp2 bears 1,000
-// and 33 a second, Envoy less than half of the first 500.
+// Servers defend against rapid reset attacks (CVE-2023-44487) by closing the connection, which fails every call on it.
+// h2, which brokers use, tolerates 20 reset streams that it has not yet accepted; a brief broker pause easily exceeds
+// that. nghttp2 tolerates a burst of 1,000 and then 33 per second. Envoy tolerates less than half of the first 500
+// streams.
 
-/** So many the peer may not have come to. */
+/** Maximum number of reset streams that the peer may not have accepted yet. */
 const mostUntaken = 16;
-/** So many at once, and so many a second after that. */
+/** Rate limit for resets: an initial burst, then a rate per second. */
 const burst = 200;
 const perSecond = 30;
-/** A peer that lets so many wait does not answer: it may as well end the connection. */
+/** Beyond this many pending resets, the peer is unresponsive, so pacing no longer protects anything. */
 const mostWaiting = 10_000;
-/** What a peer has read it has come to so many milliseconds later, and those that wait are looked at as often. */
+/**
+ * Milliseconds after which the peer is assumed to have accepted streams that it has read. Also the retry interval for
+ * pending resets.
+ */
 const settleMs = 1_000;
 
-/** The streams that are given up, and those of them whose RST_STREAM has to wait: an answer that comes before it does as well. */
+/** Paces RST_STREAM frames for canceled streams. A stream whose response arrives first needs no reset. */
 export interface Resets<S> {
-  /** Resets a stream, now or when it may be. */
+  /** Resets a stream as soon as the limits allow. */
   add(stream: S): void;
-  /** A stream was answered. Servers take them in their order: the peer has come to all before it. */
+  /** Records a response. Servers accept streams in order, so all earlier streams have been accepted. */
   onAnswer(stream: { readonly id: number }): void;
-  /** §6.5.3: the peer has read SETTINGS of ours, and all that was sent before them. */
+  /** §6.5.3: records that the peer has read our SETTINGS and everything before them. */
   onSettingsAck(): void;
-  /** Resets those that waited and may be by now. */
+  /** Sends the pending resets that the limits now allow. */
   next(): void;
-  /** The stream is over. */
+  /** Removes a closed stream. */
   delete(stream: S): void;
-  /** Those that wait. */
+  /** Number of pending resets. */
   size(): number;
-  /** The connection is over. */
+  /** Discards all pending resets when the connection ends. */
   clear(): void;
 }
 
 export interface ResetsOptions<S> {
   reset(stream: S): void;
-  /** Sends SETTINGS that change nothing, to learn when the peer has read what was sent before them. */
+  /** Sends an empty SETTINGS frame, whose acknowledgement shows that the peer has read all earlier frames. */
   ask(): void;
-  /** Milliseconds, of any beginning. */
+  /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
-  /** Runs a function after so many milliseconds, if the process is still there. Gives a function that prevents it. */
+  /** Runs a function after `ms` milliseconds without keeping the process alive. Returns a function that cancels it. */
   delay(work: () => void, ms: number): () => void;
 }
 
@@ -46,13 +50,13 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
   let allowed = burst;
   let since = now();
   let lastAnswered = 0;
-  // Of those that were reset: the streams that the peer may not have come to.
+  // Reset streams that the peer may not have accepted yet.
   let untaken: number[] = [];
-  // Those that the peer was asked about, and those that it has read, and when.
+  // Streams covered by the pending SETTINGS probe, streams that the peer has read, and when that was confirmed.
   let asked: number[] | undefined;
   let read: number[] = [];
   let readAt = 0;
-  // The first SETTINGS that are acknowledged are those that the connection began with.
+  // The first acknowledgement is for the initial SETTINGS of the connection.
   let begun = false;
   let stopLooking: (() => void) | undefined;
 
@@ -72,7 +76,7 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
       return true;
     }
     if (!asked && untaken.some((id) => !read.includes(id))) {
-      // Not by PING: some servers (grpc-go) end connections for a few of them.
+      // Avoid PING: some servers (grpc-go) close the connection after a few pings.
       asked = [...untaken];
       ask();
     }
@@ -97,7 +101,7 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
     }
   }
 
-  /** Nothing else may come that would tell. */
+  /** Retries on a timer, because no further frame may arrive to trigger it. */
   function lookAgain(): void {
     stopLooking ??= delay(() => {
       stopLooking = undefined;

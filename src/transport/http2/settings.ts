@@ -4,7 +4,7 @@ import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 import * as Setting from "./setting.ts";
 
-/** §6.5.2: what the peer asks for. */
+/** §6.5.2: the peer's settings. */
 export interface PeerSettings {
   maxConcurrentStreams: number;
   initialWindowSize: number;
@@ -13,7 +13,7 @@ export interface PeerSettings {
   isClient?: boolean;
 }
 
-/** What holds until the peer's first SETTINGS. */
+/** The settings that apply until the peer's first SETTINGS frame. */
 export function initialSettings(): PeerSettings {
   return {
     // §6.5.2: no limit; a client may begin before the server has sent its settings (§3.4).
@@ -23,12 +23,12 @@ export function initialSettings(): PeerSettings {
   };
 }
 
-/** Frames larger than this bring nothing, and would make one stream hold up the others. */
+/** Larger frames have no benefit and would let one stream block the others. */
 const largestFrame = 65_536;
 
 /**
- * Takes over what a SETTINGS frame says, in its order. HEADER_TABLE_SIZE goes to the encoder each time, since the smallest counts, too
- * (RFC 7541 §4.2). Throws {@link ConnectionError} for values that there are none of.
+ * Applies the values of a SETTINGS frame in order. Every HEADER_TABLE_SIZE is passed to the encoder, because the
+ * smallest one also matters (RFC 7541 §4.2). Throws a {@link ConnectionError} for invalid values.
  */
 export function applySettings(
   settings: PeerSettings,
@@ -44,22 +44,26 @@ export function applySettings(
         onHeaderTableSize(value);
         break;
       case Setting.enablePush:
-        // Only a client may say 1.
-        refuse(value > (settings.isClient ? 1 : 0), ErrorCode.protocolError, `ENABLE_PUSH ${value} from a peer`);
+        // Only a client may send 1.
+        refuse(value > (settings.isClient ? 1 : 0), ErrorCode.protocolError, `invalid ENABLE_PUSH setting ${value}`);
         break;
       case Setting.maxConcurrentStreams:
         settings.maxConcurrentStreams = value;
         break;
       case Setting.initialWindowSize:
-        refuse(value > maxWindow, ErrorCode.flowControlError, `INITIAL_WINDOW_SIZE ${value}`);
+        refuse(value > maxWindow, ErrorCode.flowControlError, `invalid INITIAL_WINDOW_SIZE setting ${value}`);
         settings.initialWindowSize = value;
         break;
       case Setting.maxFrameSize:
-        refuse(value < 16_384 || value > 16_777_215, ErrorCode.protocolError, `MAX_FRAME_SIZE ${value}`);
+        refuse(
+          value < 16_384 || value > 16_777_215,
+          ErrorCode.protocolError,
+          `invalid MAX_FRAME_SIZE setting ${value}`,
+        );
         settings.maxFrameSize = Math.min(value, largestFrame);
         break;
       default:
-      // §6.5.2: unknown ones mean nothing to us. MAX_HEADER_LIST_SIZE is advice, and our lists are short.
+      // §6.5.2: unknown settings are ignored. MAX_HEADER_LIST_SIZE is advisory, and our lists are short.
     }
   }
 }

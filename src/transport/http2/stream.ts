@@ -1,40 +1,43 @@
 import type { StreamFailure } from "./failures.ts";
 import type { HeaderFields } from "./fields.ts";
 
-/** Told what comes on a stream, in order; after the end, or a failure, nothing more. */
+/** Receives the events of a stream in order. No events follow the end or a failure. */
 export interface Http2StreamListener {
-  /** The response's fields, and then its trailers; interim responses (1xx) are left out. `end`: nothing follows. */
+  /**
+   * Called with the response headers, then with the trailers. Interim (1xx) responses are skipped. `end` is the
+   * END_STREAM flag.
+   */
   onHeaders(fields: HeaderFields, end: boolean): void;
-  /** `bytes` may be kept. They count against the stream's window until {@link Stream.consumed}. */
+  /** The listener may retain `bytes`. They count against the stream's window until {@link Stream.consumed}. */
   onData(bytes: Uint8Array, end: boolean): void;
-  /** It had to wait until the peer allowed one more, and has begun. */
+  /** Called when a queued stream starts. */
   onStart?(): void;
-  /** Everything given to {@link Http2Connection.write} is on its way. */
+  /** Called when all data passed to {@link Http2Connection.write} has been sent. */
   onDrain?(): void;
   onFailure(failure: StreamFailure): void;
 }
 
-/** A request and its response on a connection (RFC 9113 §5). Its members are the connection's own. */
+/** A request and its response (RFC 9113 §5). Only the connection may modify its members. */
 export interface Stream<Head> {
-  /** 0 until it is opened: there may be too many before it. */
+  /** 0 while the stream is queued. */
   id: number;
   readonly head: Head;
   listener: Http2StreamListener;
-  /** What is to be sent, and how much of the first piece has been. */
+  /** Pending chunks, and the number of bytes of the first chunk that have been sent. */
   readonly outgoing: Uint8Array[];
   sent: number;
   /** Nothing will be added to `outgoing`. */
   ending: boolean;
   /** END_STREAM was sent. */
   sentEnd: boolean;
-  /** The response's fields came; what comes next are trailers. */
+  /** The response headers have arrived, so the next header block holds the trailers. */
   gotHeaders: boolean;
-  /** §6.9.1: what may be sent. Can be negative. */
+  /** §6.9.1: the send window, which can be negative. */
   window: number;
-  /** What the peer may send still, and what it has sent and was consumed since it was told so. */
+  /** The remaining receive window, and the bytes consumed since the last WINDOW_UPDATE. */
   credit: number;
   consumed: number;
-  /** It came to an end, one way or the other, or the caller has given it up. */
+  /** The stream has completed, failed or been canceled. */
   done: boolean;
 }
 
@@ -55,5 +58,5 @@ export function newStream<Head>(head: Head, outgoing: Uint8Array[], listener: Ht
   };
 }
 
-/** Listens to a stream that is no longer wanted. */
+/** A no-op listener for canceled streams. */
 export const ignored: Http2StreamListener = { onHeaders() {}, onData() {}, onFailure() {} };

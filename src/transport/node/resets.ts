@@ -3,7 +3,7 @@ import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { createResets } from "../http2/resets.ts";
 
-/** What is given up with more than this still to be sent is reset at once: it would be kept for as long as it waits. */
+/** A canceled stream with more unsent bytes than this is reset immediately, because waiting would retain them. */
 const mostUnsentBytes = 16_384;
 
 interface ResetBudget {
@@ -35,7 +35,8 @@ export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2St
     });
     stream.once("close", () => ended++);
     return (reset) => {
-      // They leave in turn, as many as the peer takes at once. One that has not is not to leave any more.
+      // Streams start in order, up to the peer's concurrency limit. A canceled stream that is still queued must not
+      // start.
       // Bun before 1.4 has no remoteSettings until the peer has sent them.
       const left = place <= ended + (session.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
       if (!left || stream.closed || stream.writableLength > mostUnsentBytes) {

@@ -9,34 +9,34 @@ import { plainWords } from "../error-words.ts";
 import type { DialOptions } from "../transport-options.ts";
 import { spaceResets } from "./resets.ts";
 
-/** A request that was sent, or waits for its turn. */
+/** A request that was sent or is queued. */
 export interface NodeRequest {
   readonly stream: ClientHttp2Stream;
   /** Stops keeping the process alive, and calls `reset` as soon as the stream may be reset. */
   cancel(reset: () => void): void;
 }
 
-/** The connection to one broker over node:http2: opened by the first request, and again when it is lost or the broker wants another one. */
+/** The node:http2 connection to one broker. Opened by the first request, and reopened after a disconnect or GOAWAY. */
 export interface NodeSession {
-  /** Begins a POST. Rejects with a {@link CallFailure} if it never left. */
+  /** Starts a POST request. Rejects with a {@link CallFailure} if the request was not sent. */
   request(path: string, header: OutgoingHttpHeaders, signal?: AbortSignal): Promise<NodeRequest>;
-  /** Whether the server has ever spoken HTTP/2. */
+  /** Whether the server has ever sent HTTP/2 data. */
   spokeHttp2(): boolean;
-  /** Whether the latest connection stands, and the server takes calls on it. */
+  /** Whether the latest connection is open and accepts calls. */
   connected(): boolean;
-  /** Ends the connection and every call on it. */
+  /** Closes the connection and fails all calls on it. */
   close(): void;
 }
 
 interface Dialled {
-  /** Resolves when the connection stands; rejects with a {@link CallFailure} when it cannot be made. */
+  /** Resolves when the connection is open. Rejects with a {@link CallFailure} if it cannot be established. */
   readonly ready: Promise<Connected>;
   session: ClientHttp2Session | undefined;
-  /** The server takes no more calls on it, or there never was one; those that run go on. */
+  /** Whether the connection is draining or has failed. Calls in flight continue. */
   leaving: boolean;
   /** Keeps the process alive until the returned function is called. Idle connections and handshakes do not. */
   retain(): () => void;
-  /** Ends it at once. */
+  /** Closes the connection immediately. */
   destroy(): void;
 }
 
@@ -70,7 +70,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     };
 
     function updateRef(): void {
-      // Once the session is connected, some runtimes no longer go by its socket.
+      // Once the session is connected, some runtimes ignore the ref state of its socket.
       const { session } = dialled;
       for (const handle of session && !session.connecting ? [session, ...sockets] : sockets) {
         if (!handle.destroyed) {
@@ -98,7 +98,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     }
 
     function take(socket: Socket): void {
-      // In MB. With the usual 10, Node itself refuses large messages that are sent at the same time.
+      // In MB. With the default of 10, Node rejects large messages that are sent concurrently.
       const session = connect(url, { createConnection: () => socket, maxSessionMemory: 1_000 });
       const connected: Connected = { session, spaceReset: spaceResets(session) };
       let failure: unknown;
@@ -108,7 +108,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
         updateRef();
         resolve(connected);
       });
-      // For as long as the session lives: an error without a listener ends the process.
+      // Never removed: an error without a listener terminates the process.
       session.on("error", (error) => {
         failure ??= error;
         reject(dialFailure(url, failure));
@@ -126,7 +126,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
       });
       signal.addEventListener("abort", () => {
         session.destroy();
-        // Destroying a session before it has met its peer leaves the socket open in some runtimes.
+        // In some runtimes, destroying a session before it has connected leaves the socket open.
         socket.destroy();
       });
     }
@@ -169,10 +169,10 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
         const release = dialled.retain();
         const connected = await unlessAborted(dialled.ready, signal).catch((reason) => {
           release();
-          throw signal?.aborted ? new CallFailure("aborted", "the call was given up before it began") : reason;
+          throw signal?.aborted ? new CallFailure("aborted", "the call was aborted before it was sent") : reason;
         });
         try {
-          // Left to itself, Node (24) leaves out the brackets of IPv6.
+          // Node 24 omits the brackets of an IPv6 address from the default :authority.
           const own = { ":authority": host, ":method": "POST", ":path": path };
           return track(connected.session.request({ ...header, ...own }), connected, release);
         } catch (reason) {

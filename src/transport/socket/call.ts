@@ -8,13 +8,13 @@ import type { HeaderFields } from "../http2/fields.ts";
 import { type PreparedFields, prepareFields } from "../http2/hpack/encoder.ts";
 import type { Http2StreamListener, Stream } from "../http2/stream.ts";
 
-/** What a request begins with: what all of a kind have, and what this one adds. */
+/** Request headers: the fields shared by similar requests, and those specific to this request. */
 export interface RequestHead {
   readonly prepared: PreparedFields;
   readonly rest: HeaderFields;
 }
 
-/** Gives the head of a call: the same object for calls in a row that are alike. */
+/** Returns a function that builds request headers, reusing the same object for consecutive identical calls. */
 export function requestHeads(
   url: string,
 ): (path: string, header: Metadata, timeoutMs: number | undefined) => RequestHead {
@@ -33,27 +33,27 @@ export function requestHeads(
 export interface Peer {
   readonly connection: Http2Connection<RequestHead>;
   readonly socket: ByteStream;
-  /** Calls on it whose callers do not wait: streams that are open, and silent for as long as the broker likes. */
+  /** Number of open streams, which may stay idle indefinitely and so do not count as waiting for a response. */
   resting: number;
-  /** There may be a call more on it, or less: idle connections keep no process alive, those with calls do. */
+  /** Call after the number of calls changes. Only connections with calls keep the process alive. */
   updateRef(): void;
   /** See `BrokerTransport`. */
   silentMs(): number;
-  /** What a stream's failure is to its caller. */
+  /** Translates a stream failure for the caller. */
   told(failure: StreamFailure): CallFailure;
 }
 
-/** The connection to one broker: opened by the first call, and again when it is lost or the broker wants another one. */
+/** The connection to one broker. Opened by the first call, and reopened after a disconnect or GOAWAY. */
 export interface SocketSession {
-  /** A connection that takes calls, or why there will be none. */
+  /** Returns a connection that accepts calls, or a failure if the session is closed. */
   take(): Peer | CallFailure;
   /** See `BrokerTransport`. */
   silentMs(): number;
-  /** Ends the connection and every call on it. */
+  /** Closes the connection and fails all calls on it. */
   close(): void;
 }
 
-/** Calls that a broker did not begin with are made again on another connection, so many times. */
+/** Maximum number of attempts for a call that the broker refuses without processing it. */
 const maxAttempts = 4;
 
 /** A request and its response. Each kind of call is a subclass, so that a call is one object. */
@@ -62,12 +62,14 @@ export abstract class SocketCall implements Http2StreamListener {
   protected stream: Stream<RequestHead> | undefined;
   readonly #session: SocketSession;
   readonly #head: RequestHead;
-  /** For as long as it may be sent again. A body that comes piece by piece may be in part on its way already. */
+  /**
+   * Retained while the call can be retried. A streamed body cannot be retried, because part of it may have been sent.
+   */
   #body: Uint8Array | undefined;
   #attempts = 0;
   #isOver = false;
 
-  /** `body`: `undefined` where it comes piece by piece. */
+  /** `body` is `undefined` for a streamed body. */
   constructor(session: SocketSession, head: RequestHead, body: Uint8Array | undefined) {
     this.#session = session;
     this.#head = head;
@@ -94,7 +96,7 @@ export abstract class SocketCall implements Http2StreamListener {
     this.#body = undefined;
     this.#isOver = end;
     this.gotHeaders(fields, end);
-    // After it was told: the listener may make the next call.
+    // Update after notifying the listener, which may start the next call.
     if (end) {
       this.peer?.updateRef();
     }
@@ -122,14 +124,14 @@ export abstract class SocketCall implements Http2StreamListener {
     }
   }
 
-  /** So many bytes of the response are no longer held. */
+  /** Releases flow-control credit for `bytes` of the response. */
   consume(bytes: number): void {
     if (this.stream) {
       this.peer?.connection.consume(this.stream, bytes);
     }
   }
 
-  /** Gives the call up: nothing more is told. */
+  /** Cancels the call. No further events are reported. */
   cancel(): void {
     this.#isOver = true;
     if (this.stream) {

@@ -10,7 +10,7 @@ import { createIncomingAnswer } from "./incoming-answer.ts";
 import { type SocketRequest, startRequest } from "./request.ts";
 import type { SocketSession } from "./session.ts";
 
-/** Connect's idea of an HTTP client, over our own connection: for every call that has no way of its own. */
+/** An HTTP client for Connect, built on our HTTP/2 connection. Used for calls that go through Connect. */
 export function createHttpClient(session: SocketSession, url: string): UniversalClientFn {
   const { host, protocol } = new URL(url);
   return async ({ url: to, header, body, signal }) => {
@@ -69,7 +69,7 @@ export function createHttpClient(session: SocketSession, url: string): Universal
   };
 }
 
-/** Sends a body as fast as the peer takes it. */
+/** Sends a body, respecting backpressure. */
 function sendBody(
   body: AsyncIterable<Uint8Array> | undefined,
   running: SocketRequest,

@@ -6,17 +6,17 @@ import { createMessageSplitter } from "../grpc/messages.ts";
 import { unknownCoding } from "../grpc/status.ts";
 import { contentType } from "./unary-answer.ts";
 
-/** An answer over HTTP/2 on its way to Connect, which reads it as fast as it likes. */
+/** Buffers an HTTP/2 response, which Connect reads at its own pace. */
 export interface IncomingAnswer {
   readonly trailer: Headers;
-  /** What Connect is given when the header has come. `onTaken`: it has read so many bytes. */
+  /** Creates the response for Connect once the headers arrive. `onTaken` reports how many bytes Connect has read. */
   begin(status: number, header: Headers, onTaken: (bytes: number) => void): UniversalClientResponse;
   push(bytes: Uint8Array): void;
   end(): void;
   fail(reason: unknown): void;
 }
 
-/** `cancel`: Connect does not want the rest. */
+/** `cancel` is called if Connect stops reading early. */
 export function createIncomingAnswer(url: string, cancel: () => void): IncomingAnswer {
   const chunks: Uint8Array[] = [];
   const messages = createMessageSplitter({});
@@ -36,9 +36,10 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
           throw failure.reason;
         } else if (ended) {
           if (!messages.isWhole()) {
-            // What the broker says of it comes first. Connect would say INVALID_ARGUMENT, as if the caller were to blame.
+            // The broker's status takes precedence. Connect would report INVALID_ARGUMENT, which wrongly blames the
+            // caller.
             validateTrailer(trailer, header);
-            throw toConnectError(new CallFailure("garbled", `${url} ended its answer within a message`));
+            throw toConnectError(new CallFailure("garbled", `the response from ${url} has a truncated message`));
           }
           return;
         } else {
@@ -57,7 +58,7 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
   return {
     trailer,
     begin(status, header, onTaken) {
-      // Connect is stricter than gRPC. It still refuses a message that is compressed.
+      // Connect is stricter than gRPC about this header. It still rejects compressed messages.
       if (!unknownCoding(url, header.get("grpc-encoding"))) {
         header.delete("grpc-encoding");
       }

@@ -19,7 +19,7 @@ export function socketConnect(dial: Dial): (url: string, options: BrokerTranspor
   };
 }
 
-/** The transport `"socket"`, with interceptors around every call. */
+/** The `"socket"` transport, with interceptors applied to every call. */
 export function interceptedSocket(dial: Dial): CreateStreamingTransport {
   const create = socketConnect(dial);
   return inTurns((url, options) => overConnect(create(url, options), url));

@@ -2,74 +2,74 @@ import { clearInterval, setInterval } from "../../lib/time.ts";
 import { unrefTimer } from "../../lib/unref-timer.ts";
 import type { Http2Connection } from "../http2/connection.ts";
 
-/** How often is looked. */
+/** Interval between checks. */
 const tickMs = 500;
 
-/** With calls under way and nothing heard for so long, to a tick, the peer is asked whether it lives (RFC 9113 §6.7). */
+/** A PING (RFC 9113 §6.7) is sent after calls have waited this long without any data, to the nearest tick. */
 const doubtMs = 1_000;
 
-/** One that has answered that, and no call since, is slow: it is asked again after so long. */
+/** Ping interval for a slow peer, which has responded to a ping but to no call since. */
 const quietMs = 20_000;
 
-/** More than the five minutes that the strictest servers want by default (gRPC's for Go). */
+/** Maximum ping interval. Exceeds the five minutes that the strictest servers (grpc-go) require by default. */
 const longestMs = 320_000;
 
-/** What a broker is left alone for at least, which connections to it come and go under. */
+/** The ping interval of a broker, which persists across connections. */
 export interface Quiet {
   ms(): number;
-  /** The broker said that it was asked too often: twice as long from now on, as gRPC's clients do (its proposal A8). */
+  /** Doubles the interval after the broker reports too many pings, as gRPC clients do (gRFC A8). */
   double(): void;
 }
 
-/** By URL: those that never complained are not kept. */
+/** Tracks intervals by URL. Only brokers that reported too many pings are stored. */
 export function createQuiets(): (url: string) => Quiet {
   const longer = new Map<string, number>();
   const ms = (url: string) => longer.get(url) ?? quietMs;
   return (url) => ({ ms: () => ms(url), double: () => void longer.set(url, Math.min(longestMs, 2 * ms(url))) });
 }
 
-/** What servers of gRPC say when they end a connection for its pings. */
+/** The GOAWAY debug data that gRPC servers send when a client pings too often. */
 export const tooManyPings = "too_many_pings";
 
 /**
- * What has been written since the peer was heard last, and not been taken, may stand before the question: this much of it takes a tick on a
- * slow line. Brokers take a MiB before they say anything of it.
+ * Assumed throughput of a slow link, in bytes per tick. Unacknowledged data written since the peer was last heard may
+ * be queued ahead of the PING, and brokers read 1 MiB before they acknowledge any.
  */
 const bytesATick = 65_536;
 
 /**
- * Without an answer the connection is given up after so many milliseconds more. By ticks, as all times here: when this process was busy or
- * asleep, they come late, but not two of them before what came from the peer meanwhile.
+ * Additional time without a response after which the connection is closed. Like all durations here, it is counted in
+ * ticks: if the process was busy or suspended, a tick is late, but pending data is read before the next one.
  */
 const patienceMs = 10_000;
 
 export interface Watch {
-  /** There are calls on the connection again. */
+  /** Resumes monitoring when the connection has calls again. */
   begin(): void;
-  /** For how long calls have waited since the peer was heard last, in milliseconds, to a tick. */
+  /** Milliseconds that calls have waited since data last arrived from the peer, to the nearest tick. */
   silentMs(): number;
   stop(): void;
 }
 
 export interface Watched extends Pick<Http2Connection<never>, "load" | "ping" | "received" | "sent" | "untaken"> {
-  /** Calls that an answer is waited for: not on a stream that is open, nor before the peer takes the call. */
+  /** Number of calls waiting for a response, excluding open streams and queued calls. */
   waiting(): number;
-  /** The peer does not answer when it is asked whether it lives. Said again and again until it is heard. */
+  /** Called repeatedly while a ping is unanswered, until data arrives. */
   onDoubt(): void;
-  /** It is heard again. */
+  /** Called when data has arrived from the peer. */
   onHeard(): void;
-  /** It is gone without a word. */
+  /** Called when the peer is considered dead. */
   onGone(): void;
 }
 
-/** Finds out that the peer of a connection is gone, or that what is between has forgotten the connection, though no message says so. */
+/** Detects a dead peer, or a connection that a middlebox has silently dropped. */
 export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
   let timer: ReturnType<typeof setInterval> | undefined;
   let heard = peer.received();
-  // At the last look, and at the one before the peer was heard last.
+  // Bytes sent as of the last tick, and as of the tick before data last arrived.
   let sent = 0;
   let sentBefore = 0;
-  // Only those with calls under way, and those in which one waited: calls that are given up early are waited for together.
+  // Ticks with calls in flight, and ticks with a call waiting. They accumulate across calls that are canceled early.
   let silentTicks = 0;
   let waitedTicks = 0;
   let askedAt: number | undefined;
@@ -96,7 +96,7 @@ export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
       slow = false;
     }
     const longMs = quiet.ms();
-    // A peer that has complained is not asked early.
+    // Do not ping early if the peer has reported too many pings.
     const askMs = slow || longMs > quietMs ? longMs : doubtMs;
     if (askedAt === undefined) {
       if (waitedTicks * tickMs >= askMs || silentTicks * tickMs >= longMs) {

@@ -5,7 +5,7 @@ import { type Peer, type RequestHead, SocketCall, type SocketSession } from "./c
 /** A request, and the listener for its response. */
 export interface SocketRequestOptions {
   readonly head: RequestHead;
-  /** `undefined` where it comes piece by piece. */
+  /** `undefined` for a streamed body. */
   readonly body: Uint8Array | undefined;
   onHeaders(fields: HeaderFields, end: boolean): void;
   onData(bytes: Uint8Array, end: boolean): void;
@@ -13,7 +13,7 @@ export interface SocketRequestOptions {
   onFailure(failure: CallFailure): void;
 }
 
-/** Begins a plain HTTP/2 request, for a caller that speaks gRPC itself. */
+/** Starts a plain HTTP/2 request, for a caller that implements gRPC itself. */
 export function startRequest(session: SocketSession, options: SocketRequestOptions): SocketRequest {
   return new SocketRequest(session, options).begin();
 }
@@ -26,14 +26,14 @@ export class SocketRequest extends SocketCall {
     this.#listener = options;
   }
 
-  /** More of a body that comes piece by piece. */
+  /** Writes a chunk of a streamed body. */
   write(bytes: Uint8Array | undefined, end: boolean): void {
     if (this.stream) {
       this.peer?.connection.write(this.stream, bytes, end);
     }
   }
 
-  /** The caller does not wait for what the broker says next, though the call goes on (1), or does so again (-1). */
+  /** Marks the call as open but not waiting for a response (1), or as waiting again (-1). */
   rest(by: number): void {
     (this.peer as Peer).resting += by;
   }

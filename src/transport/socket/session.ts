@@ -24,30 +24,33 @@ export interface SocketSessionOptions {
   quiet: Quiet;
 }
 
-/** Ends a connection without a word to the peer, which may be gone. */
+/** Closes a connection without notifying the peer, which may be unreachable. */
 function drop({ connection, socket }: Peer, why = new Error("the connection was closed")): void {
   connection.ended(why);
   socket.destroy();
 }
 
-/** A peer that does not take note of the end of a connection has it ended for it, so many milliseconds later. */
+/** Milliseconds to wait for the peer to close its side before the socket is destroyed. */
 const lingerMs = 1_000;
 
-/** A peer that was held up comes to all its connections again, in any order: so long after it spoke on the new one it is asked there. */
+/**
+ * A peer that recovers from a stall serves its connections in any order, so a probe connection waits this long after
+ * SETTINGS before it pings.
+ */
 const settleMs = 100;
 
 export function createSocketSession({ url, options, dial, quiet }: SocketSessionOptions): SocketSession {
-  // Also those that have ended, until their sockets have.
+  // Includes ended connections until their sockets close.
   const peers = new Set<Peer>();
   let current: Peer | undefined;
   let closed = false;
   let spoke = false;
 
-  /** `onAlive`: for a connection that is only to show that the peer is there. Told when it answers on it. */
+  /** `onAlive` makes this a probe connection, and is called when the peer responds to its ping. */
   function open(onAlive?: () => void): Peer {
     const encoder = createEncoder();
     let opened = false;
-    // Shows whether the peer would be heard on another connection, while nothing is on this one.
+    // A probe that checks whether the peer responds on a new connection while this one is silent.
     let trial: Peer | undefined;
     let why: CallFailure | undefined;
     let stopLingering: (() => void) | undefined;
@@ -124,19 +127,19 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
         onDoubt() {
           options?.onDoubt?.();
           const heard = connection.received();
-          // One that has never spoken would not on another connection, either.
+          // A peer that has never sent data would not respond on a new connection either.
           if (heard > 0 && !(trial && peers.has(trial))) {
             const decide = () => {
               if (connection.received() === heard) {
-                drop(peer, new Error("the peer answers only on a new connection"));
+                drop(peer, new Error("the peer responds only on a new connection"));
               }
             };
-            // By a timer: what has come on both is read before.
+            // Use a timer, so that pending data on both connections is read first.
             trial = open(() => delay(decide, 0));
           }
         },
         onHeard: endTrial,
-        onGone: () => drop(peer, new Error("the peer gives no sign of life")),
+        onGone: () => drop(peer, new Error("the peer did not respond to a keepalive ping")),
       },
       quiet,
     );
@@ -147,9 +150,9 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
       updateRef: () => hold(connection.load() > 0),
       silentMs: watch.silentMs,
       told(failure) {
-        // What waited for its turn never went out, however the connection was lost.
+        // A queued call was never sent, regardless of how the connection was lost.
         const unsent = failure.kind === "refused" && why?.kind === "lost";
-        // One that is reset before a word of HTTP/2 tells as little as one that is closed: it is chance which of them is seen.
+        // Before any HTTP/2 data arrives, a reset is equivalent to a close: timing decides which one is observed.
         const silent = why?.kind === "lost" && !spoke;
         return unsent || silent ? understood(failure, opened) : (why ?? understood(failure, opened));
       },
@@ -162,7 +165,7 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
     const { kind, code, message } = failure;
     const named = code === undefined || kind === "malformed" ? message : `${message} (${errorCodeName(code)})`;
     if (closed) {
-      return new CallFailure("lost", `the connection to ${url} was given up`, { cause: failure });
+      return new CallFailure("lost", `the connection to ${url} was closed by the client`, { cause: failure });
     }
     if (!opened) {
       return new CallFailure("unreachable", `cannot connect to ${url}: ${named}`, { cause: failure });
@@ -176,7 +179,7 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
       return new CallFailure(how, hint, { cause: failure });
     }
     return kind === "reset"
-      ? withDetails(new CallFailure("reset", `${url} broke the call off: ${named}`, { cause: failure }), {
+      ? withDetails(new CallFailure("reset", `${url} reset the call: ${named}`, { cause: failure }), {
           resetCode: failure.code,
         })
       : new CallFailure("lost", `the connection to ${url} was lost: ${named}`, { cause: failure });

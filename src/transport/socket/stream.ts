@@ -16,7 +16,7 @@ import { socketSessions } from "./transport.ts";
 import { createSocketUnary } from "./unary.ts";
 import { failureByFields, isCompressed, notGrpc } from "./unary-answer.ts";
 
-/** gRPC over our own HTTP/2 connection on a plain socket, with streams. */
+/** gRPC over our own HTTP/2 connection on a plain socket, with streaming. */
 export function streamingSocketTransport(dial: Dial): CreateStreamingTransport {
   const sessions = socketSessions(dial);
   return (url, options) => {
@@ -28,7 +28,7 @@ export function streamingSocketTransport(dial: Dial): CreateStreamingTransport {
   };
 }
 
-/** Streams on one session. `maxBytes`: a message that is longer is none. */
+/** Streaming calls on one session. Messages larger than `maxBytes` are rejected. */
 export function createSocketStreams(
   session: SocketSession,
   url: string,
@@ -44,24 +44,24 @@ export function createSocketStreams(
   };
 }
 
-/** What the streams of a connection have in common. */
+/** State shared by the streams of a connection. */
 interface StreamsInCommon {
   readonly session: SocketSession;
   readonly url: string;
   readonly maxBytes: number;
 }
 
-/** A class, because programs may have thousands of them open: its methods are made once. */
+/** A class, so that thousands of open streams share their methods. */
 class SocketStream extends SocketCall implements MessageStream, MessageListener {
   readonly #shared: StreamsInCommon;
   readonly #listener: StreamListener;
   #header: HeaderFields | undefined;
-  // Made when something comes: most streams are silent for long.
+  // Created lazily, because most streams stay idle for a long time.
   #splitter: MessageSplitter | undefined;
   #stopWaiting: (() => void) | undefined;
   #isResting = false;
   #isOver = false;
-  // In bytes, since it began: what came, what of it was whole messages, what the reader took of these, and what the broker was told of.
+  // Byte totals: received, delivered as complete messages, consumed by the reader, and released as flow-control credit.
   #received = 0;
   #delivered = 0;
   #taken = 0;
@@ -77,7 +77,7 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     if (timeoutMs !== undefined) {
       const { url } = this.#shared;
       this.#stopWaiting = expireAfter(timeoutMs, () =>
-        this.#giveUp(new CallFailure("deadline", `${url} did not end the stream in time`)),
+        this.#giveUp(new CallFailure("deadline", `the stream from ${url} timed out`)),
       );
     }
     this.begin();
@@ -112,7 +112,7 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     this.#splitter ??= createMessageSplitter(this);
     this.#splitter.push(bytes);
     if (isEnd) {
-      // The status may stand in the fields that the answer begins with, but only where they are all of it.
+      // The status may be in the headers, but only if the response has no body.
       this.#end(this.#received === 0 ? (this.#header as HeaderFields) : []);
     } else if (!this.#isOver) {
       this.#widen();
@@ -128,22 +128,30 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   onPrefix(flag: number, length: number): void {
     const { url, maxBytes } = this.#shared;
     if (isCompressed(flag)) {
-      this.#giveUp(new CallFailure("garbled", `the stream of ${url} has a compressed message, which nobody asked for`));
+      this.#giveUp(
+        new CallFailure(
+          "garbled",
+          `the stream from ${url} has a compressed message, but compression was not requested`,
+        ),
+      );
     } else if (length > maxBytes) {
-      const words = `the stream of ${url} announces a message of ${length} bytes, and at most ${maxBytes} are taken`;
+      const words = `the stream from ${url} has a message of ${length} bytes, which exceeds the limit of ${maxBytes} bytes`;
       this.#giveUp(new CallFailure("garbled", words));
     }
   }
 
   onMessage(message: Uint8Array): void {
-    // The listener may have ended the stream when it was told of the one before.
+    // The listener may have canceled the stream while it handled the previous message.
     if (!this.#isOver) {
       this.#delivered += message.length;
       this.#listener.onMessage(message);
     }
   }
 
-  /** Lets the broker send as much as the reader took. While that one waits, also what is missing of a message, which may be longer than the window. */
+  /**
+   * Releases credit for the bytes that the reader has consumed. If the reader has caught up, also releases the bytes of
+   * a partial message, which may be larger than the window.
+   */
   #widen(): void {
     const free = this.#taken === this.#delivered ? this.#received : this.#taken;
     if (free > this.#returned) {
@@ -152,7 +160,7 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     }
   }
 
-  /** Whether it went on until now. */
+  /** Marks the stream as finished and returns whether it was still open. */
   #finish(): boolean {
     const first = !this.#isOver;
     this.#isOver = true;
@@ -171,7 +179,7 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     }
   }
 
-  /** The answer ended. `last`: where its status stands. */
+  /** Handles the end of the response. `last` is the header block that holds the status. */
   #end(last: HeaderFields): void {
     if (!this.#finish()) {
       return;
@@ -180,7 +188,7 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
     const isWhole = this.#splitter?.isWhole() ?? true;
     const failure =
       failureByFields(url, this.#header as HeaderFields, last) ??
-      (isWhole ? undefined : new CallFailure("garbled", `the stream of ${url} ends within a message`));
+      (isWhole ? undefined : new CallFailure("garbled", `the stream from ${url} has a truncated message`));
     if (failure) {
       this.#listener.onFailure(failure);
     } else {

@@ -5,9 +5,9 @@ import { createQuiets } from "./keepalive.ts";
 import { createSocketSession, type SocketSession } from "./session.ts";
 import { createSocketUnary } from "./unary.ts";
 
-/** Connections to brokers over sockets that are dialled like this. The first call opens each. */
+/** Returns a factory for sessions that connect with `dial`. Each session connects on its first call. */
 export function socketSessions(dial: Dial): (url: string, options: BrokerTransportOptions) => SocketSession {
-  // Whatever becomes of a transport, the next one to the same broker goes by what this one was told.
+  // Shared, so that a new transport to the same broker inherits the ping interval.
   const quiets = createQuiets();
   return (url, options) => createSocketSession({ url, options, dial, quiet: quiets(url) });
 }

@@ -12,7 +12,7 @@ import {
 } from "../grpc/status.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
-/** What an answer to a unary call failed with, if it is none. */
+/** Returns the failure for a unary response, or `undefined` on success. */
 export function failureOf(
   url: string,
   isGood: AnswerCheck,
@@ -28,22 +28,25 @@ export function failureOf(
     return other;
   }
   const end = endOfFirst(body);
-  // The status may stand in the fields that the answer begins with, but only where they are all of it.
+  // The status may be in the headers, but only if the response has no body.
   const last = trailer ?? (body.length === 0 ? header : []);
   const failure = body.length > end ? undefined : failureByFields(url, header, last);
   if (failure || isMessage(body)) {
     return failure;
   }
-  // It is not known what the broker did.
+  // The broker may or may not have processed the call.
   return body.length > 0 && body.length < end
-    ? new CallFailure("garbled", `the answer of ${url} ends within a message`)
-    : new CallFailure("lost", `the answer of ${url} ${body.length === end ? "is compressed" : "has not one message"}`);
+    ? new CallFailure("garbled", `the response from ${url} has a truncated message`)
+    : new CallFailure(
+        "lost",
+        `the response from ${url} ${body.length === end ? "is compressed" : "does not contain exactly one message"}`,
+      );
 }
 
-/** What an answer failed with by its status, which is in `last`. */
+/** Returns the failure for the status in `last`, or `undefined` on success. */
 export function failureByFields(url: string, header: HeaderFields, last: HeaderFields): CallFailure | undefined {
   const status = fieldOf(last, "grpc-status");
-  // Errors are part of every start, and the first `Headers` makes Node load all of `fetch`.
+  // Avoid `Headers`: every startup sees error statuses, and the first `Headers` makes Node load all of `fetch`.
   if (status !== null && status !== "0" && !hasCustomMetadata(header) && !hasCustomMetadata(last)) {
     return parseStatus(status, fieldOf(last, "grpc-message"));
   }
@@ -55,11 +58,11 @@ function hasCustomMetadata(fields: HeaderFields): boolean {
   return fields.some((field, i) => i % 2 === 0 && isCustomField(field));
 }
 
-/** What an answer is that does not begin as one of gRPC does. */
+/** Returns a failure if the response headers are not valid for gRPC. */
 export function notGrpc(url: string, header: HeaderFields): CallFailure | undefined {
   const [, status] = header;
   if (status !== "200") {
-    // Beside it, gRPC's counts.
+    // A gRPC status takes precedence over the HTTP status.
     return (
       (fieldOf(header, "grpc-status") !== null && failureByFields(url, header, header)) ||
       byHttpStatus(url, Number(status), { said: redirectTo(fieldOf(header, "location")) })
@@ -71,10 +74,10 @@ export function notGrpc(url: string, header: HeaderFields): CallFailure | undefi
     : new CallFailure("garbled", `${url} does not speak gRPC: unsupported content type ${type}`);
 }
 
-/** Of gRPC over HTTP/2, with messages in Protobuf. */
+/** Matches the content types of gRPC over HTTP/2 with Protobuf messages. */
 export const contentType: RegExp = /^application\/grpc(\+proto(buf)?)? *(;|$)/i;
 
-/** As `Headers` has it: values of the same name are one. */
+/** Returns the value of a field. Like `Headers`, it joins repeated values. */
 function fieldOf(fields: HeaderFields, name: string): string | null {
   let value: string | null = null;
   for (let i = 0; i < fields.length; i += 2) {
@@ -85,10 +88,13 @@ function fieldOf(fields: HeaderFields, name: string): string | null {
   return value;
 }
 
-/** Whether the fields of an answer are as they should be. */
+/** Whether the headers and trailers indicate a successful gRPC response. */
 export type AnswerCheck = (header: HeaderFields, trailer: HeaderFields) => boolean;
 
-/** A check for the answers of one connection. Equal blocks of fields are the same array: most answers begin and end as the one before. */
+/**
+ * Creates a cached check for one connection. Identical header blocks decode to the same array, and most responses
+ * repeat the previous headers and trailers.
+ */
 export function createAnswerCheck(url: string): AnswerCheck {
   let lastHeader: HeaderFields | undefined;
   let lastTrailer: HeaderFields | undefined;
@@ -105,17 +111,17 @@ export function createAnswerCheck(url: string): AnswerCheck {
   };
 }
 
-/** Whether a body is one message that can be read, and nothing else. */
+/** Whether a body consists of exactly one uncompressed message. */
 function isMessage(body: Uint8Array): boolean {
   return body.length === endOfFirst(body) && !isCompressed(body[0] as number);
 }
 
-/** Where the first message of a body ends, which may be beyond what there is. */
+/** Returns the end offset of the first message, which may exceed the length of the body. */
 function endOfFirst(body: Uint8Array): number {
   return prefixBytes + (body.length < prefixBytes ? 0 : readUint32(body, 1));
 }
 
-/** By the first byte of a message. */
+/** `flag` is the first byte of a message prefix. */
 export function isCompressed(flag: number): boolean {
   return (flag & 1) !== 0;
 }

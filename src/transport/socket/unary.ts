@@ -9,10 +9,10 @@ import { type RequestHead, requestHeads, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
 import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.ts";
 
-// Without Connect: there is one for every message, and what Connect does for any call takes longer than the call itself. No interceptors,
-// no compression.
+// Bypasses Connect, because every message needs a call and Connect's overhead exceeds the cost of the call itself.
+// Interceptors and compression are not supported.
 
-/** Unary calls on one session. `maxBytes`: an answer that is longer is none. */
+/** Unary calls on one session. Responses larger than `maxBytes` are rejected. */
 export function createSocketUnary(session: SocketSession, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<UnaryCall>((call) => call.expire());
   const shared: CallsInCommon = { session, url, maxBytes, open: deadlines.group(), isGood: createAnswerCheck(url) };
@@ -32,17 +32,17 @@ export function createSocketUnary(session: SocketSession, url: string, maxBytes:
 const none: HeaderFields = [];
 const empty = new Uint8Array(0);
 
-/** What the calls of a connection have in common. */
+/** State shared by the calls of a connection. */
 interface CallsInCommon {
   readonly session: SocketSession;
   readonly url: string;
   readonly maxBytes: number;
-  /** The calls, until their time is over. */
+  /** Calls in flight, tracked for their deadlines. */
   readonly open: LinkedList<UnaryCall>;
   readonly isGood: AnswerCheck;
 }
 
-/** A class, because there is one for every message: its methods are made once. */
+/** A class, because every message needs an instance and instances share their methods. */
 class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   deadline = 0;
   older: UnaryCall | undefined;
@@ -52,7 +52,7 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   readonly #listener: UnaryListener;
   #header: HeaderFields = none;
   #trailer: HeaderFields | undefined;
-  // Most answers come in one piece.
+  // Most responses arrive in one chunk.
   #answer: Uint8Array = empty;
   #more: Uint8Array[] | undefined;
   #length = 0;
@@ -65,7 +65,7 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
     this.onStart();
   }
 
-  /** The broker's time begins: again, where the call had to wait for its turn. */
+  /** Starts the timeout. Called again when a queued call is sent, so that queueing time does not count. */
   onStart(): void {
     this.#shared.open.delete(this);
     this.deadline = now() + this.#timeoutMs;
@@ -87,7 +87,7 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
     this.#length += bytes.length;
     const { url, maxBytes } = this.#shared;
     if (this.#length > maxBytes) {
-      this.#giveUp(new CallFailure("garbled", `the answer of ${url} is longer than ${maxBytes} bytes`));
+      this.#giveUp(new CallFailure("garbled", `the response from ${url} exceeds the limit of ${maxBytes} bytes`));
       return;
     }
     if (this.#answer.length === 0) {
@@ -112,10 +112,10 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
     super.cancel();
   }
 
-  /** Its time is over. */
+  /** Fails the call at its deadline. */
   expire(): void {
     const [kind, did] =
-      this.stream?.id === 0 ? (["refused", "take the call"] as const) : (["deadline", "answer"] as const);
+      this.stream?.id === 0 ? (["refused", "accept the call"] as const) : (["deadline", "respond"] as const);
     this.#giveUp(new CallFailure(kind, `${this.#shared.url} did not ${did} in time`));
   }
 

@@ -12,16 +12,16 @@ const socket: BuiltInTransport = socketWithConnect({ dials }, isOldDeno ? dialOl
 function whyNodeIsUnavailable(): string | undefined {
   // Older versions of Deno throw uncaught exceptions from node:http2, or never connect.
   if (isRuntimeBefore("Deno", "2.7.14")) {
-    return `it requires Deno 2.7.14 or later, and this is Deno ${runtimeVersion.Deno}; use the default transport`;
+    return `it requires Deno 2.7.14 or later, found ${runtimeVersion.Deno}; use the default transport`;
   }
   // Older versions of Bun never end a request stream that has been written to.
   if (isRuntimeBefore("Bun", "1.2.6")) {
-    return `it requires Bun 1.2.6 or later, and this is Bun ${runtimeVersion.Bun}; use the default transport`;
+    return `it requires Bun 1.2.6 or later, found ${runtimeVersion.Bun}; use the default transport`;
   }
   return undefined;
 }
 
-/** What Node, Deno and Bun have. */
+/** Transports for Node, Deno and Bun. */
 export const nodeTransports: TransportTable = {
   auto: socket,
   node: whyNodeIsUnavailable() ?? { create: node, intercepted: node, dials },

@@ -2,7 +2,7 @@ import type { TransportTable } from "../select-transport.ts";
 import { webTransports } from "./web.ts";
 import { adaptLazily, fetchWithConnect } from "./with-connect.ts";
 
-/** What browsers and edge runtimes have, and what takes Connect. */
+/** Transports for browsers and edge runtimes, including the features that require Connect. */
 export const fullWebTransports: TransportTable = {
   ...webTransports,
   auto: fetchWithConnect,

@@ -7,17 +7,17 @@ import { lazily } from "../lazy-transport.ts";
 import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
 import { streamingSocketTransport } from "../socket/stream.ts";
 
-// What the entry points with everything have. Connect is loaded by the first call that needs it: it and protobuf-es take longer to load than
-// all the rest of the library.
+// Transports of the full entry points. Connect is loaded by the first call that needs it, because it and protobuf-es
+// take longer to load than the rest of the library.
 
-/** The transport `"fetch"`, with streams and interceptors. */
+/** The `"fetch"` transport, with streaming and interceptors. */
 export const fetchWithConnect: BuiltInTransport = {
   ...builtInFetch,
   create: streamingFetchTransport,
   intercepted: lazily(async () => (await import("../fetch/intercepted.ts")).interceptedFetch),
 };
 
-/** The transport `"socket"`, over sockets that are dialled like this, with streams and interceptors. */
+/** The `"socket"` transport over `dial`, with streaming and interceptors. */
 export function socketWithConnect({ dials }: Pick<BuiltInTransport, "dials">, dial: Dial): BuiltInTransport {
   return {
     create: streamingSocketTransport(dial),
@@ -26,7 +26,7 @@ export function socketWithConnect({ dials }: Pick<BuiltInTransport, "dials">, di
   };
 }
 
-/** A transport of the user's own is made with the TLS settings of the moment, and made again after a failure. */
+/** Creates a custom transport with the current TLS settings. It is recreated after a failure. */
 export const adaptLazily: TransportTable["adapt"] = (create, { tls }) => {
   if (tls && typeof tls !== "function") {
     checkTls(tls);

@@ -5,7 +5,7 @@ import { workerdSocket, workerdTransports } from "./workerd.ts";
 
 const socket = socketWithConnect(workerdSocket, dialWorkerd);
 
-/** What Cloudflare Workers have, and what takes Connect. */
+/** Transports for Cloudflare Workers, including the features that require Connect. */
 export const fullWorkerdTransports: TransportTable = {
   ...workerdTransports,
   auto: socket,

@@ -4,14 +4,16 @@ import { socketTransport } from "../socket/transport.ts";
 
 export const workerdSocket: BuiltInTransport = {
   create: socketTransport(dialWorkerd),
-  dials: "Cloudflare Workers trust the authorities that browsers trust, show no certificate, and know no proxy",
+  dials:
+    "Cloudflare Workers trust only the CAs that browsers trust, and support neither client certificates nor proxies",
 };
 
-/** What Cloudflare Workers have. */
+/** Transports for Cloudflare Workers. */
 export const workerdTransports: TransportTable = {
   auto: workerdSocket,
-  node: 'Cloudflare Workers have no node:http2 that connects; leave it out, or write "socket"',
+  node: 'node:http2 cannot connect in Cloudflare Workers; omit the option or use "socket"',
   socket: workerdSocket,
-  fetch: "it is in @danube-messaging/client/web, and in @danube-messaging/client/edge/full",
-  adapt: "it takes Connect, which is in @danube-messaging/client/edge/full",
+  fetch:
+    "it is not in this entry point; import from @danube-messaging/client/web or @danube-messaging/client/edge/full",
+  adapt: "it requires Connect; import from @danube-messaging/client/edge/full",
 };

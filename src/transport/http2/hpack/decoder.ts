@@ -6,20 +6,20 @@ import { createRecentBlocks } from "./recent-blocks.ts";
 import { fieldAt, firstDynamicIndex } from "./static-table.ts";
 import { readString } from "./strings.ts";
 
-/** Reads the field blocks of one connection, in the order in which they come (RFC 7541 §3). */
+/** Decodes the field blocks of one connection, in arrival order (RFC 7541 §3). */
 export interface Decoder {
   /**
-   * The fields of the block in `bytes` from `start` to `end`, in their order. Equal blocks may give the same array: it is
-   * not to be changed. Throws nothing but {@link HpackError}.
+   * Returns the fields of the block in `bytes` from `start` to `end`, in order. Identical blocks may return the same
+   * array, which must not be modified. Throws only {@link HpackError}.
    */
   decode(bytes: Uint8Array, start?: number, end?: number): FieldList;
   readonly table: DynamicTableView;
 }
 
 export interface DecoderOptions {
-  /** What SETTINGS_HEADER_TABLE_SIZE told the peer. */
+  /** The SETTINGS_HEADER_TABLE_SIZE that was advertised to the peer. */
   maxTableSize: number;
-  /** How much a list may count for: 32 for each field, and its octets (RFC 9113 §6.5.2). */
+  /** Maximum size of a field list, counting the octets of each field plus 32 (RFC 9113 §6.5.2). */
   maxListSize: number;
 }
 
@@ -29,13 +29,13 @@ const incrementalIndexing = 0x40;
 const sizeUpdate = 0x20;
 
 export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): Decoder {
-  // §4.2: until the peer says otherwise, the table is as large as it is by default, or as the peer knows it may be: a
-  // server has our SETTINGS before our first request. One that never uses its table need not say that it made it smaller
-  // (RFC 9113 §4.3.1 wants that of one with something in it), so nothing is missed when it does not.
+  // §4.2: until the peer sends a size update, the table has the default size or our lower limit, since a server
+  // receives our SETTINGS before our first request. A peer that never uses its table does not have to send an update
+  // (RFC 9113 §4.3.1 requires one only for a non-empty table), so none is required here.
   const table = createDynamicTable(Math.min(maxTableSize, defaultTableSize));
   const recent = createRecentBlocks();
   let failure: HpackError | undefined;
-  // Whether the block in hand says the same whatever is in the table, and leaves it as it is.
+  // Whether the current block neither reads nor modifies the dynamic table.
   let alone = true;
 
   function decodeBlock(cursor: Cursor): string[] {
@@ -51,11 +51,12 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
         fields.push(name, value);
       } else if (first >= sizeUpdate && first < incrementalIndexing) {
         if (fields.length > 0) {
-          throw compressionError("a size update behind a field");
+          throw compressionError("HPACK table size update after a header field");
         }
         updateSize(readInteger(cursor, 5));
       } else {
-        // §6.2: with incremental indexing, and without, never or not this time, which is the same to us: we pass nothing on.
+        // §6.2: a literal. "Without indexing" and "never indexed" are equivalent here, because we do not forward
+        // fields.
         const indexing = first >= incrementalIndexing;
         const nameIndex = readInteger(cursor, indexing ? 6 : 4);
         const left = maxListSize - size - 32;
@@ -75,7 +76,7 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
   function grow(size: number, name: string, value: string): number {
     const grown = size + fieldSize(name, value);
     if (grown > maxListSize) {
-      throw new HpackError("LIST_TOO_LARGE", `a list of fields of more than ${maxListSize} octets`);
+      throw new HpackError("LIST_TOO_LARGE", `header list exceeds the limit of ${maxListSize} bytes`);
     }
     return grown;
   }
@@ -84,7 +85,7 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
     alone &&= index < firstDynamicIndex;
     const found = fieldAt(index, table);
     if (!found) {
-      throw compressionError(`nothing has the index ${index}`);
+      throw compressionError(`invalid HPACK index ${index}`);
     }
     return found;
   }
@@ -92,7 +93,7 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
   /** §6.3. */
   function updateSize(maxSize: number): void {
     if (maxSize > maxTableSize) {
-      throw compressionError(`a table of ${maxSize} octets, where ${maxTableSize} are allowed`);
+      throw compressionError(`HPACK table size ${maxSize} exceeds the limit of ${maxTableSize} bytes`);
     }
     alone = false;
     recent.clear();
@@ -117,8 +118,8 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
         }
         return fields;
       } catch (error) {
-        // What the rest of the block would have put into the table is not there. References to what was there before it would be
-        // misread; to a table that was empty, they come to nothing.
+        // The insertions from the rest of the block are missing, so later references to older entries would be misread.
+        // If the table was empty, such references fail instead.
         const empty = table.length === 0 && (error as HpackError).code === "LIST_TOO_LARGE";
         if (table.maxSize > 0 && !empty) {
           failure = error as HpackError;

@@ -1,27 +1,27 @@
 import { fieldSize, type HeaderField } from "./field.ts";
 
-/** RFC 7541 §2.3.2: the fields that one block puts down for those after it. The newest is the first. */
+/** RFC 7541 §2.3.2: fields that later blocks can reference by index, newest first. */
 export interface DynamicTable {
-  /** §4.1: what the entries count for. Never above `maxSize`. */
+  /** §4.1: the total size of the entries. Never exceeds `maxSize`. */
   readonly size: number;
   readonly maxSize: number;
   readonly length: number;
-  /** The `index`th newest, from 0. */
+  /** Returns an entry. Index 0 is the newest. */
   get(index: number): HeaderField | undefined;
-  /** §4.4: evicts what is in the way. A field larger than the table leaves it empty, which is no error. */
+  /** §4.4: inserts a field, evicting old entries. A field larger than the table empties it, which is not an error. */
   insert(field: HeaderField): void;
   /** §4.3. */
   resize(maxSize: number): void;
 }
 
-/** What can be seen of a table from outside. */
+/** A read-only view of a table. */
 export type DynamicTableView = Readonly<Pick<DynamicTable, "size" | "maxSize" | "length" | "get">>;
 
-/** Tables are of this size until something else is agreed on (RFC 9113 §6.5.2). */
+/** The initial table size (RFC 9113 §6.5.2). */
 export const defaultTableSize = 4_096;
 
 export function createDynamicTable(maxSize: number): DynamicTable {
-  // The oldest first, so that a new one moves none.
+  // Oldest first, so that an insertion moves no entries.
   const entries: HeaderField[] = [];
   let size = 0;
   let limit = maxSize;

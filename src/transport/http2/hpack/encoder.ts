@@ -5,25 +5,28 @@ import { createPeerTable, type TableState } from "./peer-table.ts";
 import { maxStringLength, writeString } from "./strings.ts";
 
 /**
- * Writes the field blocks of one connection. The peer's table follows what is written, so each block must be sent, in the
- * order of encoding. Arrays that are given out are not to be changed.
+ * Encodes the field blocks of one connection. Blocks update the peer's table, so every block must be sent, in encoding
+ * order. Returned arrays must not be modified.
  */
 export interface Encoder {
-  /** The block of `fields`, in their order. Throws a `TypeError` for what cannot be encoded, and then has done nothing. */
+  /** Encodes `fields` in order. Throws a `TypeError` for invalid fields, without changing any state. */
   encode(fields: FieldList): Uint8Array;
-  /** The block of the prepared fields and, behind them, `rest`. Octets of the former are used again while they are good. */
+  /** Encodes the prepared fields followed by `rest`, reusing the cached encoding of the former while it is valid. */
   encodePrepared(prepared: PreparedFields, rest?: FieldList): Uint8Array;
-  /** The peer's SETTINGS_HEADER_TABLE_SIZE. Blocks from here on must come behind the acknowledgement of these SETTINGS. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. Later blocks must be sent after the SETTINGS acknowledgement. */
   setMaxTableSize(size: number): void;
   readonly table: DynamicTableView;
 }
 
 export interface EncoderOptions {
-  /** How much of the peer's table is used at most, however large it may be. */
+  /** Maximum table size to use, even if the peer allows more. */
   maxTableSize?: number;
-  /** Names of fields whose values repeat on a connection: these go into the peer's table. Those that are prepared do so whatever their names are. */
+  /**
+   * Names of fields whose values repeat, and which are added to the peer's table. Prepared fields are added even if
+   * they are not listed.
+   */
   indexed?: ReadonlySet<string>;
-  /** Names of fields with secrets in them, which proxies on the way may not put into a table either (RFC 7541 §7.1.3). */
+  /** Names of sensitive fields, which intermediaries must not index either (RFC 7541 §7.1.3). */
   neverIndexed?: ReadonlySet<string>;
 }
 
@@ -31,16 +34,16 @@ const repeating: ReadonlySet<string> = new Set([":path", ":authority", "content-
 const secret: ReadonlySet<string> = new Set(["authorization", "proxy-authorization", "cookie"]);
 
 /**
- * Fields that many blocks of a connection begin with, those of a method, say. To be kept for one connection: with several
- * they are right, but encoded anew whenever it is another one.
+ * Fields that start many blocks of a connection, such as those of one method. Sharing them between connections is
+ * correct, but each switch encodes them again.
  */
 export interface PreparedFields {
   readonly fields: FieldList;
-  /** Private to encoders: what the fields are while the peer's table is in this state. */
+  /** Private to encoders: the cached encoding, and the table state for which it is valid. */
   encoded?: { readonly octets: Uint8Array; readonly state: TableState };
 }
 
-/** Throws a `TypeError` for what cannot be encoded. */
+/** Throws a `TypeError` for invalid fields. */
 export function prepareFields(fields: FieldList): PreparedFields {
   checkFields(fields);
   return { fields };
@@ -52,7 +55,7 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
   let out = new Uint8Array(256);
   let at = 0;
 
-  /** Makes room for a block of so many octets. */
+  /** Starts a block of at most `maxLength` octets. */
   function begin(maxLength: number): void {
     if (out.length < maxLength) {
       out = new Uint8Array(2 * maxLength);
@@ -104,7 +107,7 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
       if (rest.length === 0) {
         return encoded.octets;
       }
-      // There are no size updates to be written: with another size, it is another state.
+      // No size update is pending, because a resize changes the state.
       begin(encoded.octets.length + maxLength(rest));
       out.set(encoded.octets);
       at = encoded.octets.length;
@@ -113,7 +116,7 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
       writeSizeUpdates();
       const start = at;
       writeFields(fields, true);
-      // Octets that insert a field are good for once. The next block refers to it instead, and can be kept.
+      // An encoding that inserts a field is valid only once. The next block references the field and can be cached.
       if (table.state() === state) {
         prepared.encoded = { octets: out.slice(start, at), state };
       }
@@ -132,7 +135,7 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
 
 const none: FieldList = [];
 
-/** What a block of these fields takes at most. */
+/** Returns an upper bound for the encoded size of `fields`. */
 function maxLength(fields: FieldList): number {
   let length = 2 * maxIntegerLength;
   for (let i = 0; i < fields.length; i += 2) {

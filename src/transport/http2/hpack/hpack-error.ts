@@ -1,13 +1,14 @@
 /**
- * Why a block was not decoded:
+ * Why a block could not be decoded:
  *
- * - `"COMPRESSION_ERROR"`: it is not HPACK. The tables of both ends may differ from here on, so the connection is over (RFC 9113 §4.3).
- * - `"LIST_TOO_LARGE"`: it says more than we want to hear (RFC 9113 §6.5.2). With a dynamic table of size 0 there is
- *   nothing that the rest of it could have changed, and the connection may go on without this stream.
+ * - `"COMPRESSION_ERROR"`: the block is not valid HPACK. The two tables may now differ, so the connection must close
+ *   (RFC 9113 §4.3).
+ * - `"LIST_TOO_LARGE"`: the field list exceeds our limit (RFC 9113 §6.5.2). With a dynamic table of size 0, the rest
+ *   of the block cannot change any state, so only the stream fails.
  */
 export type HpackErrorCode = "COMPRESSION_ERROR" | "LIST_TOO_LARGE";
 
-/** Every failure of the decoder. */
+/** The only error that the decoder throws. */
 export class HpackError extends Error {
   readonly code: HpackErrorCode;
 

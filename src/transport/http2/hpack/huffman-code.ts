@@ -1,7 +1,7 @@
-/** End of string: its code is what strings are padded with the beginning of, and never occurs whole (RFC 7541 §5.2). */
+/** The EOS symbol. A prefix of its code pads strings, and the full code must never appear (RFC 7541 §5.2). */
 export const endOfString = 256;
 
-/** RFC 7541 Appendix B: how many bits the code of each symbol has, from 0 to 256, 32 in a line; `a` is one bit. */
+/** RFC 7541 Appendix B: the code length of each symbol from 0 to 256, 32 per line. `a` means one bit. */
 const bits: string =
   "mw|||||||x~||~||||||||~|||||||||" +
   "fjjlmfhkjjhkhfffeeefffffffghoflj" +
@@ -17,19 +17,19 @@ const beforeA = 0x60;
 const longest = 30;
 
 export interface HuffmanCode {
-  /** The code of each symbol, its last bit the lowest, and of how many bits it is. */
+  /** The code of each symbol, aligned to the least significant bit, and its length in bits. */
   readonly codes: Uint32Array;
   readonly lengths: Uint8Array;
   /** The symbols in the order of their codes. */
   readonly symbols: readonly number[];
-  /** Of the codes of each length: the number after the last one, and how many codes are before it, shorter ones included. */
+  /** Indexed by code length: the value after the last code, and the number of codes of that length or shorter. */
   readonly ends: readonly number[];
   readonly counts: readonly number[];
 }
 
 /**
- * The code is canonical, so that the lengths say all: symbols are numbered through by length and, of one length, by
- * their own order, and the number gets longer by zeros at its end.
+ * The code is canonical, so the lengths determine it: codes are assigned consecutively, ordered by length and then by
+ * symbol, and are shifted left when the length increases.
  */
 export function huffmanCode(): HuffmanCode {
   const codes = new Uint32Array(endOfString + 1);

@@ -2,10 +2,10 @@ import { compressionError } from "./hpack-error.ts";
 import { endOfString, type HuffmanCode, huffmanCode } from "./huffman-code.ts";
 import { latin1 } from "./latin1.ts";
 
-// Made when the first string needs it: the first call of a program does not wait for what it has no use for.
+// Built on first use, to keep startup fast.
 let code: HuffmanCode | undefined;
 
-/** How many octets `text` takes in Huffman code. Its characters are octets. */
+/** Returns the Huffman-encoded length of `text` in octets. Each character must fit in one octet. */
 export function huffmanLength(text: string): number {
   code ??= huffmanCode();
   const { lengths } = code;
@@ -16,12 +16,12 @@ export function huffmanLength(text: string): number {
   return (bits + 7) >>> 3;
 }
 
-/** RFC 7541 §5.2: writes `text` from `at` on, and returns where it ends. */
+/** RFC 7541 §5.2: writes `text` at offset `at` and returns the end offset. */
 export function huffmanEncode(bytes: Uint8Array, at: number, text: string): number {
   code ??= huffmanCode();
   const { codes, lengths } = code;
   let octet = 0;
-  // Bits of `octet` that are not taken yet.
+  // Number of unused bits in `octet`.
   let room = 8;
   for (let i = 0; i < text.length; i++) {
     const symbol = text.charCodeAt(i);
@@ -37,28 +37,29 @@ export function huffmanEncode(bytes: Uint8Array, at: number, text: string): numb
     octet |= (bits << room) & 0xff;
   }
   if (room < 8) {
-    // The beginning of end of string: ones.
+    // Pad with a prefix of EOS, which is all ones.
     bytes[at++] = octet | ((1 << room) - 1);
   }
   return at;
 }
 
-/** No code has fewer bits. */
+/** Length of the shortest code, in bits. */
 const shortest = 5;
 
-// Strings are put together in pieces of this length.
+// Strings are assembled in chunks of this length.
 const piece = new Uint8Array(256);
 
 /**
- * RFC 7541 §5.2: the text in `bytes` from `start` to `end`. Throws an {@link HpackError}, or returns `undefined` for a text
- * longer than `maxLength`. Bit by bit: blocks that come again are not read again (`recent-blocks`).
+ * RFC 7541 §5.2: decodes `bytes` from `start` to `end`. Throws an {@link HpackError} for invalid input, and returns
+ * `undefined` if the result exceeds `maxLength`. Decoding bit by bit is fast enough, because repeated blocks are cached
+ * (`recent-blocks`).
  */
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number, maxLength: number): string | undefined {
   code ??= huffmanCode();
   const { symbols, ends, counts } = code;
   let text = "";
   let length = 0;
-  // The beginning of a code, and of how many bits it is.
+  // The bits of the current code so far, and their count.
   let begun = 0;
   let bits = 0;
   for (let at = start; at < end; at++) {
@@ -69,11 +70,11 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, max
         continue;
       }
       const left = (ends[bits] as number) - begun;
-      // Codes of this length are numbers below the end; what only begins longer ones is not.
+      // Codes of this length are below the end value. Prefixes of longer codes are not.
       if (left > 0) {
         const symbol = symbols[(counts[bits] as number) - left] as number;
         if (symbol === endOfString) {
-          throw compressionError("end of string within a string");
+          throw compressionError("HPACK string contains the EOS symbol");
         }
         piece[length++] = symbol;
         if (length === piece.length) {
@@ -88,9 +89,9 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, max
       return undefined;
     }
   }
-  // The beginning of end of string is the only padding there is.
+  // The only valid padding is a prefix of EOS.
   if (bits > 7 || begun !== (1 << bits) - 1) {
-    throw compressionError("padding that is longer than 7 bits or not of ones");
+    throw compressionError("invalid Huffman padding: expected at most 7 bits, all ones");
   }
   return text + latin1(piece, 0, length);
 }

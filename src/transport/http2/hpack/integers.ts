@@ -1,24 +1,24 @@
 import { compressionError } from "./hpack-error.ts";
 
-/** Where a block is being read. */
+/** The read position in a block. */
 export interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
   readonly end: number;
 }
 
-// RFC 7541 §5.1 leaves the limit to us. So many octets behind the prefix carry 28 bits, more than any length, index or
-// table size of ours, and the arithmetic stays within the 31 bits that engines do fastest.
+// RFC 7541 §5.1 leaves the limit to the implementation. Four continuation octets carry 28 bits, which exceeds any
+// length, index or table size that we use, and keeps the arithmetic within the 31 bits that engines optimize.
 const maxContinuation = 4;
 
-/** The largest number that `readInteger` may give: what the prefix holds, and the octets behind it. */
+/** The largest integer that the continuation octets can hold. */
 export const maxInteger = 0xfff_ffff;
 
-/** RFC 7541 §5.1: the integer whose first octet is at the cursor, in its lowest `prefixBits` bits. */
+/** RFC 7541 §5.1: reads an integer that starts in the lowest `prefixBits` bits of the octet at the cursor. */
 export function readInteger(cursor: Cursor, prefixBits: number): number {
   const { bytes, end } = cursor;
   if (cursor.at >= end) {
-    throw compressionError("the block ends before an integer");
+    throw compressionError("truncated header block: expected an integer");
   }
   const prefix = (1 << prefixBits) - 1;
   let value = (bytes[cursor.at++] as number) & prefix;
@@ -27,7 +27,7 @@ export function readInteger(cursor: Cursor, prefixBits: number): number {
   }
   for (let shift = 0; shift < 7 * maxContinuation; shift += 7) {
     if (cursor.at >= end) {
-      throw compressionError("the block ends within an integer");
+      throw compressionError("truncated header block: incomplete integer");
     }
     const octet = bytes[cursor.at++] as number;
     value += (octet & 0x7f) << shift;
@@ -35,15 +35,15 @@ export function readInteger(cursor: Cursor, prefixBits: number): number {
       return value;
     }
   }
-  throw compressionError(`an integer of more than ${maxContinuation + 1} octets`);
+  throw compressionError(`HPACK integer is longer than ${maxContinuation + 1} bytes`);
 }
 
-/** What `writeInteger` takes at most, for any number up to `maxInteger`. */
+/** The maximum number of octets that `writeInteger` writes for a value up to `maxInteger`. */
 export const maxIntegerLength: number = maxContinuation + 1;
 
 /**
- * RFC 7541 §5.1: writes `value` from `at` on, and returns where it ends. `pattern` is what the first octet has above its
- * lowest `prefixBits` bits.
+ * RFC 7541 §5.1: writes `value` at offset `at` and returns the end offset. `pattern` provides the bits of the first
+ * octet above its lowest `prefixBits` bits.
  */
 export function writeInteger(
   bytes: Uint8Array,

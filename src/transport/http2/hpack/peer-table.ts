@@ -2,28 +2,31 @@ import { createDynamicTable, type DynamicTableView, defaultTableSize } from "./d
 import { fieldSize } from "./field.ts";
 import { fieldAt, firstDynamicIndex } from "./static-table.ts";
 
-/** The peer's dynamic table, as it will be when the peer has read what was written so far. */
+/** The peer's dynamic table, as it will be after the peer has read all blocks written so far. */
 export interface PeerTable {
   readonly view: DynamicTableView;
-  /** Another object whenever indexes may mean something else: whatever comes or goes moves the others. */
+  /** Returns a token that changes whenever an insertion or eviction may have shifted the indexes. */
   state(): TableState;
-  /** The index of a field with this name and value, and of one with this name; 0 for none. `repeats`: not only of the static table. */
+  /**
+   * Returns the indexes of a full match and of a name match, or 0 for none. Searches the dynamic table only if
+   * `repeats` is true.
+   */
   find(name: string, value: string, repeats: boolean): { index: number; nameIndex: number };
-  /** Whether it was. */
+  /** Inserts a field if it fits, and returns whether it did. */
   insert(name: string, value: string): boolean;
   setMaxSize(size: number): void;
-  /** RFC 7541 §4.2: the size updates that the next block has to begin with. */
+  /** RFC 7541 §4.2: the size updates that must start the next block. */
   sizeUpdates(): number[];
 }
 
-/** Equal to no other one, of this table or of others. */
+/** A token that is unique across all states of all tables. */
 export type TableState = object;
 
-/** `maxSize`: how much of it is used, however large the peer may allow it to be. */
+/** `maxSize` is the maximum table size to use, even if the peer allows more. */
 export function createPeerTable(maxSize: number): PeerTable {
   const table = createDynamicTable(defaultTableSize);
   let state: TableState = {};
-  // The smallest that the table was since the last block, if its size changed.
+  // The smallest table size since the last block, if the size has changed.
   let smallest: number | undefined;
 
   function setMaxSize(size: number): void {
@@ -54,8 +57,8 @@ export function createPeerTable(maxSize: number): PeerTable {
       return { index: 0, nameIndex };
     },
     insert(name, value) {
-      // What does not fit stays out. Evicting others for it would make the blocks of all methods anew, and with more than
-      // the table holds, would do so at every call.
+      // Never evict. An eviction would invalidate the cached blocks of all methods, and would do so on every call if
+      // the fields in use exceed the table size.
       if (table.size + fieldSize(name, value) > table.maxSize) {
         return false;
       }
@@ -68,7 +71,7 @@ export function createPeerTable(maxSize: number): PeerTable {
       if (smallest === undefined) {
         return [];
       }
-      // By the smallest one the peer evicts what we did.
+      // Sending the smallest size makes the peer evict the same entries as we did.
       const updates = smallest < table.maxSize ? [smallest, table.maxSize] : [table.maxSize];
       smallest = undefined;
       return updates;

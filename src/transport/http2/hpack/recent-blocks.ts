@@ -1,8 +1,8 @@
 import type { FieldList } from "./field.ts";
 
 /**
- * The last blocks, octet for octet, and what they said. Those that have nothing to do with the dynamic table say the same each time,
- * and a server repeats itself: its answers to good calls are two blocks, again and again.
+ * A cache of recently decoded blocks. A block that does not use the dynamic table always decodes to the same fields,
+ * and a server sends the same two blocks for every successful call.
  */
 export interface RecentBlocks {
   find(bytes: Uint8Array, start: number, end: number): FieldList | undefined;
@@ -16,11 +16,12 @@ interface Block {
 }
 
 const mostBlocks = 4;
-// Longer ones have something in them that does not come again.
+// Longer blocks usually contain values that do not repeat.
 const mostBytes = 512;
 
 export function createRecentBlocks(): RecentBlocks {
-  // A block comes in at the end, and forward by one each time it is found, up to the first two: those that come once only drive out each other.
+  // A new block enters at the end and moves up one position per hit, until it is among the first two. One-off blocks
+  // therefore evict only each other.
   const blocks: Block[] = [];
 
   return {
@@ -39,7 +40,7 @@ export function createRecentBlocks(): RecentBlocks {
     },
     add(bytes, start, end, fields) {
       if (end - start <= mostBytes) {
-        // A copy: the octets around are a piece of what came from the socket, and go with it.
+        // Copy, so that the cache does not retain the whole socket chunk.
         const block = { bytes: new Uint8Array(bytes.subarray(start, end)), fields };
         blocks[Math.min(blocks.length, mostBlocks - 1)] = block;
       }

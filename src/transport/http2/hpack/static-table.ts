@@ -1,7 +1,7 @@
 import type { DynamicTableView } from "./dynamic-table.ts";
 import type { HeaderField } from "./field.ts";
 
-/** RFC 7541 Appendix A. The first has the index 1. */
+/** RFC 7541 Appendix A. Indexes start at 1. */
 const appendixA: readonly (readonly [name: string, value?: string])[] = [
   [":authority"],
   [":method", "GET"],
@@ -68,10 +68,10 @@ const appendixA: readonly (readonly [name: string, value?: string])[] = [
 
 const staticTable: readonly HeaderField[] = appendixA.map(([name, value = ""]) => ({ name, value }));
 
-/** The index of the first entry of a dynamic table: both tables are one space of indexes (§2.3.3). */
+/** The index of the first dynamic entry. Both tables share one index space (§2.3.3). */
 export const firstDynamicIndex: number = staticTable.length + 1;
 
-/** What has the index, in the static table or in `dynamic`. */
+/** Returns the entry at `index` in the static table or in `dynamic`. */
 export function fieldAt(index: number, dynamic: DynamicTableView): HeaderField | undefined {
   return index < firstDynamicIndex ? staticTable[index - 1] : dynamic.get(index - firstDynamicIndex);
 }

@@ -3,20 +3,20 @@ import { huffmanDecode, huffmanEncode, huffmanLength } from "./huffman.ts";
 import { type Cursor, maxIntegerLength, readInteger, writeInteger } from "./integers.ts";
 import { latin1 } from "./latin1.ts";
 
-// The first octet of a string: whether it is in Huffman code, and its length in the other bits.
+// The first octet of a string holds the Huffman flag and the start of the length.
 const huffmanFlag = 0x80;
 const lengthBits = 7;
 
 /**
- * RFC 7541 §5.2: the string at the cursor. One of more than `maxLength` octets is not made: it is an {@link HpackError}
- * of a list too large.
+ * RFC 7541 §5.2: reads the string at the cursor. Throws an {@link HpackError} with code `"LIST_TOO_LARGE"` if it
+ * exceeds `maxLength` octets.
  */
 export function readString(cursor: Cursor, maxLength: number): string {
   const { bytes, at, end } = cursor;
   const length = readInteger(cursor, lengthBits);
   const start = cursor.at;
   if (length > end - start) {
-    throw compressionError("the block ends within a string");
+    throw compressionError("truncated header block: incomplete string");
   }
   cursor.at = start + length;
   if ((bytes[at] as number) & huffmanFlag) {
@@ -26,10 +26,10 @@ export function readString(cursor: Cursor, maxLength: number): string {
 }
 
 function tooLong(): never {
-  throw new HpackError("LIST_TOO_LARGE", "a string beyond the limit");
+  throw new HpackError("LIST_TOO_LARGE", "header string exceeds the header list size limit");
 }
 
-/** RFC 7541 §5.2: writes `text`, in Huffman code where that is shorter, and returns where it ends. */
+/** RFC 7541 §5.2: writes `text`, Huffman-encoded if that is shorter, and returns the end offset. */
 export function writeString(bytes: Uint8Array, at: number, text: string): number {
   const coded = huffmanLength(text);
   if (coded < text.length) {
@@ -42,7 +42,7 @@ export function writeString(bytes: Uint8Array, at: number, text: string): number
   return end;
 }
 
-/** What `writeString` takes at most. */
+/** The maximum number of octets that `writeString` writes. */
 export function maxStringLength(text: string): number {
   return maxIntegerLength + text.length;
 }
