@@ -5,8 +5,9 @@ import { measure, type Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
 /**
- * The client's own rows. Each has a client, a connection and a topic of its own, for all rounds, as programs have them: runtimes compile less
- * well what is made again each second. A client with nothing under way holds no process.
+ * The rows for this client. Each row keeps one client, connection and topic for all rounds, as applications do, because
+ * runtimes optimize code less well if objects are recreated every second. An idle client does not keep the process
+ * alive.
  */
 export function clientRows(
   server: ServerName,

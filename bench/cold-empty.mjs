@@ -1,2 +1,2 @@
-// The start-up of the runtime alone. Prints the milliseconds since the process began.
+// Measures the startup of the runtime alone. Prints the milliseconds since the process started.
 console.log(performance.now());

@@ -1,4 +1,4 @@
-// The same as cold-start.mjs with nats.js: cold-start-nats.mjs SERVERS SUBJECT. JetStream acknowledges the message.
+// The nats.js equivalent of cold-start.mjs: cold-start-nats.mjs SERVERS SUBJECT. JetStream acknowledges the message.
 import process from "node:process";
 
 const [servers, subject] = process.argv.slice(2);

@@ -1,6 +1,6 @@
-// What a fresh process does until its first message is acknowledged: cold-start.mjs ENTRY URL TRANSPORT TOPIC, where ENTRY is
-// the library. Prints the milliseconds since the process began, by its own clock. JavaScript, so that Node has nothing to
-// compile here that its users have not.
+// Usage: cold-start.mjs ENTRY URL TRANSPORT TOPIC, where ENTRY is the entry point of the library. Prints the
+// milliseconds from process start to the first acknowledged message, as measured by the process. Written in JavaScript,
+// so that Node does no type stripping that users would not need.
 import process from "node:process";
 
 const [entry, url, transport, topic] = process.argv.slice(2);

@@ -18,7 +18,7 @@ export interface ColdOptions {
   /** Selects rows by name, such as `deno, socket`. */
   rows: RegExp;
   json: boolean;
-  /** Another checkout, built, to compare with. */
+  /** Path of another built checkout to compare with. */
   against: string | undefined;
 }
 
@@ -34,7 +34,7 @@ interface ColdRow {
   readonly runtime: Runtime;
   /** The script and its arguments, for each run. */
   args(): string[];
-  /** The name of the row that it is compared with. */
+  /** The name of the row to compare with. */
   readonly baseline?: string | undefined;
 }
 
@@ -141,13 +141,13 @@ function runOnce({ runtime, args }: ColdRow): Promise<Sample> {
       if (sample && code === 0) {
         resolve(sample);
       } else {
-        reject(new Error(`${runtime} exited with ${code}`));
+        reject(new Error(`${runtime} exited with code ${code}`));
       }
     });
   });
 }
 
-/** The ratio is that of the first column: the median of the ratios within each round. */
+/** Prints a table. The ratio is the median of the per-round ratios of the first column. */
 function print(title: string, results: readonly Result[], columns: readonly [keyof Sample, ...(keyof Sample)[]]): void {
   const line = (name: string, cells: readonly string[], ratio: string) =>
     console.log(`${name.padEnd(36)}${cells.map((cell) => cell.padStart(8)).join("")}   ${ratio}`.trimEnd());

@@ -13,23 +13,23 @@ import { lines, print } from "./table.ts";
 export interface ConsumeOptions extends Setting {
   servers: readonly ServerName[];
   serverThreads: number | undefined;
-  /** Chooses rows by `SERVER: ROW`. */
+  /** Selects rows by `SERVER: ROW`. */
   rows: RegExp;
   json: boolean;
-  /** Another checkout, whose client runs the same loads. */
+  /** Path of another checkout to compare with. */
   against: string | undefined;
 }
 
-/** Messages received and acknowledged a second, and how long one takes; see main.ts. */
+/** Measures consumer throughput and end-to-end latency; see main.ts. */
 export async function consume(options: ConsumeOptions): Promise<void> {
   const rust = options.servers.includes("broker")
     ? await cargo("rust-consumer", ["rust-client"])
-    : { missing: "it reads from a broker only" };
+    : { missing: "it requires --server broker" };
   const other = options.against === undefined ? undefined : await connectOf(options.against);
   await withServers(options.servers, options, async (servers, notRun) => {
     const [broker, plain] = (["broker", "plain"] as const).map((name) => servers.find((one) => one.name === name));
     if ("missing" in rust) {
-      notRun.push(`the Rust client: not run: ${rust.missing}`);
+      notRun.push(`Rust client: not run: ${rust.missing}`);
     }
     const path = "path" in rust ? rust.path : undefined;
     const withFed = (work: (fed: Row[]) => Promise<void>) =>

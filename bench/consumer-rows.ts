@@ -5,10 +5,10 @@ import { freshTopic, type Load, payload } from "./loads.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
 
-/** Of a server that feeds by itself. */
+/** For a server that generates its own messages. */
 const noFeed: Feed = { begin() {}, acknowledged() {}, end() {} };
 
-/** A loop over the messages of a topic that the feeder keeps filled; without one, the server does that. */
+/** A row that consumes a topic in a loop. The feeder publishes the messages; without one, the server generates them. */
 export function consumerRow(
   { name: server, brokers }: Server,
   name: string,
@@ -16,7 +16,7 @@ export function consumerRow(
   partitions = 1,
   connectClient: Connect = connect,
 ): Row {
-  // One for all rounds, as programs have it. It holds no process.
+  // One client for all rounds, as in an application. It does not keep the process alive.
   let danube: Danube | undefined;
   return {
     server,
@@ -42,14 +42,14 @@ function reading(subscription: Subscription, feed: Feed): Load {
   let bytes = 0;
   const loop = async () => {
     for await (const message of subscription) {
-      // Whoever gets a message looks at it.
+      // Read the payload, as a real handler would.
       bytes += message.payload.length;
       acknowledged++;
       feed.acknowledged();
     }
   };
   const ended = loop();
-  // Whoever stops it is told; until then nobody is.
+  // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});
   return {
     acknowledged: () => acknowledged,
@@ -58,7 +58,7 @@ function reading(subscription: Subscription, feed: Feed): Load {
       feed.end();
       await ended;
       if (bytes < acknowledged * payload.length) {
-        throw new Error(`${acknowledged} messages had ${bytes} bytes`);
+        throw new Error(`unexpected payload size: received ${bytes} bytes in ${acknowledged} messages`);
       }
     },
   };

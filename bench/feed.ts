@@ -2,25 +2,27 @@ import { spawn } from "node:child_process";
 import { connect, type Socket } from "node:net";
 import { environment } from "../scripts/run.ts";
 
-/** Messages are asked for in steps, which costs the consumer next to nothing. */
+/** Messages are requested in batches of this size, which keeps the consumer's overhead negligible. */
 export const step = 32;
-/** Steps that a feeder may be ahead: brokers keep 256 messages for a consumer that is behind, and drop what is older. */
+/**
+ * Number of batches that the feeder may be ahead. Brokers buffer 256 messages for a slow consumer and drop older ones.
+ */
 export const ahead = 6;
 
-/** What feeds one topic. */
+/** Controls the publishing to one topic. */
 export interface Feed {
-  /** The consumer is there. */
+  /** Starts publishing, once the consumer has subscribed. */
   begin(): void;
-  /** A message was acknowledged. */
+  /** Records an acknowledged message. */
   acknowledged(): void;
   end(): void;
 }
 
 /** The process that publishes for consumers: `feeder.ts`. */
 export interface Feeder {
-  /** Where it listens. */
+  /** The listen address, as `host:port`. */
   readonly address: string;
-  /** Resolves when the topic is there. */
+  /** Resolves when the topic has been created. */
   feed(topic: string, partitions: number): Promise<Feed>;
 }
 
@@ -31,7 +33,7 @@ export async function withFeeder<T>(brokers: readonly string[], work: (feeder: F
     const port = await new Promise<number>((resolve, reject) => {
       child.stdout.once("data", (chunk: Buffer) => resolve(Number(chunk.toString())));
       child.once("error", reject);
-      child.once("exit", (code) => reject(new Error(`the feeder ended with ${code}`)));
+      child.once("exit", (code) => reject(new Error(`the feeder exited with code ${code}`)));
     });
     return await work({
       address: `127.0.0.1:${port}`,
@@ -40,7 +42,7 @@ export async function withFeeder<T>(brokers: readonly string[], work: (feeder: F
         await new Promise((resolve, reject) => {
           socket.once("data", resolve);
           socket.once("error", reject);
-          socket.once("end", () => reject(new Error(`${topic} could not be created`)));
+          socket.once("end", () => reject(new Error(`cannot create topic ${topic}`)));
           socket.write(`${topic} ${partitions}\n`);
         });
         return feedBy(socket);

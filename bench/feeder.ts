@@ -1,7 +1,7 @@
-// Keeps topics filled, as a process of its own: node bench/feeder.ts BROKER…; prints the port on which it listens.
+// Publishes messages for consumer benchmarks, in a separate process: node bench/feeder.ts BROKER…. Prints its port.
 //
-// A consumer connects, and writes "TOPIC PARTITIONS\n". When the topic is there, it is answered with a byte. From then on each byte that it writes
-// asks for so many messages as `feed.ts` has in a step.
+// A consumer connects and writes "TOPIC PARTITIONS\n". The feeder responds with one byte once the topic exists. After
+// that, each byte from the consumer requests one batch of `step` messages (see `feed.ts`).
 import { createServer, type Socket } from "node:net";
 import process from "node:process";
 import { connect } from "../src/entries/main.ts";
@@ -22,7 +22,7 @@ async function feed(socket: Socket, line: string): Promise<void> {
   });
   socket.on("data", (steps: Buffer) => {
     for (let count = steps.length * step; count > 0; count--) {
-      // What is under way when the consumer has gone may fail.
+      // Sends in flight may fail after the consumer disconnects.
       producer.send(payload).catch((error) => socket.destroyed || console.error(error));
     }
   });

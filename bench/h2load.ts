@@ -16,7 +16,10 @@ import { freshTopic, payload } from "./loads.ts";
 import type { Figures, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
-/** The yardstick: an HTTP/2 load generator in C sends the same SendMessage over one connection. None without h2load. */
+/**
+ * The baseline: h2load, an HTTP/2 load generator in C, sends the same SendMessage request over one connection. Returns
+ * no rows if h2load is not installed.
+ */
 export async function h2loadRows(server: ServerName, options: ConnectOptions): Promise<Row[]> {
   const { code } = await run("h2load", ["--version"]);
   const row = (inFlight: number): Row => ({
@@ -36,7 +39,7 @@ async function runH2load(options: ConnectOptions, inFlight: number, seconds: num
     writeFileSync(file, body);
     const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
     const load = ["-c1", `-m${inFlight}`, `-D${Math.ceil(seconds)}`, "-d", file, ...headers];
-    // The shell tells the CPU time of what it has run.
+    // The shell's `times` prints the CPU time of its children.
     const { output } = await run("sh", ["-c", 'h2load "$@" && times', "sh", ...load, url]);
     return read(output, answerBytes, inFlight);
   } finally {
@@ -45,15 +48,15 @@ async function runH2load(options: ConnectOptions, inFlight: number, seconds: num
 }
 
 interface Prepared {
-  /** Of the owner, with the method's path. */
+  /** The URL of the topic owner, including the method path. */
   url: string;
-  /** The request as it goes over the wire. */
+  /** The encoded request. */
   body: Uint8Array;
-  /** What a successful answer to it takes. */
+  /** The size of a successful response. */
   answerBytes: number;
 }
 
-/** A topic with a producer, and a request to it that is known to be accepted. */
+/** Creates a topic and a producer, and builds a request that the server is known to accept. */
 async function prepare(options: ConnectOptions): Promise<Prepared> {
   const topic = freshTopic();
   const name = "bench";
@@ -61,15 +64,15 @@ async function prepare(options: ConnectOptions): Promise<Prepared> {
   await danube.createProducer({ topic, name, dispatch: "reliable" });
   const owner = danube.status().owners.find((one) => one.topic === topic);
   if (!owner) {
-    throw new Error(`nobody owns ${topic}`);
+    throw new Error(`no owner found for ${topic}`);
   }
   const { createProducer, sendMessage } = ProducerService.method;
   const transport = nodeConnect(owner.url, {});
   try {
-    // Brokers answer the same name with the same id.
+    // Brokers return the same ID for the same producer name.
     const request = { producerName: name, topicName: topic, dispatchStrategy: DispatchStrategy.Reliable };
     const { message: created } = await transport.unary(createProducer, undefined, 10_000, undefined, request);
-    // What the client's own producers send.
+    // The same fields that the client's producers send.
     const message = create(StreamMessageSchema, {
       requestId: 1n,
       msgId: { producerId: created.producerId, topicName: topic, brokerAddr: owner.brokerUrl },
@@ -89,20 +92,20 @@ async function prepare(options: ConnectOptions): Promise<Prepared> {
   }
 }
 
-/** Reads what h2load and the shell print. Throws where not all answers were successful ones. */
+/** Parses the output of h2load and the shell. Throws if any request failed. */
 function read(output: string, answerBytes: number, inFlight: number): Figures {
   const number = (pattern: RegExp) => Number(pattern.exec(output)?.[1] ?? Number.NaN);
   const perSecond = number(/finished in .*, ([\d.]+) req\/s/);
   const done = number(/, (\d+) done/);
   const failed = number(/, (\d+) failed/);
-  // h2load sees HTTP's status, which is 200 also where gRPC's says no; but a refusal has no message in it.
+  // h2load sees only the HTTP status, which is 200 even for gRPC errors. Error responses have no body, so count bytes.
   const answers = number(/\((\d+)\) data/) / answerBytes;
   const cpu = [...output.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
   const cpuSeconds = cpu.reduce((sum, [, minutes, rest]) => sum + Number(minutes) * 60 + Number(rest), 0);
-  // Of the calls that were under way at the end some are answered and not counted.
+  // Some calls in flight at the end receive a response but are not counted as done.
   const right = failed === 0 && done > 0 && answers >= done && answers <= done + inFlight;
   if (!right || Number.isNaN(perSecond) || cpu.length !== 2) {
-    throw new Error(`h2load: ${done} done, ${failed} failed, ${answers} successful answers\n${output}`);
+    throw new Error(`h2load failed: ${done} done, ${failed} failed, ${answers} successful responses\n${output}`);
   }
   return { perSecond, cpuMicros: (cpuSeconds * 1e6) / done };
 }

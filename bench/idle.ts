@@ -4,16 +4,16 @@ import { idleProducers, idleSubscriptions } from "../test/unit/support/memory-us
 const count = 10_000;
 const topics = 1_000;
 
-/** What was measured of each kind. */
+/** The measurements for one scenario. */
 interface Row {
   bytesEach: number;
-  /** In all, while they were idle. */
+  /** Total number of calls during the idle period. */
   calls: number;
 }
 
 /**
- * Prints what producers and subscriptions hold after so many seconds without a message, and the calls they make meanwhile: producers that have not
- * sent yet, and such as have; subscriptions that nobody reads, and such as have a loop that waits.
+ * Prints the memory that producers and subscriptions retain after `seconds` of idleness, and the calls that they make
+ * meanwhile. Covers producers before and after their first send, and subscriptions with and without a reader.
  */
 export async function idle(seconds: number, json: boolean): Promise<void> {
   const results: Record<string, Row> = {
@@ -27,7 +27,7 @@ export async function idle(seconds: number, json: boolean): Promise<void> {
     return;
   }
   const [each, on] = [count, topics].map((number) => number.toLocaleString("en-US"));
-  console.log(`${each} idle producers on ${on} topics, and ${each} idle subscriptions, each of a topic`);
+  console.log(`${each} idle producers on ${on} topics, and ${each} idle subscriptions on one topic each`);
   for (const [what, { bytesEach, calls }] of Object.entries(results)) {
     console.log(`${what}: ${Math.round(bytesEach).toLocaleString("en-US")} bytes each, ${calls} calls in ${seconds} s`);
   }
@@ -44,7 +44,7 @@ async function producers(messages: number, seconds: number): Promise<Row> {
 
 async function subscriptions(isRead: boolean, seconds: number): Promise<Row> {
   const { bytesEach, calls, end } = await idleSubscriptions(count, isRead);
-  // They make no others.
+  // Idle subscriptions make no other calls.
   const before = await calls("HealthCheck");
   await sleep(seconds * 1_000);
   const row = { bytesEach: await bytesEach(), calls: (await calls("HealthCheck")) - before };

@@ -11,7 +11,10 @@ export interface LatencyLine extends Latency {
   rounds: Latency[];
 }
 
-/** How long a message takes from `send` to the handler, with one on its way at a time. `rust`: the program rust-consumer, where it is. */
+/**
+ * Measures the latency from `send` to the handler, with one message in flight. `rust` is the path of rust-consumer, if
+ * available.
+ */
 export async function latencies(
   server: Server,
   rust: string | undefined,
@@ -56,7 +59,7 @@ export async function ourLatency(danube: Danube, seconds: number): Promise<Laten
 }
 
 export function printLatencies(lines: readonly LatencyLine[]): void {
-  console.log(`\n${"from send to handler, ms".padEnd(36)}${"median".padStart(10)}${"99 %".padStart(13)}`);
+  console.log(`\n${"send-to-handler latency, ms".padEnd(36)}${"median".padStart(10)}${"p99".padStart(13)}`);
   for (const { name, medianMs, p99Ms } of lines) {
     console.log(`${name.padEnd(36)}${medianMs.toFixed(2).padStart(10)}${p99Ms.toFixed(2).padStart(13)}`);
   }

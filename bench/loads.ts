@@ -1,18 +1,18 @@
 import type { Danube, Producer, ProducerOptions } from "../src/entries/main.ts";
 
-// What rows do with a producer. Needs nothing of Node: it is done in Workers too.
+// Producer workloads. They use no Node APIs, because they also run in Workers.
 
-/** Messages on their way, until they are stopped. */
+/** A workload that runs until it is stopped. */
 export interface Load {
   acknowledged(): number;
-  /** Resolves when nothing is under way any more. Rejects with the first failure. */
+  /** Resolves when no messages are in flight. Rejects with the first failure. */
   stop(): Promise<void>;
 }
 
-/** How a row sends. */
+/** A sending pattern. */
 export interface Way {
   readonly name: string;
-  /** Messages under way at once: what its yardstick is chosen by. */
+  /** Number of messages in flight, which selects the baseline row. */
   readonly inFlight: number;
   readonly options?: Partial<ProducerOptions>;
   readonly begin: (producer: Producer) => Load;
@@ -26,28 +26,28 @@ export const ways: readonly Way[] = [
   { name: "order none, 256 in flight", inFlight: 256, begin: keptGoing, options: { order: "none", maxInFlight: 256 } },
 ];
 
-/** Begins to send, on a topic of its own. */
+/** Starts sending to a new topic. */
 export async function startLoad(danube: Danube, way: Way): Promise<Load> {
   return way.begin(await producerFor(danube, way));
 }
 
-/** A producer as a row wants it, on a topic of its own. */
+/** Creates the producer for a sending pattern, on a new topic. */
 export function producerFor(danube: Danube, { options }: Way): Promise<Producer> {
-  // Reliable: a broker drops what nobody reads from a non-reliable topic, and that would be another measurement.
+  // Use reliable dispatch: brokers drop unconsumed messages on non-reliable topics, which would skew the result.
   const topic = { topic: freshTopic(), dispatch: "reliable" } as const;
-  // A short queue, for it is full from the beginning to the end, and sent to its end before the next row begins.
+  // Keep the queue short, because it is always full and must drain before the next row starts.
   return danube.createProducer({ ...topic, maxQueuedMessages: 500, ...options });
 }
 
-/** A name that no run has used before: topics stay, and would grow. */
+/** Returns a unique topic name, because topics persist and would grow across runs. */
 export function freshTopic(): string {
   return `/default/bench-${crypto.randomUUID()}`;
 }
 
-/** The same bytes for whoever sends them; not made here, where Workers may not. */
+/** The same payload for all senders. Not random, because Workers forbid random values at module scope. */
 export const payload: Uint8Array = Uint8Array.from({ length: 1024 }, (_, i) => (i * 2_654_435_761) >>> 24);
 
-/** As the README does it: no send is awaited, and ready() slows the loop. */
+/** Sends as in the README: sends are not awaited, and ready() applies backpressure. */
 function keptGoing({ ready, send, flush }: Producer): Load {
   let acknowledged = 0;
   let stopped = false;
@@ -88,7 +88,7 @@ function oneByOne({ send }: Producer): Load {
     }
   };
   const ended = loop();
-  // Whoever stops it is told; until then nobody is.
+  // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});
   return {
     acknowledged: () => acknowledged,

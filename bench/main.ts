@@ -1,63 +1,71 @@
-// npm run bench: how fast the client is, and what it holds on to. Not part of npm test, where
-// test/load/memory.test.ts measures memory too, for a shorter time.
+// npm run bench: measures the speed and memory use of the client. Not part of npm test, which runs a shorter memory
+// check in test/load/memory.test.ts.
 //
-//   npm run bench                    rates: messages a second, and the client's CPU time for one
-//   npm run bench -- rust            the same of the Rust client, beside ours, round by round
-//   npm run bench -- consume         messages received and acknowledged a second, beside the Rust client and nats.js; and how
-//                                    long one takes from send to the handler
-//   npm run bench -- request         request and reply, beside one send and its delivery, and beside nats.js
-//   npm run bench -- cold            a fresh process of each runtime, until its first message is acknowledged, beside an
-//                                    empty script and nats.js; and the CPU time of the import, beside a single-file bundle
-//   npm run bench -- round-trips     sequential calls until the first message is acknowledged, for each kind of producer
-//   npm run bench -- memory          whether memory stays flat over 1,000,000 sends, and as many messages received (--messages); ends with 1 if not
-//   npm run bench -- idle            what 10,000 idle producers and as many subscriptions hold, and the calls they make;
-//                                    producers that have sent let go of what that took within two minutes (--seconds 130
-//                                    shows it)
-//   npm run bench -- scale           what a send costs among 10,000 topics on 1,000 brokers, in memory, beside one among
-//                                    100 on 10; ends with 1 if more than 1.2 as much
-//   npm run bench -- telemetry       what OpenTelemetry adds to the CPU time for a message
+//   npm run bench                 rates: messages per second, and client CPU time per message
+//   npm run bench -- rust         send rates compared with the Rust client, round by round
+//   npm run bench -- consume      messages received and acknowledged per second, compared with the Rust client and
+//                                 nats.js; also the latency from send to the handler
+//   npm run bench -- request      request/reply, compared with a single send and its delivery, and with nats.js
+//   npm run bench -- cold         time from process start to the first acknowledged message in each runtime, compared
+//                                 with an empty script and nats.js; also the CPU time of the import, compared with a
+//                                 single-file bundle
+//   npm run bench -- round-trips  sequential calls until the first message is acknowledged, for each kind of producer
+//   npm run bench -- memory       checks that memory stays flat over 1,000,000 sent and received messages
+//                                 (--messages); exits with 1 if it grows
+//   npm run bench -- idle         memory and calls of 10,000 idle producers and 10,000 idle subscriptions; producers
+//                                 release the memory used for sending within two minutes (use --seconds 130)
+//   npm run bench -- scale        cost of a send with 10,000 topics on 1,000 in-memory brokers, compared with 100
+//                                 topics on 10 brokers; exits with 1 if the ratio exceeds 1.2
+//   npm run bench -- telemetry    CPU overhead of OpenTelemetry per message
 //
-//   --rounds N (5; rust, consume, cold, scale and telemetry: 10)  --seconds N (2; of each row in each round)  --json
-//   --transport NAME (in turn: node, socket, and for rates fetch, through the real Envoy where it is installed, and workerd:
-//                    a Worker over its own sockets)
-//   --server NAME (rates, consume; both, in turn: plain and broker)  --server-threads N (of the plain one; as many as cores)
-//   --rows REGEX    only such rows: rates look at "SERVER: ROW", as in "plain: socket: each awaited" and
-//                   "broker: h2load, 64 in flight", rust at the names of our rows, cold at "RUNTIME, TRANSPORT"
-//   --against FOLDER (rates, consume, cold)  in turns with the library of another checkout, which is built
-//   DANUBE_TEST_URL=http://host:6650,…  brokers other than an embedded one, which is no faster than JavaScript is
+//   --rounds N          number of rounds (default: 5 for rates, otherwise 10)
+//   --seconds N         duration of each row in each round (default: 2)
+//   --json              print JSON
+//   --transport NAME    node or socket; for rates also fetch (through Envoy, if installed) or workerd (a Worker with
+//                       its own sockets) (default: all)
+//   --server NAME       plain or broker, for rates and consume (default: both)
+//   --server-threads N  threads of the plain server (default: one per core)
+//   --rows REGEX        run only matching rows. rates matches "SERVER: ROW", such as "plain: socket: each awaited" or
+//                       "broker: h2load, 64 in flight"; rust matches the names of our rows; cold matches
+//                       "RUNTIME, TRANSPORT"
+//   --against FOLDER    alternate with the library of another built checkout, for rates, consume and cold
 //
-// It also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`; cold starts all runtimes anyway.
+// Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
 //
-// The rates are those of one producer, one connection, payloads of 1 KiB and reliable dispatch, with the server in a
-// process of its own: the broker, and a plain gRPC server that answers at once (bench/rust, where cargo is). Against the
-// plain one the client is the limit, or the cores that it shares with the server:
+// The benchmark also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`. cold always starts all runtimes.
 //
-//   default order, kept going   nothing is awaited but ready(); order "partition" has one message in flight
-//   3 partitions, kept going    the same with one in flight in each of three partitions
-//   each awaited                send after send: how long one takes
-//   order none, N in flight     nothing is awaited but ready(), and the order does not matter
-//   h2load, N in flight         the yardstick, where it is installed (Debian: nghttp2-client): the same request
-//                               by a load generator in C. What the server and this machine can do
+// Rates use one producer, one connection, 1 KiB payloads and reliable dispatch. Each server runs in a separate process:
+// the broker, and a plain gRPC server that responds immediately (bench/rust, requires cargo). With the plain server,
+// the bottleneck is the client, or the cores that it shares with the server. The rows are:
 //
-// Beside them are ratios to h2load with as many in flight, or to sends that are awaited, and to the same row over `node`.
-// Above 1 is good for messages a second, and below 1 for the CPU time in brackets. What goes over `fetch` goes through Envoy, which has its
-// share of the cores, and is beside the same row over `socket`; and so is what a Worker sends, in workerd itself, in one request.
+//   default order, kept going   only ready() is awaited; order "partition" keeps one message in flight
+//   3 partitions, kept going    only ready() is awaited, with one message in flight in each of three partitions
+//   each awaited                every send is awaited, which shows the latency of a send
+//   order none, N in flight     only ready() is awaited, and messages are unordered
+//   h2load, N in flight         the baseline, if installed (Debian: nghttp2-client): a load generator in C sends the
+//                               same request, which shows the capacity of the server and the machine
 //
-// The Rust client (the danube-client crate; building it needs cargo and protoc) has one message in flight per producer: its 64
-// producers share a client and a topic, and are beside our one with order "none" and 64 in flight. With an embedded broker
-// that one is the limit of both.
+// Each row shows its ratio to h2load with the same number in flight (or else to awaited sends), and to the same row
+// over `node`. Higher is better for messages per second, and lower is better for the CPU time in parentheses. `fetch`
+// rows go through Envoy, which competes for the cores. `workerd` rows run inside workerd, in one request. Both are also
+// compared with the same row over `socket`.
 //
-// Consumers read reliable topics by a shared subscription, in the plain loop of each client, and are fed by a process of its own. It publishes
-// while fewer than 192 messages are on their way, since brokers drop what a consumer is 256 behind. The broker's window
-// (dispatch.max_unacked_messages, 10 by default) decides who is the limit. The plain server has one of 1,000, and sends as fast as messages are
-// acknowledged. nats.js is beside that row, where nats-server is installed: it reads a stream in memory, with an acknowledgement for each message.
-// In the latencies one message is on its way at a time.
+// The Rust client (the danube-client crate; requires cargo and protoc) keeps one message in flight per producer. Its 64
+// producers share a client and a topic, and are compared with one of ours with order "none" and 64 in flight. The
+// embedded broker, if used, is the bottleneck for both.
 //
-// A cold start is told as whoever starts the process sees it, and by the process's own clock, which begins later. Node and Bun load
-// dist/, Deno src/. One that is not counted comes first, so files and caches are warm.
+// Consumers read reliable topics through a shared subscription, using the basic loop of each client. A separate process
+// publishes while fewer than 192 messages are in flight, because brokers drop messages once a consumer is 256 behind.
+// The broker's window (dispatch.max_unacked_messages, default 10) determines the bottleneck. The plain server has a
+// window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
+// with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in
+// flight.
 //
-// All rows take turns, in rounds, after one that is not counted, and each number is the median of its rounds. Machines
-// are shared and busy, so numbers of different runs say little about each other: ratios between the rows of one run do.
+// Cold start time is reported as measured by the parent process ("seen") and by the process itself ("own"), whose clock
+// starts later. Node and Bun load dist/, and Deno loads src/. An uncounted first run warms files and caches.
+//
+// Rows alternate in rounds, after an uncounted warm-up round, and each number is the median of its rounds. On shared
+// machines, numbers from different runs are not comparable, so compare the rows within one run.
 
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -73,7 +81,7 @@ import { scale } from "./scale.ts";
 import { telemetry } from "./telemetry.ts";
 
 const transportNames = ["node", "socket", "fetch", "workerd"] as const;
-// From here, and needing no proxy.
+// Transports that run in this process and need no proxy.
 const direct = (name: string): name is "node" | "socket" => name === "node" || name === "socket";
 const serverNames = ["plain", "broker"] as const;
 
@@ -149,7 +157,7 @@ function usage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `npm run bench -- [rates | rust | consume | request | cold | round-trips | memory | idle | scale | telemetry] ${list} [--json]`,
+    `usage: npm run bench -- [rates | rust | consume | request | cold | round-trips | memory | idle | scale | telemetry] ${list} [--json]`,
   );
   process.exitCode = 2;
 }

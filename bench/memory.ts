@@ -1,6 +1,9 @@
 import { growth, heldByTenths, heldByTenthsReceived } from "../test/unit/support/memory-use.ts";
 
-/** Prints what is held after each tenth of so many sends, and of as many messages received. Gives whether it stays the same. */
+/**
+ * Prints the retained memory after each tenth of `messages` sent, and of `messages` received. Returns whether it stays
+ * flat.
+ */
 export async function memory(messages: number, json: boolean): Promise<boolean> {
   const results: Record<string, { seconds: number; held: number[]; ratio: number }> = {};
   for (const [what, measure] of [
@@ -14,8 +17,8 @@ export async function memory(messages: number, json: boolean): Promise<boolean> 
     results[what] = { seconds, held, ratio };
     if (!json) {
       console.log(`${messages.toLocaleString("en-US")} messages of 1 KiB ${what} in ${seconds.toFixed(1)} s.`);
-      console.log(`MiB held after each tenth: ${held.map((bytes) => (bytes / 2 ** 20).toFixed(2)).join("  ")}`);
-      console.log(`The last is ${ratio.toFixed(3)} of the second, and may be ${limit}.`);
+      console.log(`Retained MiB after each tenth: ${held.map((bytes) => (bytes / 2 ** 20).toFixed(2)).join("  ")}`);
+      console.log(`Ratio of the last sample to the second: ${ratio.toFixed(3)} (limit: ${limit})`);
     }
   }
   if (json) {

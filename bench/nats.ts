@@ -11,10 +11,13 @@ import { measure, type Row } from "./row.ts";
 const name = "bench";
 /** The subject of the stream that `withNats` creates. */
 export const natsSubject: string = name;
-/** Read again and again. */
+/** The stream is read repeatedly. */
 const messagesInStream = 50_000;
 
-/** nats.js, with messages that are acknowledged one by one (JetStream). `undefined` where nats-server is not installed. */
+/**
+ * Starts nats-server and provides a row that acknowledges each JetStream message. The row is `undefined` if nats-server
+ * is not installed.
+ */
 export async function withNats<T>(work: (row: Row | undefined, servers?: string) => Promise<T>): Promise<T> {
   if ((await run("nats-server", ["--version"])).code !== 0) {
     return work(undefined);
@@ -33,7 +36,7 @@ export async function withNats<T>(work: (row: Row | undefined, servers?: string)
         }
       });
       child.once("error", reject);
-      child.once("exit", (code) => reject(new Error(`nats-server ended with ${code}:\n${log}`)));
+      child.once("exit", (code) => reject(new Error(`nats-server exited with code ${code}:\n${log}`)));
     });
     const connection = await connect({ servers });
     await fill(connection);
@@ -67,7 +70,7 @@ function reading(connection: NatsConnection): Load {
   let acknowledged = 0;
   let bytes = 0;
   let stopped = false;
-  /** From the first message to the last. */
+  /** Reads the stream once, from start to end. */
   const read = async () => {
     const manager = await jetstreamManager(connection);
     const { name: consumer } = await manager.consumers.add(name, {
@@ -92,7 +95,7 @@ function reading(connection: NatsConnection): Load {
     }
   };
   const ended = loop();
-  // Whoever stops it is told; until then nobody is.
+  // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});
   return {
     acknowledged: () => acknowledged,
@@ -100,7 +103,7 @@ function reading(connection: NatsConnection): Load {
       stopped = true;
       await ended;
       if (bytes !== acknowledged * payload.length) {
-        throw new Error(`${acknowledged} messages had ${bytes} bytes`);
+        throw new Error(`unexpected payload size: received ${bytes} bytes in ${acknowledged} messages`);
       }
     },
   };

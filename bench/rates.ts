@@ -9,22 +9,22 @@ import { type Server, type ServerName, withServers } from "./servers.ts";
 import { lines, print } from "./table.ts";
 import { workerRows } from "./worker-rows.ts";
 
-/** How messages are sent: from here over a transport of that name, or from a Worker over its own. */
+/** A transport in this process, or `"workerd"` for a Worker with its own sockets. */
 type Transport = "node" | "socket" | "fetch" | "workerd";
 
 export interface RatesOptions extends Setting {
   servers: readonly ServerName[];
   serverThreads: number | undefined;
-  /** The rows of each take turns with those of the others. */
+  /** The transports to measure. Their rows alternate. */
   transports: readonly Transport[];
-  /** Chooses rows by `SERVER: ROW`. */
+  /** Selects rows by `SERVER: ROW`. */
   rows: RegExp;
   json: boolean;
-  /** Another checkout, whose client runs the same loads. */
+  /** Path of another checkout to compare with. */
   against: string | undefined;
 }
 
-/** Messages a second, one 1 KiB message at a time and more; see main.ts. */
+/** Measures send throughput with 1 KiB messages at several concurrency levels; see main.ts. */
 export async function rates(options: RatesOptions): Promise<void> {
   const { servers: wanted, transports, json, rounds, seconds } = options;
   const other = options.against === undefined ? undefined : await connectOf(options.against);
@@ -34,7 +34,7 @@ export async function rates(options: RatesOptions): Promise<void> {
       await Promise.all(servers.map((server) => rowsOn(server, transports, proxies.of(server), other)))
     ).flat();
     if (!all.some(({ name }) => name.startsWith("h2load"))) {
-      notRun.push("h2load: not run: it is not installed");
+      notRun.push("h2load: not run: h2load is not installed");
     }
     const rows = all.filter(({ server, name }) => options.rows.test(`${server}: ${name}`));
     const told = { ...setting(options), servers: servers.map(({ what }) => what).join(" and ") || "none" };
@@ -58,7 +58,7 @@ export async function rates(options: RatesOptions): Promise<void> {
   });
 }
 
-/** `proxy`: what those go through that have nothing but fetch; without it they have no rows. */
+/** `proxy` is the URL of the gRPC-Web proxy. Without it, there are no `fetch` rows. */
 async function rowsOn(
   { name, brokers }: Server,
   transports: readonly Transport[],
@@ -79,11 +79,11 @@ async function rowsOn(
   return [...ours.flat(), ...(await h2loadRows(name, { brokers }))];
 }
 
-/** The real Envoy in front of each server, as examples/edge/envoy.yaml sets it up. */
+/** Starts Envoy in front of each server, configured as in examples/edge/envoy.yaml. */
 async function startProxies(servers: readonly Server[], notRun: string[]) {
   const started: { server: Server; url: string; end(): Promise<void> }[] = [];
   if (servers.length > 0 && !pathOf("Envoy")) {
-    notRun.push("over fetch: not run: Envoy is not installed");
+    notRun.push("fetch transport: not run: Envoy is not installed");
   } else {
     for (const server of servers) {
       const port = await freePort();

@@ -11,7 +11,10 @@ import { median } from "./table.ts";
 type Times = { medianMs: number; p99Ms: number; perSecond?: number };
 const atOnce = 64;
 
-/** Requester and responder are in this process, each with a connection of its own. nats.js uses core NATS, which stores and acknowledges nothing. */
+/**
+ * Measures request/reply. The requester and the responder run in this process, on separate connections. nats.js uses
+ * core NATS, which neither stores nor acknowledges messages.
+ */
 export function requests(options: Setting & { json: boolean }): Promise<void> {
   return withBroker(({ brokers, what }) =>
     withNats(async (_, servers) => {
@@ -55,7 +58,7 @@ export function requests(options: Setting & { json: boolean }): Promise<void> {
   );
 }
 
-/** One at a time for the latencies, then many for the rate. */
+/** Measures latency with sequential requests, then throughput with concurrent requests. */
 function timed(ask: () => Promise<unknown>): (seconds: number) => Promise<Times> {
   async function loop(seconds: number): Promise<number[]> {
     const took: number[] = [];

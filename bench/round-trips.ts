@@ -7,7 +7,7 @@ type Options = Omit<ProducerOptions<unknown>, "topic">;
 
 export interface Scenario {
   options: Options;
-  /** Further options of the producer that creates the topic. */
+  /** Additional options for the producer that creates the topic. */
   createdWith?: Options;
 }
 
@@ -24,7 +24,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
 const latencyMs = 250;
 const topic = "/default/views";
 
-/** Counts the calls that follow one another until a new client's first message to an existing topic is acknowledged. */
+/** Counts the sequential calls until a new client's first message to an existing topic is acknowledged. */
 export async function countRoundTrips({ options, createdWith }: Scenario, dispatch?: "reliable"): Promise<number> {
   await using broker = await startBroker({ generation: "0.19" });
   await using creator = connect({ brokers: broker.urls, onEvent() {} });

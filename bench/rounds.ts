@@ -2,19 +2,19 @@ import { availableParallelism } from "node:os";
 import process from "node:process";
 import type { Figures } from "./row.ts";
 
-/** How long is measured. */
+/** The duration of a benchmark. */
 export interface Setting {
   rounds: number;
-  /** Of each row in each round. */
+  /** Duration of each row in each round. */
   seconds: number;
 }
 
-/** A row, whatever it measures. */
+/** A row with any type of result. */
 interface Runs<F> {
   run(seconds: number): Promise<F>;
 }
 
-/** Runs the rows one after the other, again and again. Gives what they came to, by rounds. */
+/** Runs the rows sequentially in each round. Returns the results, grouped by round. */
 export async function inTurn<F = Figures>(
   rows: readonly Runs<F>[],
   rounds: number,
@@ -22,13 +22,13 @@ export async function inTurn<F = Figures>(
   onRound: (figures: F[]) => void = () => {},
 ): Promise<F[][]> {
   if (rows.length === 0) {
-    console.error("there are no such rows");
+    console.error("no rows match the filter");
   }
-  // Once for nothing: what is compiled on the way.
+  // Warm up the JIT compiler.
   await oneRound(rows, Math.min(0.5, seconds));
   const figures: F[][] = [];
   for (let round = 0; round < rounds; round++) {
-    // In both directions, so that no row always pays for the garbage of the same neighbour.
+    // Alternate the direction, so that no row always pays for the garbage of the same neighbor.
     const one =
       round % 2 === 0 ? await oneRound(rows, seconds) : (await oneRound(rows.toReversed(), seconds)).toReversed();
     figures.push(one);
@@ -45,7 +45,7 @@ async function oneRound<F>(rows: readonly Runs<F>[], seconds: number): Promise<F
   return figures;
 }
 
-/** What a result is worth little without. */
+/** Returns the context that is needed to interpret a result. */
 export function setting({ rounds, seconds }: Setting): Setting & { runtime: string; cores: number } {
   return { runtime: runtime(), cores: availableParallelism(), rounds, seconds };
 }

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Load } from "./loads.ts";
 import type { ServerName } from "./servers.ts";
 
-/** What one row of the table came to in one round. */
+/** The result of one row in one round. */
 export interface Figures {
   perSecond: number;
-  /** Microseconds of CPU, of the client's process, per message. */
+  /** CPU time of the client process per message, in microseconds. */
   cpuMicros: number;
 }
 
@@ -14,17 +14,17 @@ export interface Figures {
 export interface Row {
   readonly server: ServerName;
   readonly name: string;
-  /** Messages under way at once: what its yardstick is chosen by. */
+  /** Number of messages in flight, which selects the baseline row. */
   readonly inFlight: number;
-  /** The names of rows that it is beside, where no yardstick is chosen by `inFlight`. */
+  /** Names of the rows to compare with, instead of the baseline that `inFlight` selects. */
   readonly beside?: readonly string[];
   run(seconds: number): Promise<Figures>;
 }
 
-/** How long a load may take to get going. */
+/** Warm-up time before each measurement. */
 export const settleMs = 300;
 
-/** Counts what a load does within so many seconds, once it is under way. */
+/** Measures a load for `seconds`, after the warm-up. */
 export async function measure(load: Load, seconds: number): Promise<Figures> {
   await sleep(settleMs);
   const before = { at: performance.now(), count: load.acknowledged(), cpu: process.cpuUsage() };
@@ -34,7 +34,7 @@ export async function measure(load: Load, seconds: number): Promise<Figures> {
   const tookMs = performance.now() - before.at;
   await load.stop();
   if (messages === 0) {
-    throw new Error(`nothing was acknowledged in ${seconds} s`);
+    throw new Error(`no messages were acknowledged in ${seconds} s`);
   }
   return { perSecond: (messages * 1_000) / tookMs, cpuMicros: (user + system) / messages };
 }

@@ -10,22 +10,22 @@ import { ratios, whole } from "./table.ts";
 
 export interface BesideRustOptions extends Setting {
   transports: readonly TransportName[];
-  /** Chooses comparisons by the name of our row. */
+  /** Selects comparisons by the name of our row. */
   rows: RegExp;
   json: boolean;
 }
 
-/** Our way of doing something, and theirs. */
+/** One of our rows and its equivalent for the Rust client. */
 interface Pair {
   ours: Row;
   theirs: Row;
 }
 
-/** Prints what the Rust client and ours come to, in turn, round by round. Gives whether there was a Rust client. */
+/** Compares this client with the Rust client, round by round. Returns whether the Rust client was available. */
 export async function besideRust(options: BesideRustOptions): Promise<boolean> {
   const program = await cargo("rust-client", ["rust-client"]);
   if ("missing" in program) {
-    console.error(`the Rust client: not run: ${program.missing}`);
+    console.error(`Rust client: not run: ${program.missing}`);
     return false;
   }
   await withBroker((server) => compare(pairsOn(server, program.path, options), server, options));
@@ -52,7 +52,7 @@ async function compare(pairs: readonly Pair[], server: Server, options: BesideRu
     return { ours: ours.name, theirs: theirs.name, ...ratios(both.ours, both.theirs), rounds: both };
   });
   for (const { ours, theirs, ...medians } of result) {
-    say(`median of ${rounds}: "${ours}" beside "${theirs}": ${ratio(medians)}`);
+    say(`median of ${rounds} rounds: "${ours}" vs. "${theirs}": ${ratio(medians)}`);
   }
   if (json) {
     console.log(JSON.stringify({ ...told, pairs: result }));
@@ -81,7 +81,7 @@ function pairsOn(server: Server, path: string, { transports, rows }: BesideRustO
 async function runRustClient(path: string, url: string, producers: number, seconds: number): Promise<Figures> {
   const { code, output } = await run(path, [url, String(producers), String(seconds), String(payload.length)]);
   if (code !== 0) {
-    throw new Error(`the Rust client ended with ${code}:\n${output}`);
+    throw new Error(`the Rust client exited with code ${code}:\n${output}`);
   }
   return JSON.parse(output) as Figures;
 }

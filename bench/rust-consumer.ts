@@ -4,13 +4,13 @@ import { freshTopic, payload } from "./loads.ts";
 import type { Figures, Row } from "./row.ts";
 import type { Server } from "./servers.ts";
 
-/** From `send` to the handler, in milliseconds. */
+/** Latency from `send` to the handler, in milliseconds. */
 export interface Latency {
   medianMs: number;
   p99Ms: number;
 }
 
-/** The Rust client's loop over the messages of a topic. `path`: the program rust-consumer. */
+/** A row that consumes a topic with the Rust client. `path` is the rust-consumer executable. */
 export function rustConsumerRow(path: string, server: Server, name: string, feeder: Feeder, partitions: number): Row {
   const [url = ""] = server.brokers;
   const how = [String(partitions), feeder.address, String(step), String(ahead)];
@@ -29,7 +29,7 @@ export function rustLatency(path: string, { brokers: [url = ""] }: Server, secon
 async function figuresOf<F>(path: string, args: string[]): Promise<F> {
   const { code, output } = await run(path, args);
   if (code !== 0) {
-    throw new Error(`the Rust client ended with ${code}:\n${output}`);
+    throw new Error(`the Rust client exited with code ${code}:\n${output}`);
   }
   return JSON.parse(output) as F;
 }

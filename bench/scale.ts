@@ -6,10 +6,10 @@ const limit = 1.2;
 const sends = 20_000;
 
 /**
- * Prints what a send costs among many topics, beside what it costs among few. Gives whether it is about the same.
+ * Compares the cost of a send with many topics and with few. Returns whether the ratio is within the limit.
  *
- * A topic that has not been sent to for a while is no longer in the processor's caches, whoever has it: so beside one client of
- * 10,000 topics there are 100 clients of 100, whose topics take turns as well. One of these alone shows what the caches do.
+ * Rarely used topics fall out of the CPU caches regardless of which client owns them. So one client with 10,000 topics
+ * is compared with 100 clients of 100 topics each, all used round-robin. One such client alone shows the cache effect.
  */
 export async function scale(rounds: number, json: boolean): Promise<boolean> {
   const many = await scaledClients(100, small);
@@ -20,7 +20,7 @@ export async function scale(rounds: number, json: boolean): Promise<boolean> {
     large: await cpuMicros(one.producers, sends),
     alone: await cpuMicros(alone, sends),
   });
-  // Once for nothing: what is compiled on the way.
+  // Warm up the JIT compiler.
   await measure();
   const figures: Awaited<ReturnType<typeof measure>>[] = [];
   for (let round = 0; round < rounds; round++) {
@@ -35,11 +35,11 @@ export async function scale(rounds: number, json: boolean): Promise<boolean> {
   }
   const micros = (of: keyof (typeof figures)[number]) => `${median(figures.map((round) => round[of])).toFixed(1)} µs`;
   const { runtime, cores } = setting({ rounds, seconds: 0 });
-  console.log(settingLine({ runtime, cores, rounds, "sends a round": sends }));
-  console.log("CPU time of a send to a cluster in memory");
+  console.log(settingLine({ runtime, cores, rounds, "sends per round": sends }));
+  console.log("CPU time per send to an in-memory cluster");
   console.log(`  100 topics on 10 brokers, one client of 100   ${micros("small")}`);
   console.log(`  10,000 topics on 1,000 brokers                ${micros("large")}`);
   console.log(`  100 topics on 10 brokers, and nothing else    ${micros("alone")}`);
-  console.log(`the second is ${ratio.toFixed(3)} of the first, and may be ${limit}`);
+  console.log(`ratio of the second row to the first: ${ratio.toFixed(3)} (limit: ${limit})`);
   return ratio <= limit;
 }

@@ -7,20 +7,20 @@ import { cargo } from "./cargo.ts";
 
 export type ServerName = "plain" | "broker";
 
-/** What messages are sent to. */
+/** A server to benchmark against. */
 export interface Server {
   readonly name: ServerName;
-  /** To be printed. */
+  /** Human-readable description. */
   readonly what: string;
   readonly brokers: string[];
 }
 
 export interface ServerOptions {
-  /** Of the plain server. As many as cores, if not told. */
+  /** Number of threads of the plain server. Default: one per core. */
   serverThreads: number | undefined;
 }
 
-/** Starts those of the wanted servers that can be had, for as long as the work lasts. Tells it why others cannot. */
+/** Runs `work` with the requested servers that are available. `notRun` explains why any others were skipped. */
 export async function withServers<T>(
   wanted: readonly ServerName[],
   options: ServerOptions,
@@ -37,13 +37,13 @@ export async function withServers<T>(
   }
   const program = await cargo("plain-server");
   if ("missing" in program) {
-    const line = `a plain gRPC server: not run: ${program.missing}`;
+    const line = `plain gRPC server: not run: ${program.missing}`;
     return withServers(rest, options, (servers, notRun) => work(servers, [line, ...notRun]));
   }
   return withPlain(program.path, options, withFirst);
 }
 
-/** The brokers that DANUBE_TEST_URL tells, or an embedded one in a process of its own. */
+/** Runs `work` with the brokers in DANUBE_TEST_URL, or with an embedded broker in a separate process. */
 export async function withBroker<T>(work: (server: Server) => Promise<T>): Promise<T> {
   const given = process.env["DANUBE_TEST_URL"];
   if (given) {
@@ -56,7 +56,7 @@ export async function withBroker<T>(work: (server: Server) => Promise<T>): Promi
 
 let built: Promise<void> | undefined;
 
-/** Makes dist/, once: what the command runs from, and what users have. */
+/** Builds dist/ once. The CLI runs from it, and it is the code that users install. */
 export function build(): Promise<void> {
   built ??= run("node", ["scripts/build.js"]).then(({ code, output }) => {
     if (code !== 0) {
@@ -77,7 +77,7 @@ async function withPlain<T>(
     const url = await new Promise<string>((resolve, reject) => {
       child.stdout.once("data", (chunk: Buffer) => resolve(chunk.toString().trim()));
       child.once("error", reject);
-      child.once("exit", (code) => reject(new Error(`the plain server ended with ${code}`)));
+      child.once("exit", (code) => reject(new Error(`the plain server exited with code ${code}`)));
     });
     const threads = serverThreads > 0 ? `, threads: ${serverThreads}` : "";
     return await work({ name: "plain", what: `plain gRPC server (tonic${threads})`, brokers: [url] });

@@ -1,7 +1,7 @@
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
 
-/** Inlining what is loaded on demand would make the single file slower, and the comparison too easy. */
+/** Inlining dynamic imports would slow down the single file and bias the comparison in our favor. */
 const keepDynamicImports: Plugin = {
   name: "keep-dynamic-imports",
   setup: ({ onResolve }) =>

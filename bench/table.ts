@@ -10,11 +10,14 @@ export interface Line extends Figures {
   rounds: Figures[];
 }
 
-/** Beside another row of the same server. Of each round, and of those the median: what disturbs a round disturbs both. */
+/**
+ * A comparison with another row of the same server. Uses the median of per-round ratios, because noise in a round
+ * affects both rows.
+ */
 interface Beside {
-  /** That other row. */
+  /** The name of the other row. */
   of: string;
-  /** Its rate, and its CPU time for a message: this row's divided by the other's. */
+  /** This row's rate and CPU time per message, divided by those of the other row. */
   perSecond: number;
   cpuMicros: number;
 }
@@ -37,7 +40,7 @@ export function lines(rows: readonly Row[], rounds: readonly (readonly Figures[]
   });
 }
 
-/** Of each round, and of those the median. */
+/** Returns the medians of the per-round ratios. */
 export function ratios(mine: readonly Figures[], theirs: readonly Figures[]): Figures {
   const ratio = (of: (figures: Figures) => number) =>
     median(mine.map((one, round) => of(one) / of(theirs[round] as Figures)));
@@ -48,7 +51,10 @@ function counterparts({ server, name }: Row, rows: readonly Row[]): Row[] {
   return rows.filter((other) => other.server === server && other.name === otherName(name));
 }
 
-/** h2load with as many in flight; where there is none, sends that are awaited one by one. And the same over `node`, and over `socket` for what goes through a proxy, or from a Worker. */
+/**
+ * Returns the baselines of a row: h2load with the same number in flight (or else awaited sends), the same row over
+ * `node`, and for `fetch` and `workerd` also the same row over `socket`.
+ */
 function yardsticks({ server, name, inFlight, beside }: Row, rows: readonly Row[]): Row[] {
   const others = rows.filter((other) => other.server === server && other.name !== name);
   if (beside) {
@@ -69,7 +75,7 @@ function yardsticks({ server, name, inFlight, beside }: Row, rows: readonly Row[
 }
 
 export function print(title: string, result: readonly Line[]): void {
-  console.log(`\n${title.padEnd(36)}${"msg/s".padStart(10)}${"CPU µs/msg".padStart(13)}   beside: msg/s (CPU)`);
+  console.log(`\n${title.padEnd(36)}${"msg/s".padStart(10)}${"CPU µs/msg".padStart(13)}   ratios: msg/s (CPU)`);
   for (const { name, perSecond, cpuMicros, beside } of result) {
     const figures = `${whole(perSecond).padStart(10)}${whole(cpuMicros).padStart(13)}`;
     const besides = beside.map((one) => `${one.perSecond.toFixed(2)} (${one.cpuMicros.toFixed(2)}) of "${one.of}"`);

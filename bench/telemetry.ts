@@ -20,13 +20,13 @@ import { measure, type Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
 import { median } from "./table.ts";
 
-/** Spans are made and kept as in production, and go nowhere. */
+/** Spans are created and batched as in production, then discarded. */
 const nowhere: SpanExporter = {
   export: (_, done) => done({ code: 0 }),
   shutdown: async () => {},
 };
 
-/** OpenTelemetry's SDK, that records so much of all traces. */
+/** Creates telemetry with the OpenTelemetry SDK, sampling the fraction `share` of traces. */
 function recording(share: number): Telemetry {
   const provider = new TracerProvider({
     sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(share) }),
@@ -37,7 +37,7 @@ function recording(share: number): Telemetry {
   return openTelemetry({ ...api, trace: { getTracer, setSpan, getSpanContext } });
 }
 
-/** What a message costs the client's process with telemetry, beside one without; see main.ts. */
+/** Compares the client's CPU time per message with and without telemetry; see main.ts. */
 export async function telemetry({ rounds, seconds, json }: Setting & { json: boolean }): Promise<void> {
   api.context.setGlobalContextManager(new AsyncLocalStorageContextManager());
   api.propagation.setGlobalPropagator(new W3CTraceContextPropagator());
@@ -68,7 +68,7 @@ export async function telemetry({ rounds, seconds, json }: Setting & { json: boo
         return;
       }
       console.log(settingLine(told));
-      console.log("CPU time of the client for a message, and beside that without telemetry");
+      console.log("Client CPU time per message, and ratio to the row without telemetry");
       for (const { name, cpuMicros, ratio } of result) {
         console.log(`  ${name.padEnd(44)}${cpuMicros.toFixed(1).padStart(8)} µs  ${ratio.toFixed(2)}`);
       }

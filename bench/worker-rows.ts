@@ -6,7 +6,9 @@ import { type Row, settleMs } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 import type { WorkerAnswer, WorkerOrder } from "./worker.ts";
 
-/** The client's rows in workerd itself, over its sockets: a request each, with a client and a connection of its own. */
+/**
+ * Rows that run the client in workerd, over its sockets. Each run is one request with its own client and connection.
+ */
 export async function workerRows(server: ServerName, brokers: string[]): Promise<Row[]> {
   const { code } = await bundle(new URL("worker.ts", import.meta.url), "workerd");
   return ways.map(({ name, inFlight }) => ({
@@ -19,10 +21,10 @@ export async function workerRows(server: ServerName, brokers: string[]): Promise
         const before = cpuMsOf(worker.pid);
         const order: WorkerOrder = { brokers, way: name, settleMs, seconds };
         const { messages, tookMs } = await worker.ask<WorkerAnswer>(order);
-        // From beginning to end: what was sent while it settled, and after, costs as much.
+        // The CPU time covers the whole request, so scale it down to exclude the warm-up.
         const cpuMs = (cpuMsOf(worker.pid) - before) * (tookMs / (tookMs + settleMs));
         if (messages === 0) {
-          throw new Error(`nothing was acknowledged in ${seconds} s`);
+          throw new Error(`no messages were acknowledged in ${seconds} s`);
         }
         return { perSecond: (messages * 1_000) / tookMs, cpuMicros: (cpuMs * 1_000) / messages };
       } finally {
@@ -32,12 +34,12 @@ export async function workerRows(server: ServerName, brokers: string[]): Promise
   }));
 }
 
-/** What Linux counts, in hundredths of a second. Elsewhere it is not known. */
+/** Returns the CPU time of a process, which Linux counts in hundredths of a second. Returns NaN on other systems. */
 function cpuMsOf(pid: number): number {
   if (process.platform !== "linux") {
     return Number.NaN;
   }
-  // Behind the name of the command, which may hold anything: user and system are the 12th and 13th.
+  // Skip the command name, which may contain any character. User and system time are the 12th and 13th fields after it.
   const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8")
     .replace(/^.*\) /s, "")
     .split(" ")

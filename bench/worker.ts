@@ -1,18 +1,18 @@
-// A Worker that sends for as long as a request asks for, and answers with what came of it.
+// A Worker that sends messages for the requested duration and responds with the result.
 import { connect } from "../src/entries/edge.ts";
 import { startLoad, type Way, ways } from "./loads.ts";
 
-/** What a request asks for. */
+/** The request body. */
 export interface WorkerOrder {
   brokers: string[];
-  /** The name of the way to send. */
+  /** The name of the sending pattern. */
   way: string;
   settleMs: number;
   seconds: number;
 }
 
 export interface WorkerAnswer {
-  /** Messages that were acknowledged within the seconds. */
+  /** Number of messages acknowledged during the measurement. */
   messages: number;
   tookMs: number;
 }
@@ -24,7 +24,7 @@ async function work({ brokers, way, settleMs, seconds }: WorkerOrder): Promise<W
   try {
     const load = await startLoad(danube, ways.find(({ name }) => name === way) as Way);
     await pause(settleMs);
-    // The clock of a Worker goes on when something has come in, as the end of a pause has.
+    // The clock of a Worker advances only on I/O or a timer, so it is current after a pause.
     const before = { at: Date.now(), count: load.acknowledged() };
     await pause(seconds * 1_000);
     const answer = { messages: load.acknowledged() - before.count, tookMs: Date.now() - before.at };

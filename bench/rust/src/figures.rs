@@ -1,4 +1,4 @@
-//! What the programs have in common that measure the Rust client.
+//! Helpers shared by the benchmarks of the Rust client.
 
 use std::{
     error::Error,
@@ -10,10 +10,10 @@ use tokio::time::sleep;
 
 pub type Failure = Box<dyn Error + Send + Sync>;
 
-/// As long as the other rows take to get going.
+/// The same warm-up time as for the other rows.
 const SETTLE: Duration = Duration::from_millis(300);
 
-/// What is counted within so many seconds, once it is under way: {"perSecond":…,"cpuMicros":…}.
+/// Measures for `seconds` after the warm-up, and returns {"perSecond":…,"cpuMicros":…}.
 pub async fn measure(messages: &AtomicU64, seconds: f64) -> String {
     sleep(SETTLE).await;
     let (start, count, cpu) = (Instant::now(), messages.load(Relaxed), cpu_micros());
@@ -24,7 +24,7 @@ pub async fn measure(messages: &AtomicU64, seconds: f64) -> String {
     format!(r#"{{"perSecond":{},"cpuMicros":{}}}"#, counted / took, cpu_used / counted)
 }
 
-/// Bytes that nothing compresses: xorshift.
+/// Generates incompressible bytes with xorshift.
 pub fn noise(bytes: usize) -> Vec<u8> {
     let mut state: u32 = 0x9e37_79b9;
     (0..bytes)
@@ -37,9 +37,9 @@ pub fn noise(bytes: usize) -> Vec<u8> {
         .collect()
 }
 
-/// Of this process so far, in user and kernel.
+/// User and system CPU time of this process so far.
 fn cpu_micros() -> f64 {
-    // SAFETY: getrusage fills in the struct that it is given, and all bits zero are one.
+    // SAFETY: an all-zero rusage is valid, and getrusage only writes to the struct that it receives.
     let usage = unsafe {
         let mut usage: libc::rusage = std::mem::zeroed();
         libc::getrusage(libc::RUSAGE_SELF, &mut usage);

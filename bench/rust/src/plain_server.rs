@@ -1,8 +1,8 @@
-//! A gRPC server that answers what a producer asks, at once: no storage, no check of anything. Consumers get messages as fast
-//! as they read and acknowledge them, the same one again and again. What a client reaches against it is the client's own limit,
-//! or that of gRPC on this machine. All other calls are UNIMPLEMENTED.
+//! A gRPC server that responds to producers immediately, without storage or validation. Consumers receive the same
+//! message repeatedly, as fast as they acknowledge it. Throughput against this server shows the limit of the client, or
+//! of gRPC on this machine. All other calls return UNIMPLEMENTED.
 //!
-//! plain-server [PORT [THREADS]]: prints its URL and runs until it is ended. As many threads as cores, if not told.
+//! plain-server [PORT [THREADS]]: prints its URL and runs until it is terminated. THREADS defaults to one per core.
 
 use std::{
     env,
@@ -34,20 +34,20 @@ mod danube {
     tonic::include_proto!("danube");
 }
 
-/// How many messages a consumer has before it acknowledges one. Brokers are content with ten, which would make the network the limit.
+/// Maximum unacknowledged messages per consumer. The broker default of ten would make the network the bottleneck.
 const WINDOW: usize = 1_000;
 
 #[derive(Clone)]
 struct Plain {
     url: String,
-    /// Their places, from 1, are the ids of their producers and consumers.
+    /// The 1-based position of a topic is the ID of its producers and consumers.
     topics: Arc<RwLock<Vec<Arc<Topic>>>>,
 }
 
 /// A topic that a producer has created.
 struct Topic {
     name: String,
-    /// What its consumer may still be sent.
+    /// Remaining flow-control credit of the consumer.
     window: Semaphore,
 }
 
@@ -58,7 +58,7 @@ impl Plain {
 
     fn topic(&self, id: u64) -> Result<Arc<Topic>, Status> {
         let at = (id as usize).wrapping_sub(1);
-        self.topics.read().unwrap().get(at).cloned().ok_or_else(|| Status::not_found("nobody has this id"))
+        self.topics.read().unwrap().get(at).cloned().ok_or_else(|| Status::not_found("unknown id"))
     }
 }
 
@@ -82,7 +82,7 @@ impl Discovery for Plain {
         request: Request<TopicLookupRequest>,
     ) -> Result<Response<TopicPartitionsResponse>, Status> {
         let TopicLookupRequest { request_id, topic } = request.into_inner();
-        // None before its producer has come.
+        // Empty until a producer creates the topic.
         let partitions = self.id(&topic).map(|_| topic).into_iter().collect();
         Ok(Response::new(TopicPartitionsResponse { request_id, partitions }))
     }
@@ -109,7 +109,7 @@ impl ProducerService for Plain {
 impl ConsumerService for Plain {
     async fn subscribe(&self, request: Request<ConsumerRequest>) -> Result<Response<ConsumerResponse>, Status> {
         let ConsumerRequest { request_id, topic_name, consumer_name, .. } = request.into_inner();
-        let consumer_id = self.id(&topic_name).ok_or_else(|| Status::not_found("there is no such topic"))?;
+        let consumer_id = self.id(&topic_name).ok_or_else(|| Status::not_found("topic not found"))?;
         Ok(Response::new(ConsumerResponse { request_id, consumer_id, consumer_name }))
     }
 
@@ -124,7 +124,7 @@ impl ConsumerService for Plain {
         let messages = tokio_stream::iter(0..).then(move |topic_offset| {
             let (topic, payload, broker_addr) = (topic.clone(), payload.clone(), broker_addr.clone());
             async move {
-                topic.window.acquire().await.map_err(|_| Status::cancelled("the topic is gone"))?.forget();
+                topic.window.acquire().await.map_err(|_| Status::cancelled("topic was closed"))?.forget();
                 let topic_name = topic.name.clone();
                 let msg_id = Some(MsgId { producer_id, topic_name, broker_addr, topic_offset });
                 let producer_name = "plain".into();

@@ -1,7 +1,7 @@
-//! The Rust client as its users would drive it: one client, and a connection and a reliable topic that its producers share.
-//! Each producer awaits one send after the other: it has a lock, so that more sends at once are no faster.
+//! Typical use of the Rust client: producers share one client, one connection and one reliable topic. Each producer
+//! sends sequentially, because it holds a lock and concurrent sends are no faster.
 //!
-//! rust-client URL PRODUCERS SECONDS PAYLOAD_BYTES: prints {"perSecond":…,"cpuMicros":…} and ends.
+//! rust-client URL PRODUCERS SECONDS PAYLOAD_BYTES: prints {"perSecond":…,"cpuMicros":…} and exits.
 
 use std::{
     env,
@@ -48,7 +48,7 @@ async fn main() -> Result<(), Failure> {
     Ok(())
 }
 
-/// On a topic that nobody has used before. On one for each of them they are no faster.
+/// Creates the producers on one new topic. A topic per producer is no faster.
 async fn create_all(client: &DanubeClient, count: usize) -> Result<Vec<Producer>, Failure> {
     let run = SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos();
     let topic = format!("/default/bench-rust-{run}");

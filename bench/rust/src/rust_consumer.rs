@@ -1,9 +1,10 @@
-//! The Rust client as its users would consume with it: a loop that acknowledges each message before it takes the next one.
+//! A typical consumer with the Rust client: a loop that acknowledges each message before it receives the next.
 //!
-//! rust-consumer rate URL TOPIC PARTITIONS FEEDER STEP AHEAD SECONDS: prints {"perSecond":…,"cpuMicros":…} and ends. FEEDER is where
-//! bench/feeder.ts listens, which says what it is to be told.
-//! rust-consumer latency URL TOPIC SECONDS PAYLOAD_BYTES: sends one message after the other, and prints {"medianMs":…,"p99Ms":…}, from
-//! each send until its message is received.
+//! rust-consumer rate URL TOPIC PARTITIONS FEEDER STEP AHEAD SECONDS: prints {"perSecond":…,"cpuMicros":…} and exits.
+//! FEEDER is the address of bench/feeder.ts, which documents its protocol.
+//!
+//! rust-consumer latency URL TOPIC SECONDS PAYLOAD_BYTES: sends messages sequentially, and prints the latency from send
+//! to receipt as {"medianMs":…,"p99Ms":…}.
 
 use std::{
     env,
@@ -30,7 +31,7 @@ async fn main() -> Result<(), Failure> {
             let mut feed = TcpStream::connect(feeder)?;
             feed.set_nodelay(true)?;
             writeln!(feed, "{topic} {partitions}")?;
-            // Answered when the topic is there.
+            // The feeder responds once the topic exists.
             feed.read_exact(&mut [0])?;
             rate(url, topic, feed, step.parse()?, ahead.parse()?, seconds.parse()?).await
         }
