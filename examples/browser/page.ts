@@ -41,7 +41,7 @@ const form = document.querySelector("form") as HTMLFormElement;
 form.addEventListener("submit", (event) => {
   event.preventDefault();
   const line = document.createElement("li");
-  line.textContent = "on its way …";
+  line.textContent = "sending …";
   document.querySelector("#messages")?.append(line);
   publish(new FormData(form)).then(
     (id) => {

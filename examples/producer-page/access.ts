@@ -27,7 +27,7 @@ try {
   if (!(error instanceof DanubeError)) {
     throw error;
   }
-  console.log(`exclusive: another producer is refused, ${error.code}`);
+  console.log(`exclusive: another producer was rejected, ${error.code}`);
 }
 
 await danube.close();

@@ -43,5 +43,5 @@ const miniflare = new Miniflare({
   ...more,
 });
 const url = await miniflare.ready;
-console.log(`publishes to ${brokers}${broker ? ", which is the embedded broker: DANUBE_URL names another" : ""}`);
+console.log(`publishes to ${brokers}${broker ? " (the embedded broker; set DANUBE_URL to use another)" : ""}`);
 console.log(`try: curl -i ${new URL(path, url)} -d hello`);

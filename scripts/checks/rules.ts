@@ -17,7 +17,7 @@ export function rulesHaveOneName(): void {
   const page = read("docs/contributing/broker-faults.md");
   const wrong = names.flatMap((name) => {
     const range = faultRanges[name as BrokerFault];
-    const releases = range?.to ? `up to ${range.to}` : "all releases";
+    const releases = range?.to ? `${range.to} and earlier` : "all releases";
     return [
       !range && "is not a fault of the embedded broker",
       !read(`${folder}/${name}.ts`).includes(releases) && `does not mention "${releases}"`,

@@ -53,7 +53,7 @@ export function createHealth(
     for (const one of open) {
       for (const { level, text } of findingsOf(one, stuckAfterMs)) {
         const { topic, subscription } = one.status();
-        found.push({ level, text: `the subscription ${subscription} of ${topic}: ${text}` });
+        found.push({ level, text: `subscription ${subscription} on ${topic}: ${text}` });
       }
     }
     return {

@@ -100,7 +100,7 @@ export interface SubscribeOptions<T = Uint8Array> {
   replies?: boolean | undefined;
   /**
    * An admin client from `connectAdmin`. On reliable topics, it enables workarounds for subscription bugs in Danube
-   * 0.15.1 and earlier:
+   * 0.16 and earlier:
    *
    * - A new subscription gets an ack timeout that suits long-running handlers.
    * - A subscription that stops receiving published messages is deleted and recreated, unless it is key-shared. This

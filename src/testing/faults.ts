@@ -52,7 +52,7 @@ export function createFaults(): Faults {
         await sleep(fault.delayMs, ended.signal);
       }
       if (fault?.code !== undefined) {
-        throw new ConnectError(fault.message ?? "a fault, on demand", fault.code);
+        throw new ConnectError(fault.message ?? "injected fault", fault.code);
       }
       if (fault?.drop === "request") {
         return cutOff(exchange);
@@ -75,5 +75,5 @@ export function createFaults(): Faults {
 /** Drops the connection. Throws, because no client is left to receive a response. */
 function cutOff(exchange: Pick<Exchange, "cut">): never {
   exchange.cut();
-  throw new ConnectError("the connection was cut, on demand", Code.Aborted);
+  throw new ConnectError("injected connection loss", Code.Aborted);
 }

@@ -122,7 +122,7 @@ type Defined = Pick<RegisteredSchema, "subject" | "definition">;
 
 const byDefinition = {
   async avro({ subject, definition }: Defined): Promise<Decoding> {
-    const { avroText } = await withPackage("avsc", "Avro needs", () => import("./avro-text.ts"));
+    const { avroText } = await withPackage("avsc", "Avro requires", () => import("./avro-text.ts"));
     return { schema: avroText(subject, definition), isJson: true };
   },
   async protobuf({ subject, definition }: Defined, message: string | undefined): Promise<Decoding> {

@@ -60,7 +60,7 @@ export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<
       definition === undefined
         ? asRegistered(found ?? unknown("avro", subject), "avro")
         : { ...options, schema: definition };
-    const { avroOfJson } = await withPackage("avsc", "--schema avro:SUBJECT needs", () => import("./avro-lines.ts"));
+    const { avroOfJson } = await withPackage("avsc", "--schema avro:SUBJECT requires", () => import("./avro-lines.ts"));
     const { schema, fromJson } = avroOfJson(subject, { ...source, encoding, strict });
     return ofLines(schema, (line) => jsonIn(line, (text) => fromJson(text, isDump ? "dump" : "any")));
   },

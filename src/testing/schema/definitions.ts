@@ -103,7 +103,7 @@ async function needs<T>(name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
   } catch {
-    const message = `the embedded broker needs the package ${name} for this: npm install ${name}, and start the broker again`;
+    const message = `the embedded broker requires the package ${name} for this schema; run npm install ${name} and restart the broker`;
     throw new ConnectError(message, Code.Unimplemented);
   }
 }

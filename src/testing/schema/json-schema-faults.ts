@@ -52,7 +52,7 @@ function isPattern(value: Json): boolean {
 /** Describes the first error in a schema, or returns `undefined` if the schema is valid. */
 export function schemaFault(library: JsonSchemaLibrary, schema: Json, draft: string): string | undefined {
   if (!isObject(schema)) {
-    return typeof schema === "boolean" ? undefined : `${canonical(schema)} is no schema`;
+    return typeof schema === "boolean" ? undefined : `${canonical(schema)} is not a schema`;
   }
   for (const [keyword, value] of Object.entries(schema)) {
     if (rules.some(([keywords, rule]) => keywords.split(" ").includes(keyword) && !rule(value, draft))) {

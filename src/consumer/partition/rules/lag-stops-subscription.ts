@@ -10,8 +10,9 @@ const minOffsets = 240;
 const quietMs = 15_000;
 
 /**
- * Danube versions after 0.16, up to and including 0.17, deliver 256 messages to a subscription that is further behind
- * and then stop. A session that goes idle after that many checks whether the log has newer messages, and reports it.
+ * Danube 0.17 and earlier cannot serve a subscription that is more than 256 messages behind. Where 0.16 skips ahead,
+ * 0.17 delivers 256 messages and then stops. A session that goes idle after that many checks whether the log has newer
+ * messages, and reports it.
  */
 export class LagStopsSubscription implements Rule {
   suspicion: Suspicion | undefined;

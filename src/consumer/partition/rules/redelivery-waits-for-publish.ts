@@ -4,7 +4,7 @@ import type { Ledger } from "../ledger.ts";
 import type { Rule } from "./rule.ts";
 
 /**
- * In all known Danube releases, if the newest message of an idle topic is acknowledged before an older one, the broker
+ * In all releases of Danube, if the newest message of an idle topic is acknowledged before an older one, the broker
  * stops redelivering the older one, even if the consumer disconnects. The newest is therefore acknowledged last.
  */
 export class RedeliveryWaitsForPublish implements Rule {
