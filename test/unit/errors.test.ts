@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from "vitest";
 import { closedError, DanubeError, type DanubeErrorCode, isDanubeError, withOutcome } from "../../src/errors.ts";
 import { CallFailure } from "../../src/transport/call-failure.ts";
 
-// The compiler sees to it that no code is left out.
+// The type ensures that every code is listed.
 const retryableByDefault: Record<DanubeErrorCode, boolean> = {
   INVALID_TOPIC: false,
   NAMESPACE_NOT_FOUND: false,
@@ -31,43 +31,43 @@ const retryableByDefault: Record<DanubeErrorCode, boolean> = {
 };
 const codes = Object.entries(retryableByDefault) as [DanubeErrorCode, boolean][];
 
-/** The module a second time, as when npm and JSR both bring it. */
+/** Loads a second copy of the module, as when it is installed from both npm and JSR. */
 async function secondCopy(): Promise<typeof import("../../src/errors.ts")> {
   vi.resetModules();
   return import("../../src/errors.ts");
 }
 
 describe("DanubeError", () => {
-  test.each(codes)("%s: retryable is %s unless said otherwise", (code, retryable) => {
+  test.each(codes)("%s defaults to retryable: %s", (code, retryable) => {
     expect(new DanubeError(code, "why")).toMatchObject({ code, retryable, message: "why", name: "DanubeError" });
     expect(new DanubeError(code, "why", { retryable: !retryable }).retryable).toBe(!retryable);
   });
 
-  test("is an Error, with a stack and its name in front", () => {
+  test("extends Error with a stack trace and the name DanubeError", () => {
     const error = new DanubeError("CLOSED", "the producer is closed");
     expect(error).toBeInstanceOf(Error);
     expect(String(error)).toBe("DanubeError: the producer is closed");
     expect(error.stack).toContain("errors.test.ts");
   });
 
-  test("has a cause only when one is given", () => {
+  test("has a cause only if one is provided", () => {
     const cause = new Error("below");
     expect(new DanubeError("PROTOCOL", "x", { cause }).cause).toBe(cause);
     expect("cause" in new DanubeError("PROTOCOL", "x")).toBe(false);
     expect(new DanubeError("PROTOCOL", "x", { cause: null }).cause).toBeNull();
   });
 
-  test("has an outcome only when it is told", () => {
+  test("has an outcome only if one is provided", () => {
     expect(new DanubeError("TIMEOUT", "x").outcome).toBeUndefined();
     expect(new DanubeError("TIMEOUT", "x", { outcome: "unknown" }).outcome).toBe("unknown");
   });
 
-  test("shows nothing of its brand to those who list its properties", () => {
+  test("does not expose its brand as an enumerable property", () => {
     const error = new DanubeError("TIMEOUT", "x");
     expect(Object.getOwnPropertySymbols({ ...error })).toEqual([]);
   });
 
-  test("is written as JSON with its message, and its cause in short", () => {
+  test("serializes to JSON with its message and a summary of its cause", () => {
     const inJson = (error: DanubeError) => JSON.parse(JSON.stringify(error));
     const told = { name: "DanubeError", code: "TIMEOUT", message: "x", retryable: true };
     expect(inJson(new DanubeError("TIMEOUT", "x"))).toEqual(told);
@@ -88,7 +88,7 @@ describe("DanubeError", () => {
     expect(inJson(new Special("TIMEOUT", "x"))).toEqual({ ...told, extra: 1 });
   });
 
-  test("is written as JSON without the words of others' errors, which may hold secrets", () => {
+  test("omits third-party error messages from JSON, because they may contain secrets", () => {
     const told = (cause: unknown) => {
       const text = JSON.stringify(new DanubeError("UNAUTHENTICATED", "the token function failed", { cause }));
       expect(text).not.toContain("hunter2");
@@ -105,7 +105,7 @@ describe("DanubeError", () => {
 });
 
 describe("two copies of the module", () => {
-  test("know each other's errors, both ways", async () => {
+  test("recognize each other's errors with instanceof and isDanubeError", async () => {
     const copy = await secondCopy();
     expect(copy.DanubeError).not.toBe(DanubeError);
     const [ours, theirs] = [new DanubeError("CLOSED", "x"), new copy.DanubeError("CLOSED", "x")];
@@ -115,7 +115,7 @@ describe("two copies of the module", () => {
     expect(copy.isDanubeError(ours)).toBe(true);
   });
 
-  test("a subclass knows its own only", async () => {
+  test("keep instanceof exact for subclasses", async () => {
     const copy = await secondCopy();
     class Special extends DanubeError {}
     const special = new Special("CLOSED", "x");
@@ -129,7 +129,7 @@ describe("two copies of the module", () => {
 });
 
 describe("isDanubeError", () => {
-  test("is not taken in by what looks alike", () => {
+  test("returns false for lookalike objects and other values", () => {
     const lookalike = { name: "DanubeError", code: "CLOSED", message: "x", retryable: false };
     for (const value of [lookalike, new Error("x"), null, undefined, "DanubeError", 1, () => {}]) {
       expect(isDanubeError(value)).toBe(false);
@@ -139,7 +139,7 @@ describe("isDanubeError", () => {
 });
 
 describe("withOutcome", () => {
-  test("copies everything else, a retryable that was said included", () => {
+  test("returns a copy that preserves all other fields, including an explicit retryable", () => {
     const cause = new Error("below");
     const error = new DanubeError("PROTOCOL", "why", { cause, retryable: true, outcome: "not-sent" });
     const copy = withOutcome(error, "unknown");
@@ -150,7 +150,7 @@ describe("withOutcome", () => {
   });
 });
 
-test("closedError tells what is closed", () => {
+test("closedError names the closed resource", () => {
   expect(closedError("the client")).toMatchObject({ code: "CLOSED", outcome: undefined, retryable: false });
   expect(closedError("the client").message).toContain("the client");
 });

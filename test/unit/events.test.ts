@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 
 describe("without a listener", () => {
-  test("each warning is printed once", () => {
+  test("logs each distinct warning to the console once", () => {
     const log = createEventLog(undefined);
     log.emit(warning("one"));
     log.emit(warning("one"));
@@ -27,7 +27,7 @@ describe("without a listener", () => {
     expect(log.warnings()).toEqual([warning("one"), warning("two"), warning("one", "AMBIGUOUS_OWNER")]);
   });
 
-  test("many of one kind do not hide another", () => {
+  test("limits warnings per code, so one code cannot suppress another", () => {
     const log = createEventLog(undefined);
     for (let i = 0; i < 1_000; i++) {
       log.emit(warning(String(i)));
@@ -37,7 +37,7 @@ describe("without a listener", () => {
     expect(log.warnings().at(-1)).toEqual(warning("other", "SCHEMA_DIFFERS"));
   });
 
-  test("other events are kept and not printed", () => {
+  test("records other events without logging them", () => {
     const log = createEventLog(undefined);
     log.emit(connected(1));
     expect(warn).not.toHaveBeenCalled();
@@ -48,7 +48,7 @@ describe("without a listener", () => {
 });
 
 describe("with a listener", () => {
-  test("it gets everything in order, warnings once, and the console nothing", () => {
+  test("delivers events in order, deduplicates warnings and logs nothing to the console", () => {
     const heard: DanubeEvent[] = [];
     const log = createEventLog((event) => heard.push(event));
     const events = [connected(1), warning("one"), connected(1), warning("one"), connected(2)];
@@ -58,7 +58,7 @@ describe("with a listener", () => {
     expect(warn).not.toHaveBeenCalled();
   });
 
-  test("one that throws disturbs nobody, and goes on being told", () => {
+  test("logs listener exceptions and keeps delivering events", () => {
     const heard: DanubeEvent[] = [];
     const failure = new Error("in the listener");
     const log = createEventLog((event) => {
@@ -73,8 +73,8 @@ describe("with a listener", () => {
   });
 });
 
-describe("what is kept", () => {
-  test("the newest 100 events, oldest first", () => {
+describe("event history", () => {
+  test("keeps the 100 most recent events, oldest first", () => {
     const log = createEventLog(() => {});
     for (let i = 1; i <= 250; i++) {
       log.emit(connected(i));
@@ -82,7 +82,7 @@ describe("what is kept", () => {
     expect(log.recent()).toEqual(Array.from({ length: 100 }, (_, i) => connected(151 + i)));
   });
 
-  test("warnings outlive the events around them, and do not grow without end", () => {
+  test("keeps up to 100 warnings separately from other events", () => {
     const log = createEventLog(() => {});
     log.emit(warning("first"));
     for (let i = 0; i < 300; i++) {
@@ -96,7 +96,7 @@ describe("what is kept", () => {
     expect(log.recent()).toHaveLength(100);
   });
 
-  test("copies are given out", () => {
+  test("returns copies of the event and warning lists", () => {
     const log = createEventLog(() => {});
     log.emit(warning("one"));
     log.recent().length = 0;

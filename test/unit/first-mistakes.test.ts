@@ -3,15 +3,15 @@ import { connect } from "../../src/entries/main.ts";
 import { startBroker } from "../../src/entries/testing.ts";
 
 test.each([[undefined], [[undefined]], [{ brokers: undefined }], [{ brokers: [undefined] }], ["undefined"]])(
-  "connect(%j) asks for the variable",
+  "connect(%j) hints at an unset environment variable",
   (given) => {
     expect(() => connect(given as never)).toThrow("environment variable");
   },
 );
 
-test("connect() takes a list, and an object without a schema is told the remedy", async () => {
+test("connect() accepts a URL list, and send() suggests a fix for an object without a schema", async () => {
   await using broker = await startBroker();
   await using danube = connect(broker.urls);
   const { send } = await danube.createProducer({ topic: "/default/orders" });
-  await expect(send({ id: 1 } as never)).rejects.toThrow("JSON.stringify, or schema: json(");
+  await expect(send({ id: 1 } as never)).rejects.toThrow("JSON.stringify() or set schema: json(");
 });

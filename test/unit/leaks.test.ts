@@ -32,24 +32,28 @@ describe("the library", () => {
   test.each<[string, string, PayloadDecoder<unknown> | undefined, Handler]>([
     ["json()", malformed, json("s"), readPayload],
     ["message.json()", malformed, undefined, (message) => message.json()],
-    ["Avro's JSON", malformed, avro("s", { schema: { type: "int" }, encoding: "json" }), readPayload],
-    ["a type error of Valibot", `"${secret}"`, json("s", { schema: v.number() }), readPayload],
-    ["an action of Valibot", `"${secret}"`, json("s", { schema: v.pipe(v.string(), v.email()) }), readPayload],
-    ["ArkType", `"${secret}"`, json("s", { schema: type("string.email") }), readPayload],
-  ])("%s quotes no payload, in any event or cause", async (_, payload, schema, handler) => {
+    ["Avro JSON decoding", malformed, avro("s", { schema: { type: "int" }, encoding: "json" }), readPayload],
+    ["a Valibot type error", `"${secret}"`, json("s", { schema: v.number() }), readPayload],
+    ["a Valibot action", `"${secret}"`, json("s", { schema: v.pipe(v.string(), v.email()) }), readPayload],
+    ["an ArkType error", `"${secret}"`, json("s", { schema: type("string.email") }), readPayload],
+  ])("%s does not leak the payload in events or causes", async (_, payload, schema, handler) => {
     expect(inspect(await statusAfter(payload, schema, handler), { depth: 9 })).not.toContain(secret);
   });
 
-  test("a warning does not repeat the payload that a handler's own JSON.parse quotes", async () => {
+  test("does not include the payload from a handler's JSON.parse error in a warning", async () => {
     const { warnings } = await statusAfter(malformed, undefined, ({ text }) => JSON.parse(text()));
-    expect(warnings.map(({ message }) => message)).toEqual([expect.stringMatching(/SyntaxError: invalid JSON$/)]);
+    expect(warnings.map(({ message }) => message)).toEqual([
+      expect.stringMatching(/SyntaxError: invalid JSON; set "deadLetter"/),
+    ]);
   });
 
-  test("a warning has no control characters from a handler's error", async () => {
+  test("strips control characters from a handler's error in a warning", async () => {
     const { warnings } = await statusAfter(`${red}a\n\u202eb`, undefined, ({ text }) =>
       Promise.reject(new Error(text())),
     );
-    expect(warnings.map(({ message }) => message)).toEqual([expect.stringMatching(/Error: {2}\[31ma b$/)]);
+    expect(warnings.map(({ message }) => message)).toEqual([
+      expect.stringMatching(/Error: {2}\[31ma b; set "deadLetter"/),
+    ]);
   });
 });
 
@@ -69,7 +73,7 @@ describe("the CLI", () => {
     expect([code, stderr]).toEqual([2, expect.not.stringContaining(text)]);
   });
 
-  test("does not print the token beside a syntax error in contexts.toml", async () => {
+  test("does not print a token from a contexts.toml line with a syntax error", async () => {
     const folder = folderWith({ "contexts.toml": `[contexts.dev]\ntoken = "${secret}" oops\n` });
     const { code, stderr } = await run([...produce, "--context", "dev"], "", { DANUBE_CONFIG_DIR: folder });
     expect([code, stderr]).toEqual([2, expect.stringMatching(/line 2 of .* is not valid TOML/)]);
@@ -83,7 +87,7 @@ describe("the CLI", () => {
     ["bool id = 1", `{"id":"${secret}"}`],
     ["enum E { A = 0; } E id = 1", `{"id":"${secret}"}`],
     ["repeated int32 id = 1", `{"id":"${secret}"}`],
-  ])("names the Protobuf field %s, and not its value", async (field, line) => {
+  ])("reports the invalid Protobuf field %s without its value", async (field, line) => {
     const { broker } = await world();
     const folder = folderWith({ "m.proto": `syntax = "proto3"; message M { ${field}; }` });
     const args = ["produce", topic, "-b", broker.adminUrl, "--schema", "protobuf:s", "--schema-file", "m.proto"];

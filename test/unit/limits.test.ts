@@ -8,14 +8,14 @@ import { epochOf } from "../../src/protocol/subscription-epochs.ts";
 import { numbered } from "../contract/consumers/gather.ts";
 import { texts, warningsOf, world } from "./support/world.ts";
 
-// Each internal cap just past its limit. An eviction may cost time or a duplicate, never a message or its order.
-// docs/contributing/architecture.md lists the caps, and those that are tested elsewhere.
+// Exceeds each internal limit slightly. An eviction may cost time or a duplicate, but never a message or its order.
+// docs/contributing/architecture.md lists the limits, including those that are tested elsewhere.
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 
-test("replies to 101 reply topics at once all arrive", async () => {
+test("delivers concurrent replies to 101 reply topics", async () => {
   const { danube, broker } = await world({ maxUnackedMessages: 300 });
   const orders = await danube.subscribe(billing);
   const replyTopics = range(101).map((i) => `/default/to-${i}-replies`);
@@ -28,7 +28,7 @@ test("replies to 101 reply topics at once all arrive", async () => {
   expect(replyTopics.map((name) => broker.messages(name).length)).toEqual(replyTopics.map(() => 2));
 });
 
-test("201 requests at once are all answered", async () => {
+test("resolves 201 concurrent requests", async () => {
   const { danube } = await world();
   void (await danube.subscribe(billing)).run(({ reply, text }) => reply(text()));
   const { request } = await danube.createRequester({ topic });
@@ -36,7 +36,7 @@ test("201 requests at once are all answered", async () => {
   expect(replies.map(({ text }) => text())).toEqual(numbered(201));
 });
 
-test("more than 1,000 messages that wait for their key keep their order, and other keys follow", async () => {
+test("keeps the order of over 1,000 queued messages with one key and still handles other keys", async () => {
   const { danube, broker } = await world({ maxUnackedMessages: 2_000 });
   const orders = await danube.subscribe(billing);
   for (const text of numbered(1_002)) {
@@ -54,7 +54,7 @@ test("more than 1,000 messages that wait for their key keep their order, and oth
   expect(handled).toContain("other");
 });
 
-test("the 1,001st checkpoint in a process costs the oldest its progress, and no message", async () => {
+test("evicts the oldest of 1,001 in-process checkpoints without losing a message", async () => {
   const { danube, broker } = await world({ generation: "0.15", maxUnackedMessages: 2_000 });
   const options = { ...billing, type: "exclusive", ack: "manual" } as const;
   const first = await danube.subscribe(options);
@@ -69,7 +69,7 @@ test("the 1,001st checkpoint in a process costs the oldest its progress, and no 
   expect(again).toEqual([undefined, ...numbered(1_000, 1)]);
 });
 
-test("a redelivery of more messages than the ledger remembers repeats some, and loses none", async () => {
+test("loses no messages when a redelivery exceeds the ledger's capacity", async () => {
   const { danube, broker } = await world({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await broker.moveTopic(topic, 0);
@@ -87,7 +87,7 @@ test("a redelivery of more messages than the ledger remembers repeats some, and 
   expect([...new Set(handled)]).toEqual([...numbered(2_001), "last"]);
 });
 
-test("messages of more than 100 producers are all acknowledged", async () => {
+test("acknowledges messages from more than 100 producers", async () => {
   const { danube, broker } = await world();
   const orders = await danube.subscribe(billing);
   for (const name of numbered(101)) {
@@ -98,7 +98,7 @@ test("messages of more than 100 producers are all acknowledged", async () => {
   expect(warningsOf(danube)).toEqual([]);
 });
 
-test("the last 50,000 deduplication IDs are remembered, and no more than twice as many", () => {
+test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
   const handled = new HandledIds(topic, "limits", "cluster");
   const deliveries = range(100_001).map((i) => ({ givenId: `row ${i}` }) as Delivery);
   const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
@@ -109,13 +109,13 @@ test("the last 50,000 deduplication IDs are remembered, and no more than twice a
   expect([remembered[0], remembered.slice(-50_000).every(Boolean)]).toEqual([false, true]);
 });
 
-test("a subscription whose epoch is evicted never gets that of another one", () => {
+test("never reuses an epoch after a subscription's epoch is evicted", () => {
   const epochs = range(16_385).map((i) => epochOf(topic, `page ${i}`));
   expect(epochs).not.toContain(epochOf(topic, "page 0"));
   expect(epochOf(topic, "page 16384")).toBe(epochs.at(-1));
 });
 
-test("a Worker that forgets a producer and a route keeps the partition of each key", () => {
+test("keeps key-to-partition routing after a Worker evicts a producer and its route", () => {
   const known = createKnownProducers();
   const schema = {};
   const optionsOf = (i: number) => ({ topic: `/default/t${i}`, schema }) as ResolvedProducerOptions;

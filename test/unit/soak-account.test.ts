@@ -4,7 +4,7 @@ import { type BugTrigger, BugWindows } from "../soak/bug-windows.ts";
 import { HandledLedger } from "../soak/handled.ts";
 import { acceptedBy } from "../soak/held-against.ts";
 
-// The soak must be able to fail on brokers with bugs.
+// The soak test must still detect failures on brokers with known bugs.
 
 const topic = "/default/orders";
 
@@ -21,14 +21,14 @@ function account(triggers: BugTrigger[] = []) {
   return { bugs, ledger, handle };
 }
 
-test("a subscription that receives nothing is wrong, even inside the window of a bug", async () => {
+test("reports a stalled subscription even within a known bug's time window", async () => {
   const { bugs, ledger } = account([{ bug: "killed-broker-loses-log", topic, at: Date.now() }]);
   const accepted = Array.from({ length: 1_000 }, (_, i) => ({ text: String(i), topic, sentAt: 0, at: Date.now() }));
   const truth = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
   expect(await truth.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
 });
 
-test("a loss is excused only on the bug's topic, and until the subscription has resumed", () => {
+test("excuses message loss only on the bug's topic and until the subscription resumes", () => {
   const at = Date.now();
   const { bugs, ledger } = account([{ bug: "resumed-subscription-stops", topic, at }]);
   bugs.resumed();
@@ -42,7 +42,7 @@ test("a loss is excused only on the bug's topic, and until the subscription has 
   expect(wrong.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
 });
 
-test("order is checked outside the windows", () => {
+test("checks message order outside known bugs' time windows", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const { bugs, ledger, handle } = account([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);

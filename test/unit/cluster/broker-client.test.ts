@@ -31,7 +31,7 @@ function setUp(options: { token?: TokenSource; credentials?: Credentials } & Par
   });
   const call = (target: Target, signal?: AbortSignal) =>
     brokers.unary(target, topicLookup, { topic: "/default/t" }, { timeoutMs: 5_000, signal });
-  /** Makes a call and gives the way to answer it, as soon as it is on its transport. */
+  /** Starts a call and returns its fake once the call has reached the transport. */
   const begin = async (target: Target) => {
     const result = watch(call(target));
     await settled();
@@ -56,8 +56,8 @@ function setUp(options: { token?: TokenSource; credentials?: Credentials } & Par
 const failure = (kind: FailureKind) => new CallFailure(kind, `it was ${kind}`);
 const status = (code: Code) => new CallFailure("status", "the broker's words", { status: code });
 
-describe("one transport", () => {
-  test("per URL, shared by all calls, opened by the first", async () => {
+describe("transport pooling", () => {
+  test("opens one shared transport per URL on the first call", async () => {
     const { made, begin } = setUp();
     expect(made).toEqual([]);
     await begin(a);
@@ -67,7 +67,7 @@ describe("one transport", () => {
     expect(made.map(({ url }) => url)).toEqual([a.url, b.url]);
   });
 
-  test("per broker behind a proxy", async () => {
+  test("opens one transport per broker behind a proxy", async () => {
     const { made, begin, brokers } = setUp();
     const behind = (broker: string): Target => ({ url: a.url, behindProxy: broker });
     for (const target of [a, behind("http://x"), behind("http://y"), behind("http://x"), a]) {
@@ -77,7 +77,7 @@ describe("one transport", () => {
     expect(brokers.status().map(({ brokerUrl }) => brokerUrl)).toEqual([undefined, "http://x", "http://y"]);
   });
 
-  test("gets the options of the client, and the call its own", async () => {
+  test("passes client options to the transport, and the timeout and signal to the call", async () => {
     const transportOptions = { tls: { ca: "pem" }, interceptors: [] };
     const { made, calls, call } = setUp({ transportOptions });
     const controller = new AbortController();
@@ -90,7 +90,7 @@ describe("one transport", () => {
     expect(calls[0]?.signal.aborted).toBe(true);
   });
 
-  test("gives the message that was answered", async () => {
+  test("resolves with the decoded response", async () => {
     const { begin } = setUp();
     const { fake, result } = await begin(a);
     fake.answer({ brokerUrl: "http://x" });
@@ -99,8 +99,8 @@ describe("one transport", () => {
   });
 });
 
-describe("a broker that is not trusted", () => {
-  test("is as it is until it has answered, and then as one that is away, with a warning", async () => {
+describe("untrusted broker certificates", () => {
+  test("reports a previously trusted broker as unreachable and warns once", async () => {
     const { events, succeed, failWith } = setUp();
     expect(await failWith(a, failure("untrusted"))).toMatchObject({ kind: "untrusted" });
     expect(events).toEqual([]);
@@ -117,14 +117,14 @@ describe("a broker that is not trusted", () => {
   });
 });
 
-describe("headers", () => {
-  test("none where there is nothing to say", async () => {
+describe("request headers", () => {
+  test("sends no headers without a token or proxy", async () => {
     const { begin } = setUp();
     const { fake } = await begin(a);
     expect([...fake.header.keys()]).toEqual([]);
   });
 
-  test("the broker's name behind a proxy, and the token", async () => {
+  test("sends the token and the target broker's URL through a proxy", async () => {
     const { begin } = setUp({ token: "abc" });
     const { fake } = await begin({ url: a.url, behindProxy: "http://broker-2.danube:6650" });
     expect(Object.fromEntries(fake.header)).toEqual({
@@ -133,7 +133,7 @@ describe("headers", () => {
     });
   });
 
-  test("each call names its own broker, where those behind a proxy take turns", async () => {
+  test("sets the broker URL header per call when alternating between proxied brokers", async () => {
     const { begin, calls } = setUp({ token: "abc" });
     const names = ["http://x", "http://y", "http://x", "http://y"];
     for (const behindProxy of names) {
@@ -144,13 +144,13 @@ describe("headers", () => {
   });
 });
 
-describe("UNAUTHENTICATED", () => {
+describe("UNAUTHENTICATED responses", () => {
   const tokens = () => {
     let given = 0;
     return () => `t${++given}`;
   };
 
-  test("the call is made again, once, with a new token", async () => {
+  test("retries the call with a refreshed token", async () => {
     const { call, calls } = setUp({ token: tokens() });
     const result = watch(call(a));
     await settled();
@@ -163,7 +163,7 @@ describe("UNAUTHENTICATED", () => {
     expect(result.state).toBe("resolved");
   });
 
-  test("and not for ever: with it alone, and then no more", async () => {
+  test("fails after one token refresh and one retry without the Bearer prefix", async () => {
     const { call, calls, brokers } = setUp({ token: tokens() });
     const result = watch(call(a));
     for (let i = 0; i < 3; i++) {
@@ -176,13 +176,13 @@ describe("UNAUTHENTICATED", () => {
     expect(brokers.status()[0]?.callsInFlight).toBe(0);
   });
 
-  test("without a token, nothing is tried twice", async () => {
+  test("does not retry when no token is configured", async () => {
     const { failWith, calls } = setUp();
     expect(await failWith(a, status(Code.Unauthenticated))).toMatchObject({ status: Code.Unauthenticated });
     expect(calls).toHaveLength(1);
   });
 
-  test("a fixed token is also tried alone, as brokers until 0.10 want it", async () => {
+  test("retries a static token without the Bearer prefix, as Danube 0.10 and earlier require", async () => {
     const { call, calls } = setUp({ token: "abc" });
     const result = watch(call(a));
     await settled();
@@ -196,7 +196,7 @@ describe("UNAUTHENTICATED", () => {
     expect(calls.map(({ header }) => header.get("authorization"))).toEqual(["Bearer abc", "abc", "abc"]);
   });
 
-  test("many calls at once ask for one new token", async () => {
+  test("shares one token refresh between concurrent calls", async () => {
     let asked = 0;
     const { call, calls } = setUp({ token: async () => `t${++asked}` });
     const results = Array.from({ length: 5 }, () => watch(call(a)));
@@ -211,7 +211,7 @@ describe("UNAUTHENTICATED", () => {
     expect(results.map(({ state }) => state)).toEqual(Array(5).fill("resolved"));
   });
 
-  test("other statuses leave the token alone", async () => {
+  test("does not refresh the token on other status codes", async () => {
     const { call, calls } = setUp({ token: tokens() });
     for (let i = 0; i < 2; i++) {
       const result = watch(call(a));
@@ -224,9 +224,9 @@ describe("UNAUTHENTICATED", () => {
   });
 });
 
-describe("after a failure", () => {
+describe("call failures", () => {
   test.each<FailureKind>(["unreachable", "lost", "garbled", "untrusted", "silent"])(
-    "%s: the next call is on a new transport",
+    "opens a new transport after a failure of kind %s",
     async (kind) => {
       const { made, succeed, failWith, brokers } = setUp();
       await succeed(a);
@@ -238,7 +238,7 @@ describe("after a failure", () => {
     },
   );
 
-  test("a status or a refused call say nothing against the transport", async () => {
+  test("keeps the transport after an error status, a refused call or a stream reset", async () => {
     const { made, succeed, failWith } = setUp();
     await failWith(a, status(Code.Unavailable));
     await failWith(a, failure("refused"));
@@ -247,7 +247,7 @@ describe("after a failure", () => {
     expect(made).toMatchObject([{ closed: 0 }]);
   });
 
-  test("only the transport that failed is replaced", async () => {
+  test("replaces only the transport that failed", async () => {
     const { made, succeed, failWith } = setUp();
     await succeed(a);
     await succeed(b);
@@ -259,7 +259,7 @@ describe("after a failure", () => {
     ]);
   });
 
-  test("the failed transport is closed only when the last call on it has ended", async () => {
+  test("closes a failed transport only after its last call has ended", async () => {
     const { made, begin, succeed } = setUp();
     await succeed(a);
     const [first, second, third] = [await begin(a), await begin(a), await begin(a)];
@@ -268,7 +268,7 @@ describe("after a failure", () => {
     expect(made[0]?.closed).toBe(0);
     await succeed(a);
     expect(made).toHaveLength(2);
-    // A luckier call still gets its answer.
+    // Another call on the failed transport can still succeed.
     second.fake.answer();
     await settled();
     expect(second.result.state).toBe("resolved");
@@ -278,7 +278,7 @@ describe("after a failure", () => {
     expect(made.map(({ closed }) => closed)).toEqual([1, 0]);
   });
 
-  test("many calls that fail together cause one new transport", async () => {
+  test("opens one new transport when several calls fail together", async () => {
     const { made, begin, succeed, events } = setUp();
     await succeed(a);
     const calls = [await begin(a), await begin(a), await begin(a)];
@@ -291,7 +291,7 @@ describe("after a failure", () => {
     expect(events.filter(({ type }) => type === "disconnected")).toHaveLength(1);
   });
 
-  test("a time-out replaces the transport, unless it answered others meanwhile", async () => {
+  test("replaces the transport after a timeout unless another call succeeded in the meantime", async () => {
     const { made, begin, failWith, succeed } = setUp();
     await succeed(a);
     const slow = await begin(a);
@@ -305,7 +305,7 @@ describe("after a failure", () => {
     expect(made).toMatchObject([{ closed: 1 }]);
   });
 
-  test("calls that are given up, and none answered while they waited for ten seconds in all: the connection is thrown away", async () => {
+  test("closes the transport once aborted calls have waited a total of 10 s without any response", async () => {
     const { made, begin, succeed } = setUp();
     const giveUpAfter = async (ms: number) => {
       const { fake } = await begin(a);
@@ -317,7 +317,7 @@ describe("after a failure", () => {
     await giveUpAfter(4_000);
     await succeed(a);
     await giveUpAfter(5_000);
-    // Nothing waits meanwhile: the connection is quiet, and may be well.
+    // Time without pending calls does not count: an idle connection may be healthy.
     await vi.advanceTimersByTimeAsync(60_000);
     await giveUpAfter(4_999);
     expect(made).toMatchObject([{ closed: 0 }]);
@@ -327,7 +327,7 @@ describe("after a failure", () => {
     expect(made).toMatchObject([{ closed: 1 }, { closed: 0 }]);
   });
 
-  test("two that wait at the same time wait once", async () => {
+  test("counts the wait time of concurrent aborted calls only once", async () => {
     const { made, begin } = setUp();
     const calls = [await begin(a), await begin(a)];
     await vi.advanceTimersByTimeAsync(6_000);
@@ -338,14 +338,14 @@ describe("after a failure", () => {
     expect(made).toMatchObject([{ closed: 0 }]);
   });
 
-  test("a transport that asks for signs of life knows a slow broker from one that is gone", async () => {
+  test("uses the transport's keepalive to distinguish a slow broker from an unresponsive one", async () => {
     const { createTransport, ...fakes } = fakeTransports();
     let silentMs = 0;
     const { begin } = setUp({
       ...fakes,
       createTransport: (...args) => ({ ...createTransport(...args), silentMs: () => silentMs }),
     });
-    /** Of calls with 5 s each. */
+    /** Fails a call with a 5 s timeout while the transport reports `silent` ms without activity. */
     const fail = async (kind: FailureKind, silent: number) => {
       const result = await begin(a);
       silentMs = silent;
@@ -362,7 +362,7 @@ describe("after a failure", () => {
     expect(fakes.made).toMatchObject([{ closed: 1 }, { closed: 1 }]);
   });
 
-  test("what is no CallFailure is passed on as it is", async () => {
+  test("rethrows errors other than CallFailure unchanged", async () => {
     const { failWith, made } = setUp();
     const bug = new Error("a bug");
     expect(await failWith(a, bug)).toBe(bug);
@@ -370,17 +370,17 @@ describe("after a failure", () => {
   });
 });
 
-describe("silence", () => {
+describe("BROKER_SILENT warning", () => {
   const warnings = (events: DanubeEvent[]) => events.flatMap((event) => (event.type === "warning" ? event.code : []));
 
-  test("from an address that never answered raises a warning: it may be the wrong one", async () => {
+  test("warns once about an address that has never responded", async () => {
     const { failWith, events } = setUp();
     expect(await failWith(a, failure("silent"))).toMatchObject({ kind: "silent", message: "it was silent" });
     expect(await failWith(a, failure("silent"))).toMatchObject({ kind: "silent" });
     expect(warnings(events)).toEqual(["BROKER_SILENT"]);
   });
 
-  test("from one that has answered is a broker that restarts, on later transports too", async () => {
+  test("does not warn about a broker that responded on an earlier transport", async () => {
     const { succeed, failWith, events } = setUp();
     await succeed(a);
     await failWith(a, failure("lost"));
@@ -390,7 +390,7 @@ describe("silence", () => {
     expect(warnings(events)).toEqual(["BROKER_SILENT"]);
   });
 
-  test("an error status is an answer", async () => {
+  test("counts an error status as a response", async () => {
     const { failWith, events } = setUp();
     await failWith(a, status(Code.NotFound));
     await failWith(a, failure("silent"));
@@ -399,7 +399,7 @@ describe("silence", () => {
 });
 
 describe("events and status", () => {
-  test("connected once per transport, disconnected only after that", async () => {
+  test("emits connected once per transport, and disconnected only after connected", async () => {
     const { succeed, failWith, events } = setUp();
     await failWith(a, failure("unreachable"));
     await succeed(a);
@@ -414,7 +414,7 @@ describe("events and status", () => {
     ]);
   });
 
-  test("calls in flight and answers are counted", async () => {
+  test("reports calls in flight and whether the broker has responded", async () => {
     const { begin, brokers } = setUp();
     const first = await begin(a);
     await begin(a);
@@ -426,7 +426,7 @@ describe("events and status", () => {
 });
 
 describe("idle transports", () => {
-  test("are let go, and no timer is left", async () => {
+  test("closes an idle transport and leaves no timer", async () => {
     const { made, succeed, brokers } = setUp({ idleMs: 1_000 });
     await succeed(a);
     await vi.advanceTimersByTimeAsync(2_000);
@@ -439,7 +439,7 @@ describe("idle transports", () => {
     expect(made[1]?.closed).toBe(1);
   });
 
-  test("are not those with a call, however long it takes", async () => {
+  test("keeps a transport open during a long-running call", async () => {
     const { made, begin } = setUp({ idleMs: 1_000 });
     const { fake } = await begin(a);
     await vi.advanceTimersByTimeAsync(10_000);
@@ -451,7 +451,7 @@ describe("idle transports", () => {
     expect(made[0]?.closed).toBe(1);
   });
 
-  test("are not those in use, while others go", async () => {
+  test("closes idle transports and keeps active ones", async () => {
     const { made, succeed } = setUp({ idleMs: 1_000 });
     await succeed(b);
     for (let i = 0; i < 10; i++) {
@@ -464,7 +464,7 @@ describe("idle transports", () => {
     ]);
   });
 
-  test("take five minutes by default", async () => {
+  test("keeps an idle transport open for five minutes by default", async () => {
     const { made, succeed } = setUp();
     await succeed(a);
     await vi.advanceTimersByTimeAsync(299_000);
@@ -475,7 +475,7 @@ describe("idle transports", () => {
 });
 
 describe("close()", () => {
-  test("closes every transport, retired ones included, and leaves no timer", async () => {
+  test("closes all transports, including retired ones, and leaves no timer", async () => {
     const { made, begin, succeed, brokers } = setUp();
     await succeed(b);
     const first = await begin(a);
@@ -486,19 +486,19 @@ describe("close()", () => {
     brokers.close();
     expect(made.map(({ closed }) => closed)).toEqual([1, 1, 1]);
     expect(brokers.status()).toEqual([]);
-    // The sweeper's, until it finds nothing left to look after.
+    // The sweeper's timer runs until it finds nothing left to sweep.
     await vi.advanceTimersByTimeAsync(60_000);
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("after it, calls fail and open nothing", async () => {
+  test("rejects later calls with CLOSED without opening a transport", async () => {
     const { made, brokers, call } = setUp();
     brokers.close();
     expect(await rejection(call(a))).toMatchObject({ code: "CLOSED" });
     expect(made).toEqual([]);
   });
 
-  test("a call that waited for its token meanwhile opens nothing either", async () => {
+  test("rejects a call that was waiting for a token without opening a transport", async () => {
     const token = Promise.withResolvers<string>();
     const { made, brokers, call } = setUp({ token: () => token.promise });
     const result = watch(call(a));
@@ -512,11 +512,11 @@ describe("close()", () => {
   });
 });
 
-describe("a token that does not come", () => {
+describe("a token function that never resolves", () => {
   const never = () => new Promise<string>(() => {});
 
-  // A send that was given up leaves its partition's queue only when its call has ended: see producer/partition-sender.ts.
-  test("the caller's signal ends the call", async () => {
+  // An aborted send leaves its partition's queue only when its call has ended: see producer/partition-sender.ts.
+  test("rejects the call when its signal aborts", async () => {
     const { call } = setUp({ token: never });
     const controller = new AbortController();
     const result = watch(call(a, controller.signal));
@@ -526,7 +526,7 @@ describe("a token that does not come", () => {
     expect(result).toMatchObject({ state: "rejected", value: { kind: "aborted" } });
   });
 
-  test("a signal that is aborted already ends it as well", async () => {
+  test("rejects the call if its signal is already aborted", async () => {
     const { call, made } = setUp({ token: never });
     const result = watch(call(a, AbortSignal.abort()));
     await vi.advanceTimersByTimeAsync(60_000);
@@ -535,7 +535,7 @@ describe("a token that does not come", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("the time of the attempt ends the call", async () => {
+  test("rejects the call when the attempt times out", async () => {
     const { brokers } = setUp({ token: never });
     const result = watch(brokers.unary(a, healthCheck, {}, { timeoutMs: 5_000 }));
     await vi.advanceTimersByTimeAsync(5_001);
@@ -543,8 +543,8 @@ describe("a token that does not come", () => {
   });
 });
 
-describe("a call that is given up", () => {
-  /** A call by itself, of which is told what it was told; `onEvent` may give it up. */
+describe("call cancellation", () => {
+  /** Creates one call and records its callbacks in `told`. `onEvent` and `onToken` may cancel it. */
   function single(options: { token?: string; onEvent?: () => void; onToken?: () => void } = {}) {
     const told: string[] = [];
     const credentials = createCredentials(options.token, { allowInsecure: true });
@@ -576,14 +576,14 @@ describe("a call that is given up", () => {
     return { call, told, calls, inFlight };
   }
 
-  test("by the function that gives the token: nothing is sent", async () => {
+  test("sends nothing if the token function cancels the call", async () => {
     const one = single({ onToken: () => one.call.cancel() });
     one.call.begin();
     await settled();
     expect([one.told, one.inFlight()]).toEqual([[], 0]);
   });
 
-  test("by whoever is told that there is a connection: it is told nothing, and its lease is ended once", async () => {
+  test("skips callbacks and releases the lease once if an event listener cancels the call", async () => {
     const one = single({ onEvent: () => one.call.cancel() });
     one.call.begin();
     await settled();
@@ -592,7 +592,7 @@ describe("a call that is given up", () => {
     expect([one.told, one.inFlight()]).toEqual([["sending", "sent"], 0]);
   });
 
-  test("the same, where the answer is a refusal of the token: it is not made again", async () => {
+  test("does not retry a rejected token if an event listener cancels the call", async () => {
     const one = single({ token: "abc", onEvent: () => one.call.cancel() });
     one.call.begin();
     await settled();

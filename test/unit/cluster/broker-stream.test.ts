@@ -18,7 +18,7 @@ afterEach(() => void vi.useRealTimers());
 const target: Target = { url: "http://proxy:6650", behindProxy: "http://a:6650" };
 const message = prefixed(receiveMessages.output.encode({ producerName: "p", attributes: { a: "1" } }));
 
-/** A stream as the transport was asked for it, in the hands of the test. */
+/** A stream opened on the fake transport, which the test controls. */
 interface AskedStream {
   request: StreamRequest;
   broker: StreamListener;
@@ -83,7 +83,7 @@ function setUp(token?: TokenSource) {
 const failure = (kind: FailureKind, words = `it was ${kind}`) => new CallFailure(kind, words);
 const refused = () => new CallFailure("status", "Invalid token", { status: Code.Unauthenticated });
 
-test("goes to the broker that is meant, with the token, and gives messages, and what was taken back", async () => {
+test("sends the token and broker URL, delivers messages and returns flow-control credit", async () => {
   const { open, last } = setUp("a-secret-token");
   const { told } = open();
   await settled();
@@ -102,8 +102,8 @@ test("goes to the broker that is meant, with the token, and gives messages, and 
   expect(last().taken).toBe(2 * message.length);
 });
 
-describe("the connection", () => {
-  test("is kept for as long as the stream is open, however silent it is, and let go when it is unused", () => {
+describe("a stream's connection", () => {
+  test("stays open while the stream is open but idle, and closes once unused", () => {
     const { open, last, inFlight, transports } = setUp();
     open();
     last().broker.onOpen();
@@ -116,9 +116,9 @@ describe("the connection", () => {
   });
 
   test.each([
-    ["open", 0],
-    ["that gave messages", 2],
-  ])("is not taken for dead when a stream %s is given up after hours", (_, messages) => {
+    ["without messages", 0],
+    ["with messages", 2],
+  ])("survives the cancellation of a stream %s after an hour", (_, messages) => {
     const { open, last, inFlight, events } = setUp();
     const { told, stream } = open();
     last().broker.onOpen();
@@ -133,7 +133,7 @@ describe("the connection", () => {
     expect(events.map(({ type }) => type)).toEqual(["connected"]);
   });
 
-  test("is replaced when the stream is lost", () => {
+  test("is replaced when the stream fails with a lost connection", () => {
     const { open, last, inFlight, events, transports } = setUp();
     const { told } = open();
     last().broker.onOpen();
@@ -145,7 +145,7 @@ describe("the connection", () => {
     expect(transports()).toBe(2);
   });
 
-  test.each([0, 1])("is seen to be replaced by a stream that is still on it, after %d messages", (messages) => {
+  test.each([0, 1])("is reported as replaced to the streams still using it (%d messages received)", (messages) => {
     const { open, last } = setUp();
     const { stream } = open();
     last().broker.onOpen();
@@ -161,34 +161,31 @@ describe("the connection", () => {
   });
 });
 
-describe("a token that is refused", () => {
+describe("a rejected token", () => {
   const tokens = () => {
     let made = 0;
     return () => `token-number-${++made}`;
   };
 
-  test.each([false, true])(
-    "is renewed, and the stream opened again (when the broker had begun to answer: %s)",
-    async (begun) => {
-      const { open, asked, last, inFlight } = setUp(tokens());
-      const { told } = open();
-      await settled();
-      if (begun) {
-        last().broker.onOpen();
-      }
-      last().broker.onFailure(refused());
-      await settled();
-      expect(asked.map(({ request }) => new Map(request.header).get("authorization"))).toEqual([
-        "Bearer token-number-1",
-        "Bearer token-number-2",
-      ]);
+  test.each([false, true])("is refreshed and the stream is reopened (response headers received: %s)", async (begun) => {
+    const { open, asked, last, inFlight } = setUp(tokens());
+    const { told } = open();
+    await settled();
+    if (begun) {
       last().broker.onOpen();
-      last().broker.onMessage(message);
-      expect([told, inFlight()]).toEqual([["open", "p"], [1]]);
-    },
-  );
+    }
+    last().broker.onFailure(refused());
+    await settled();
+    expect(asked.map(({ request }) => new Map(request.header).get("authorization"))).toEqual([
+      "Bearer token-number-1",
+      "Bearer token-number-2",
+    ]);
+    last().broker.onOpen();
+    last().broker.onMessage(message);
+    expect([told, inFlight()]).toEqual([["open", "p"], [1]]);
+  });
 
-  test("after messages came, ends the stream", async () => {
+  test("fails the stream without a retry once messages have been received", async () => {
     const { open, asked, last, inFlight } = setUp(tokens());
     const { told } = open();
     await settled();
@@ -201,8 +198,8 @@ describe("a token that is refused", () => {
   });
 });
 
-describe("a failure", () => {
-  test.each([0, 1])("has no token in its words, after %d messages", async (messages) => {
+describe("stream failures", () => {
+  test.each([0, 1])("redacts the token from the error message (%d messages received)", async (messages) => {
     const { open, last } = setUp("a-secret-token");
     const { told } = open();
     await settled();
@@ -214,7 +211,7 @@ describe("a failure", () => {
     expect(told.at(-1)).toMatchObject({ kind: "reset", message: "no [secret] here" });
   });
 
-  test("is told where the broker does not begin to answer in time; after that it may be silent", () => {
+  test("times out a stream that does not open, but not an open stream that is idle", () => {
     const { open, last, asked } = setUp();
     const late = open();
     vi.advanceTimersByTime(4_900);
@@ -226,7 +223,7 @@ describe("a failure", () => {
     expect(other.told).toEqual(["open"]);
   });
 
-  test("is what comes in the place of a message, and the stream is given up", () => {
+  test("fails and cancels the stream on a malformed message", () => {
     const { open, last, inFlight } = setUp();
     const { told } = open();
     last().broker.onOpen();
@@ -235,14 +232,14 @@ describe("a failure", () => {
     expect([last().canceled, inFlight()]).toEqual([true, []]);
   });
 
-  test("is told after the client was closed", () => {
+  test("fails with CLOSED after the client is closed", () => {
     const { open, brokers } = setUp();
     brokers.close();
     expect(open().told).toEqual([expect.objectContaining({ code: "CLOSED" })]);
   });
 });
 
-test("given up before it began: nothing is told", async () => {
+test("invokes no callbacks for a stream that is cancelled before it opens", async () => {
   const { open, asked, inFlight } = setUp(() => "a-token");
   const { told, stream } = open();
   stream.cancel();

@@ -7,12 +7,12 @@ describe("normaliseUrl", () => {
     ["https://broker:6650", "https://broker:6650"],
     ["HTTP://Broker:6650/", "http://broker:6650"],
     ["  http://broker:6650\n", "http://broker:6650"],
-    // With a scheme the port is the scheme's own.
+    // With a scheme, the port defaults to that of the scheme.
     ["http://broker", "http://broker"],
     ["http://broker:80", "http://broker"],
     ["https://broker", "https://broker"],
     ["https://broker:443", "https://broker"],
-    // Without one, it is Danube's.
+    // Without a scheme, the port defaults to 6650.
     ["broker", "http://broker:6650"],
     ["broker:7000", "http://broker:7000"],
     ["broker:80", "http://broker"],
@@ -24,7 +24,7 @@ describe("normaliseUrl", () => {
     ["http://[2001:DB8::1]:6650", "http://[2001:db8::1]:6650"],
     ["localhost:6650/", "http://localhost:6650"],
     ["broker/", "http://broker:6650"],
-    // IPv6 as people write it, where its last part can be no port, or nothing else.
+    // IPv6 without brackets, where it is unambiguous whether the last group is a port.
     ["::1", "http://[::1]:6650"],
     ["2001:db8::6650", "http://[2001:db8::6650]:6650"],
     ["1:2:3:4:5:6:7:8", "http://[1:2:3:4:5:6:7:8]:6650"],
@@ -32,24 +32,23 @@ describe("normaliseUrl", () => {
     ["::1:16650", "http://[::1]:16650"],
     ["http://::1", "http://[::1]"],
     ["::ffff:127.0.0.1", "http://[::ffff:7f00:1]:6650"],
-  ])("%j is %s", (address, url) => {
+  ])("normalizes %j to %s", (address, url) => {
     expect(normaliseUrl(address, false)).toBe(url);
   });
 
-  test("where TLS is used, an address without a scheme means https", () => {
+  test("defaults to https when TLS is enabled", () => {
     expect(normaliseUrl("broker:7000", true)).toBe("https://broker:7000");
     expect(normaliseUrl("broker", true)).toBe("https://broker:6650");
     expect(normaliseUrl("broker:443", true)).toBe("https://broker");
     expect(normaliseUrl("http://broker:7000", true)).toBe("http://broker:7000");
   });
 
-  // The port is written down, and the slash says nothing about it.
-  test("a slash at the end does not change the port", () => {
+  test("keeps an explicit port before a trailing slash", () => {
     expect(normaliseUrl("broker:80/", false)).toBe("http://broker");
     expect(normaliseUrl("broker:443/", true)).toBe("https://broker");
   });
 
-  test("is the same when done twice", () => {
+  test("is idempotent", () => {
     for (const address of ["broker", "broker:80", "https://broker:443/", "[::1]"]) {
       const once = normaliseUrl(address, false);
       expect(normaliseUrl(once, false)).toBe(once);
@@ -87,12 +86,12 @@ describe("normaliseUrl", () => {
     "[::1",
     "fe80::1%eth0",
     "http://[fe80::1%25eth0]:6650",
-  ])("%j is none", (address) => {
+  ])("rejects the invalid address %j", (address) => {
     expect(() => normaliseUrl(address, false)).toThrow(TypeError);
   });
 });
 
-test("IPv6 and a port, or only IPv6: both are named", () => {
+test("suggests both interpretations of an ambiguous IPv6 address and port", () => {
   expect(() => normaliseUrl("::1:6650", false)).toThrow("[::1]:6650");
   expect(() => normaliseUrl("::1:6650", false)).toThrow("[::1:6650]");
 });
@@ -107,12 +106,12 @@ describe("typedUrl", () => {
     ["2130706433", "127.0.0.1"],
     ["010.0.0.1", "8.0.0.1"],
     ["\uff11\uff12\uff17.0.0.1", "127.0.0.1"],
-  ])("%s is no address, though URLs have it for %s", (address, ip) => {
+  ])("rejects %s, which the URL parser would read as %s", (address, ip) => {
     expect(() => typedUrl(address, false)).toThrow(ip);
   });
 
   test.each(["127.0.0.1:6650", "http://10.1.2.3", "1.2.3.4.example", "[::1]:1", "broker-6650"])(
-    "%s is one",
+    "accepts the address %s",
     (address) => {
       expect(typedUrl(address, true)).toBe(normaliseUrl(address, true));
     },
@@ -127,16 +126,16 @@ describe("isSameHost", () => {
     ["https://danube.example:80", "http://danube.example"],
     ["http://danube.example.:8443", "https://danube.example:8443"],
     ["http://[::1]:8443", "https://[::1]:8443"],
-    // `danube.example` alone, and http because a scheme had to be there.
+    // A bare `danube.example`, advertised with http as a placeholder scheme.
     ["http://danube.example", "https://danube.example"],
-  ])("%s is that of %s", (url, known) => expect(isSameHost(url, known)).toBe(true));
+  ])("treats %s and %s as the same host", (url, known) => expect(isSameHost(url, known)).toBe(true));
 
   test.each([
     ["http://danube.example:8443", "https://danube.example:8444"],
     ["http://danube.example:8443", "https://danube.example"],
     ["http://a.danube.example:8443", "https://danube.example:8443"],
     ["https://danube.example", "http://danube.example"],
-  ])("%s is not that of %s", (url, known) => expect(isSameHost(url, known)).toBe(false));
+  ])("treats %s and %s as different hosts", (url, known) => expect(isSameHost(url, known)).toBe(false));
 });
 
 describe("isLoopback", () => {
@@ -145,11 +144,11 @@ describe("isLoopback", () => {
     "http://127.8.9.10:1",
     "http://localhost:1",
     "http://[::1]:1",
-    // As the URL parser reads them.
+    // The URL parser normalizes these to 127.0.0.1.
     "http://127.1:1",
     "http://2130706433:1",
     "http://0x7f.0.0.1:1",
-  ])("%s stays on this machine", (url) => expect(isLoopback(url)).toBe(true));
+  ])("treats %s as loopback", (url) => expect(isLoopback(url)).toBe(true));
 
   test.each([
     "http://10.0.0.1:1",
@@ -168,12 +167,12 @@ describe("isLoopback", () => {
     "http://127.0.0.1@evil.example:1",
     "http://localhost@evil.example:1",
     "http://localhost.:1",
-    // Not all resolvers know that such names are this machine's.
+    // Not all resolvers map subdomains of localhost to loopback.
     "http://a.localhost",
-  ])("%s does not", (url) => expect(isLoopback(url)).toBe(false));
+  ])("does not treat %s as loopback", (url) => expect(isLoopback(url)).toBe(false));
 });
 
-test("isUnspecified: addresses to listen on", () => {
+test("isUnspecified matches only wildcard listen addresses", () => {
   expect(["http://0.0.0.0:6650", "http://[::]:6650", "https://0.0.0.0"].map(isUnspecified)).toEqual([true, true, true]);
   expect(["http://127.0.0.1:1", "http://[::1]:1", "http://0.0.0.1:1"].map(isUnspecified)).toEqual([
     false,

@@ -13,7 +13,7 @@ function make(source: TokenSource | undefined, allowInsecure = false) {
   const { authorization, refused, hide } = createCredentials(source === undefined ? undefined : tokensOf(source), {
     allowInsecure,
   });
-  // A token at hand is given at once, others are to be asked for; what matters here is which.
+  // `authorization` returns a cached header directly, and otherwise a function that fetches it.
   const get = async (target: string) => {
     const given = authorization(target);
     return typeof given === "function" ? given(new AbortController().signal) : given;
@@ -21,7 +21,7 @@ function make(source: TokenSource | undefined, allowInsecure = false) {
   return { authorization: get, refused, hide };
 }
 
-/** A function that gives t1, t2, …, each for so long. */
+/** A token function that returns t1, t2, …, each valid for `validMs`. */
 function counter(validMs?: number) {
   let asked = 0;
   const source = () => {
@@ -31,12 +31,12 @@ function counter(validMs?: number) {
   return { source, asked: () => asked };
 }
 
-describe("the header", () => {
-  test("none without a token", async () => {
+describe("authorization header", () => {
+  test("is omitted without a token", async () => {
     expect(await make(undefined).authorization("http://elsewhere:1")).toBeUndefined();
   });
 
-  test("a string is always the same", async () => {
+  test("never expires for a static token", async () => {
     const { authorization } = make("abc");
     expect(await authorization(url)).toBe("Bearer abc");
     vi.setSystemTime(start + 10 ** 12);
@@ -44,17 +44,17 @@ describe("the header", () => {
   });
 
   test.each<[string, TokenSource]>([
-    ["gives a string", () => "abc"],
-    ["promises one", async () => "abc"],
-    ["gives one with its expiry", () => ({ token: "abc", expiresAtMs: start + 60_000 })],
-    ["promises that", async () => ({ token: "abc", expiresAtMs: start + 60_000 })],
-  ])("a function that %s", async (_, source) => {
+    ["returns a string", () => "abc"],
+    ["resolves to a string", async () => "abc"],
+    ["returns a token with an expiry", () => ({ token: "abc", expiresAtMs: start + 60_000 })],
+    ["resolves to a token with an expiry", async () => ({ token: "abc", expiresAtMs: start + 60_000 })],
+  ])("uses a token function that %s", async (_, source) => {
     expect(await make(source).authorization(url)).toBe("Bearer abc");
   });
 });
 
-describe("a function's token", () => {
-  test("is kept when it tells no expiry", async () => {
+describe("token functions", () => {
+  test("caches a token without an expiry indefinitely", async () => {
     const { source, asked } = counter();
     const { authorization } = make(source);
     await authorization(url);
@@ -63,7 +63,7 @@ describe("a function's token", () => {
     expect(asked()).toBe(1);
   });
 
-  test("is asked for once, however many calls wait", async () => {
+  test("calls the token function once for concurrent calls", async () => {
     const { promise, resolve } = Promise.withResolvers<string>();
     const source = vi.fn(() => promise);
     const { authorization } = make(source);
@@ -73,7 +73,7 @@ describe("a function's token", () => {
     expect(source).toHaveBeenCalledTimes(1);
   });
 
-  test("is renewed a little before it expires", async () => {
+  test("refreshes the token shortly before it expires", async () => {
     const { source, asked } = counter(60_000);
     const { authorization } = make(source);
     expect(await authorization(url)).toBe("Bearer t1");
@@ -84,22 +84,22 @@ describe("a function's token", () => {
     expect(asked()).toBe(2);
   });
 
-  test("that is expired already is used and not kept", async () => {
+  test("uses an already expired token once without caching it", async () => {
     const { source } = counter(-1);
     const { authorization } = make(source);
     expect(await authorization(url)).toBe("Bearer t1");
     expect(await authorization(url)).toBe("Bearer t2");
   });
 
-  test("is asked for again after a failure", async () => {
+  test("calls the token function again after it fails", async () => {
     let asked = 0;
     const { authorization } = make(() => (++asked === 1 ? Promise.reject(new Error("no token today")) : "abc"));
     await rejection(authorization(url));
     expect(await authorization(url)).toBe("Bearer abc");
   });
 
-  // PROTOCOL would say that the broker does not speak Danube's protocol, and nobody has asked it anything.
-  test("that cannot be had is UNAUTHENTICATED, with the function's error as the cause", async () => {
+  // Not PROTOCOL, which would blame a broker that has not been contacted yet.
+  test("rejects with UNAUTHENTICATED and the token function's error as the cause", async () => {
     const cause = new Error("no token today");
     const error = await rejection(make(() => Promise.reject(cause)).authorization(url));
     expect(error).toBeInstanceOf(DanubeError);
@@ -107,7 +107,7 @@ describe("a function's token", () => {
   });
 });
 
-test("a token that is at hand costs no turn of the event loop", async () => {
+test("returns a cached token synchronously", async () => {
   const { authorization } = createCredentials(
     tokensOf(() => "abc"),
     { allowInsecure: false },
@@ -118,7 +118,7 @@ test("a token that is at hand costs no turn of the event loop", async () => {
 });
 
 describe("refused()", () => {
-  test("makes a function be asked again, and says so", async () => {
+  test("refreshes the token and returns true to request a retry", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
@@ -126,13 +126,13 @@ describe("refused()", () => {
     expect(asked()).toBe(2);
   });
 
-  test("of a header that was replaced meanwhile throws nothing away", async () => {
+  test("keeps the current token when an outdated header is rejected", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     const old = (await authorization(url)) as string;
     refused(old, 1);
     await authorization(url);
-    // Ten calls went out with the old token, and each is refused.
+    // Ten calls were sent with the old token, and each is rejected.
     for (let i = 0; i < 9; i++) {
       expect(refused(old, 1)).toBe(true);
     }
@@ -140,7 +140,7 @@ describe("refused()", () => {
     expect(asked()).toBe(2);
   });
 
-  test("of a string: it is tried alone, and behind Bearer again after that", async () => {
+  test("retries a static token without the Bearer prefix, then restores the prefix", async () => {
     const { authorization, refused } = make("abc");
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
     expect(await authorization(url)).toBe("abc");
@@ -148,17 +148,17 @@ describe("refused()", () => {
     expect(await authorization(url)).toBe("Bearer abc");
   });
 
-  test("of several calls at once changes the form once", async () => {
+  test("switches the header format once when concurrent calls are rejected", async () => {
     const { authorization, refused } = make("abc");
     const header = (await authorization(url)) as string;
     expect([1, 2, 3].map(() => refused(header, 1))).toEqual([true, true, true]);
     expect(await authorization(url)).toBe("abc");
-    // One that comes late is no reason to go back, and none to try for ever.
+    // A late rejection neither switches the format back nor allows unlimited retries.
     expect([1, 2].map((times) => refused(header, times))).toEqual([true, false]);
     expect(await authorization(url)).toBe("abc");
   });
 
-  test("of a function: asked again, then tried alone, then given up", async () => {
+  test("refreshes the token, then drops the Bearer prefix, then stops retrying", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
@@ -170,8 +170,8 @@ describe("refused()", () => {
   });
 });
 
-describe("plaintext", () => {
-  test("another machine does not get the token, and the function is not even asked", async () => {
+describe("plaintext connections", () => {
+  test("rejects a remote plaintext URL without calling the token function", async () => {
     const source = vi.fn(() => "secret-token");
     const error = await rejection(make(source).authorization("http://broker.example:6650"));
     expect(error).toMatchObject({ code: "UNAUTHENTICATED", outcome: "not-sent", retryable: false });
@@ -180,19 +180,19 @@ describe("plaintext", () => {
     expect(source).not.toHaveBeenCalled();
   });
 
-  test("also when it is at hand already", async () => {
+  test("does not send a cached token to a remote host without TLS", async () => {
     const { authorization } = make("abc");
     await authorization(url);
     expect(await rejection(authorization("http://10.1.2.3:6650"))).toMatchObject({ code: "UNAUTHENTICATED" });
   });
 
-  test("this machine does, and others where that is allowed", async () => {
+  test("sends the token to loopback addresses, and to remote hosts with allowInsecure", async () => {
     expect(await make("abc").authorization("http://127.0.0.1:6650")).toBe("Bearer abc");
     expect(await make("abc", true).authorization("http://broker.example:6650")).toBe("Bearer abc");
   });
 });
 
-describe("a token that would not be one header", () => {
+describe("token validation", () => {
   const bad = [
     "s3cret\r\nx-admin: 1",
     "s3cret\nb",
@@ -207,7 +207,7 @@ describe("a token that would not be one header", () => {
     `s3cret${"x".repeat(16_384)}`,
   ];
 
-  test.each(bad)("%j is refused, and is not in the error's text", async (token) => {
+  test.each(bad)("rejects the token %j without including it in the error", async (token) => {
     const sources: TokenSource[] = [token, () => token, async () => ({ token, expiresAtMs: start + 60_000 })];
     for (const source of sources) {
       const error = await rejection(make(source).authorization(url));
@@ -219,7 +219,7 @@ describe("a token that would not be one header", () => {
     }
   });
 
-  test("the line end of a file is left out, and hidden tokens are hidden without it", async () => {
+  test("strips a trailing newline from the token and redacts the stripped value", async () => {
     for (const source of ["s3cret-token\n", () => "s3cret-token\r\n"]) {
       const { authorization, hide } = make(source);
       expect(await authorization(url)).toBe("Bearer s3cret-token");
@@ -227,8 +227,8 @@ describe("a token that would not be one header", () => {
     }
   });
 
-  test("what is no string at all is refused too", async () => {
-    // Without an expiry it would be asked for with every call.
+  test("rejects a non-string token or an invalid expiry", async () => {
+    // Without a valid expiry, the token would be fetched for every call.
     const expiryOnly = [
       { token: "abc" },
       { token: "abc", expiresAtMs: "tomorrow" },
@@ -240,7 +240,7 @@ describe("a token that would not be one header", () => {
     }
   });
 
-  test("and nothing of it is kept", async () => {
+  test("does not cache an invalid token", async () => {
     let asked = 0;
     const { authorization } = make(() => (++asked === 1 ? "a\r\nb" : "good"));
     await rejection(authorization(url));

@@ -10,13 +10,13 @@ import { allRpcs, type Rpc } from "../../errors/row.ts";
 import { errorRows } from "../../errors/rows.ts";
 import { filled, spellings } from "../../errors/wordings.ts";
 
-// The judge by itself. test/errors has the same answers come from brokers.
+// Tests error classification in isolation. test/errors covers the same responses from brokers.
 
 type AnyCall = Parameters<typeof judgeRegistry>[0] | ConsumerCall;
 
 const topic = "/default/orders";
 const consumerCalls: readonly ConsumerCall[] = ["Subscribe", "ReceiveMessages"];
-/** Nobody judges the failures of an Ack. */
+/** Ack failures are not classified. */
 const isJudged = (rpc: Rpc): rpc is Exclude<Rpc, "Ack"> => rpc !== "Ack";
 const allCalls: readonly AnyCall[] = [...allRpcs.filter(isJudged), "Authenticate"];
 const isConsumerCall = (call: AnyCall): call is ConsumerCall => (consumerCalls as readonly string[]).includes(call);
@@ -24,16 +24,16 @@ const judge = (call: AnyCall, reason: unknown, about = topic): Verdict =>
   isConsumerCall(call) ? judgeConsumer(call, reason, about) : judgeRegistry(call, reason, about);
 const status = (code: Code, message: string) => new CallFailure("status", message, { status: code });
 
-describe("what brokers answer, in other spellings too", () => {
+describe("known broker errors and variants of their messages", () => {
   const actions = { none: ["fail", "ask"], few: ["again"], time: ["locate", "repeat", "outlast"] } as const;
-  // The rest is no failure, or one that the caller is not told of: cluster/lookup.ts.
+  // The other rows are not failures, or are not reported to the caller: see cluster/lookup.ts.
   const judged = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
 
-  /** Where the broker's handler crashed, no status came. */
+  /** A crashed broker handler resets the stream without a status. */
   const failure = (code: Code, text: string) =>
     code === Code.Canceled ? new CallFailure("reset", text) : status(code, text);
 
-  test.each(judged.map((row) => ({ row, name: row.id })))("$name", ({ row }) => {
+  test.each(judged.map((row) => ({ row, name: row.id })))("classifies $name", ({ row }) => {
     for (const rpc of row.rpcs.filter(isJudged)) {
       for (const text of spellings(filled(row.words))) {
         const { error, action } = judge(rpc, failure(row.status as Code, text));
@@ -49,8 +49,8 @@ describe("what brokers answer, in other spellings too", () => {
   });
 });
 
-describe("other calls, and words that may stand alone", () => {
-  // biome-ignore format: a table, with a row a line
+describe("other calls and partial error messages", () => {
+  // biome-ignore format: one row per line
   test.each<[AnyCall, Code, string, DanubeErrorCode, Action]>([
     ["Authenticate", Code.InvalidArgument, "Invalid API key", "UNAUTHENTICATED", "fail"],
     ["Authenticate", Code.Unimplemented, "", "UNSUPPORTED", "fail"],
@@ -67,13 +67,13 @@ describe("other calls, and words that may stand alone", () => {
     ["RegisterSchema", Code.Internal, "Failed to parse the definition", "SCHEMA_REJECTED", "fail"],
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
     ["DeleteSchemaVersion", Code.Internal, "Failed to delete schema version: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
-  ])("%s, %s: %s", (call, code, text, expected, action) => {
+  ])("classifies %s failing with status %s: %s", (call, code, text, expected, action) => {
     expect(judge(call, status(code, text))).toMatchObject({ error: { code: expected }, action });
   });
 });
 
-describe("no answer: a failure on the way", () => {
-  test("a reset is outlasted by producers and consumers, and repeated a few times by the registry", () => {
+describe("transport failures", () => {
+  test("retries a stream reset persistently for producers and consumers, and briefly for the registry", () => {
     const actionOf = (call: AnyCall) => judge(call, new CallFailure("reset", "RST_STREAM")).action;
     const calls = [
       "TopicLookup",
@@ -90,7 +90,7 @@ describe("no answer: a failure on the way", () => {
     });
   });
 
-  // The outcome is that of a message. The text of the failure has no effect.
+  // The outcome applies only to SendMessage. The failure's message has no effect.
   test.each<[FailureKind, ErrorDetails, DanubeErrorCode, Action, SendOutcome]>([
     ["unreachable", {}, "UNAVAILABLE", "locate", "not-sent"],
     ["silent", {}, "UNAVAILABLE", "locate", "unknown"],
@@ -103,7 +103,7 @@ describe("no answer: a failure on the way", () => {
     ["forbidden", { httpStatus: 407 }, "UNAUTHENTICATED", "fail", "not-sent"],
     ["forbidden", {}, "PERMISSION_DENIED", "fail", "not-sent"],
     ["garbled", {}, "PROTOCOL", "fail", "unknown"],
-  ])("%s, %o", (kind, details, code, action, outcome) => {
+  ])("classifies a failure of kind %s with details %o", (kind, details, code, action, outcome) => {
     for (const call of allCalls) {
       const { error, ...verdict } = judge(
         call,
@@ -118,7 +118,7 @@ describe("no answer: a failure on the way", () => {
   });
 });
 
-describe("words that nobody knows", () => {
+describe("unrecognized error messages", () => {
   test.each<[Code, DanubeErrorCode, Action]>([
     [Code.Unavailable, "UNAVAILABLE", "locate"],
     [Code.Canceled, "UNAVAILABLE", "locate"],
@@ -128,13 +128,13 @@ describe("words that nobody knows", () => {
     [Code.Unauthenticated, "UNAUTHENTICATED", "fail"],
     [Code.Unimplemented, "UNSUPPORTED", "fail"],
     [Code.DataLoss, "PROTOCOL", "fail"],
-    // One that gRPC does not have.
+    // Not a gRPC status code.
     [99 as Code, "PROTOCOL", "fail"],
-  ])("%s is %s", (code, expected, action) => {
+  ])("maps status %s to %s", (code, expected, action) => {
     expect(judge("TopicLookup", status(code, "what is this"))).toMatchObject({ error: { code: expected }, action });
   });
 
-  test("SendMessage, PERMISSION_DENIED: the producer's health decides", () => {
+  test("defers to a producer health check when SendMessage fails with PERMISSION_DENIED", () => {
     for (const text of ["", "Unable to publish the message: the disk is full", "something else altogether"]) {
       expect(judge("SendMessage", status(Code.PermissionDenied, text))).toMatchObject({
         action: "ask",
@@ -143,7 +143,7 @@ describe("words that nobody knows", () => {
     }
   });
 
-  test("SendMessage, any code at all: never an endless loop", () => {
+  test("returns a bounded recovery action for every SendMessage status code", () => {
     const numbers = Object.values(Code).filter((code) => typeof code === "number");
     for (const code of [...numbers, 0, 99]) {
       const { error, action } = judge("SendMessage", status(code, "what is this"));
@@ -153,7 +153,7 @@ describe("words that nobody knows", () => {
     }
   });
 
-  test("PERMISSION_DENIED of any other call is final", () => {
+  test("does not retry PERMISSION_DENIED for calls other than SendMessage", () => {
     for (const call of allCalls.filter((other) => other !== "SendMessage")) {
       expect(judge(call, status(Code.PermissionDenied, "no"))).toMatchObject({
         action: "fail",
@@ -163,11 +163,11 @@ describe("words that nobody knows", () => {
   });
 });
 
-// Brokers repeat names, and the names are the users' own.
-describe("a topic's name is no reason", () => {
+// Broker errors quote user-chosen names, which may contain the keywords that the rules match.
+describe("keywords in topic and subscription names", () => {
   const named = "/default/exclusive-offers";
 
-  test("CreateProducer, an unknown trouble with a topic that is called exclusive", () => {
+  test('does not report an exclusive producer because the topic name contains "exclusive"', () => {
     const text = `Not able to create the Producer: ${named} could not be locked`;
     expect(judge("CreateProducer", status(Code.PermissionDenied, text), named)).toMatchObject({
       action: "again",
@@ -175,14 +175,14 @@ describe("a topic's name is no reason", () => {
     });
   });
 
-  test("Subscribe, too many consumers of a subscription that is called exclusive", () => {
+  test('reports CONSUMER_LIMIT for a subscription named "exclusive"', () => {
     const text = `Not able to subscribe to the topic ${topic} due to Consumer limit per subscription reached on topic ${topic} subscription exclusive. Current: 2, Limit: 2`;
     expect(judge("Subscribe", status(Code.PermissionDenied, text))).toMatchObject({
       error: { code: "CONSUMER_LIMIT" },
     });
   });
 
-  test("Subscribe, the same topic not loaded", () => {
+  test('looks up an unloaded topic again even if its name contains "exclusive"', () => {
     const text = `Not able to subscribe to the topic ${named} due to Topic ${named} not found in registry`;
     expect(judge("Subscribe", status(Code.PermissionDenied, text), named)).toMatchObject({
       action: "locate",
@@ -191,8 +191,8 @@ describe("a topic's name is no reason", () => {
   });
 });
 
-describe("what became of the message", () => {
-  test("a status is a refusal, unless what answered may not have been the broker", () => {
+describe("send outcome", () => {
+  test('is "rejected" for an error status, or "unknown" if the message may have been accepted', () => {
     const outcome = (code: Code, text = "x") => judge("SendMessage", status(code, text)).error.outcome;
     for (const code of [Code.NotFound, Code.PermissionDenied, Code.Unauthenticated, Code.OutOfRange]) {
       expect(outcome(code, "message length too large")).toBe("rejected");
@@ -208,13 +208,13 @@ describe("what became of the message", () => {
     ]) {
       expect(outcome(code)).toBe("unknown");
     }
-    // The log is written by another task than the one that answers.
+    // The broker writes the log in a different task from the one that responds.
     expect(outcome(Code.PermissionDenied, "Unable to publish the message: wal writer channel closed")).toBe("unknown");
   });
 });
 
-describe("judge", () => {
-  test("the error tells call, topic and the broker's words, and has the failure as its cause", () => {
+describe("error classification", () => {
+  test("includes the call, topic and broker message in the error, with the failure as its cause", () => {
     const failure = status(Code.NotFound, "The producer with id 7 does not exist");
     const { error } = judge("SendMessage", failure);
     expect(error.message).toBe(`SendMessage for ${topic}: The producer with id 7 does not exist`);
@@ -222,20 +222,20 @@ describe("judge", () => {
     const denied = status(Code.PermissionDenied, "no binding grants Consume on Cluster for service_account:app");
     expect(judge("ReceiveMessages", denied).error).toMatchObject({
       message: expect.stringMatching(
-        /service_account:app; subscribers need the permission Consume on the whole cluster/,
+        /service_account:app; subscribing requires the Consume permission on the whole cluster/,
       ),
       cause: denied,
     });
   });
 
-  test("a DanubeError is final and stays itself", () => {
+  test("returns a non-retryable DanubeError unchanged", () => {
     const error = new DanubeError("UNAUTHENTICATED", "no token");
     const verdict = judge("SendMessage", error);
     expect(verdict.action).toBe("fail");
     expect(verdict.error).toBe(error);
   });
 
-  test("anything else is final", () => {
+  test("maps any other thrown value to PROTOCOL without a retry", () => {
     for (const reason of [new Error("bug"), "text", undefined, null]) {
       const verdict = judge("SendMessage", reason);
       expect(verdict).toMatchObject({ action: "fail", error: { code: "PROTOCOL" } });

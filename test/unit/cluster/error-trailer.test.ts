@@ -15,26 +15,26 @@ const failure = (status: Code, value?: string, message = "words") =>
   });
 
 describe("withPlainStatus", () => {
-  test("a topic that is not there is NOT_FOUND, as later brokers say", () => {
+  test("maps TOPIC_NOT_FOUND in the trailer to the NOT_FOUND status", () => {
     const old = failure(Code.InvalidArgument, trailer(ErrorType.TOPIC_NOT_FOUND));
     expect(withPlainStatus(old)).toMatchObject({ kind: "status", status: Code.NotFound, message: "words", cause: old });
   });
 
-  test("words that are in the trailer only are not lost", () => {
+  test("uses the trailer's message if the status has none", () => {
     const old = failure(Code.InvalidArgument, trailer(ErrorType.SERVICE_NOT_READY, "look it up"), "");
     expect(withPlainStatus(old)).toMatchObject({ status: Code.Unavailable, message: "look it up" });
   });
 
   test.each([
-    ["the status says it already", failure(Code.Unavailable, trailer(ErrorType.SERVICE_NOT_READY))],
-    ["the kind says nothing", failure(Code.InvalidArgument, trailer(ErrorType.UNKNOWN_ERROR))],
-    ["the kind is new", failure(Code.InvalidArgument, trailer(77 as ErrorType))],
+    ["the status already matches", failure(Code.Unavailable, trailer(ErrorType.SERVICE_NOT_READY))],
+    ["the error type is UNKNOWN_ERROR", failure(Code.InvalidArgument, trailer(ErrorType.UNKNOWN_ERROR))],
+    ["the error type is unrecognized", failure(Code.InvalidArgument, trailer(77 as ErrorType))],
     ["there is no trailer", failure(Code.InvalidArgument)],
-    ["the trailer is rubbish", failure(Code.InvalidArgument, "!!!")],
-    ["the trailer is another message", failure(Code.InvalidArgument, "/////w")],
-    ["nobody answered", new CallFailure("lost", "lost")],
+    ["the trailer is not valid base64", failure(Code.InvalidArgument, "!!!")],
+    ["the trailer is not an ErrorMessage", failure(Code.InvalidArgument, "/////w")],
+    ["the broker did not respond", new CallFailure("lost", "lost")],
     ["there are no headers", new CallFailure("status", "words", { status: Code.NotFound })],
-  ])("left as it is where %s", (_, given) => {
+  ])("returns the failure unchanged if %s", (_, given) => {
     expect(withPlainStatus(given)).toBe(given);
   });
 });

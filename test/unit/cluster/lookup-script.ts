@@ -4,7 +4,7 @@ import type { BrokerClient } from "../../../src/cluster/broker-client.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { brokerClient } from "../support/scripted-brokers.ts";
 
-/** What a broker says to a TopicLookup. */
+/** A TopicLookup response. */
 export interface FoundTopic {
   responseType: LookupType;
   connectUrl: string;
@@ -14,13 +14,13 @@ export interface FoundTopic {
 
 export interface FakeBroker {
   lookup(topic: string): FoundTopic | Promise<FoundTopic>;
-  /** What TopicPartitions lists; left out: the broker does not list. */
+  /** Handles TopicPartitions. If omitted, the call fails with PERMISSION_DENIED. */
   names?: (prefix: string) => string[];
 }
 
 export interface FakeBrokers {
   readonly client: BrokerClient;
-  /** By URL, or by their names behind a proxy; every other one is unreachable. May be changed at any time. */
+  /** Keyed by URL, or by broker URL behind a proxy. All others are unreachable. May be modified at any time. */
   readonly brokers: Record<string, FakeBroker>;
   /** The lookups made, as "URL topic" or "name topic". */
   readonly asked: string[];
@@ -38,7 +38,7 @@ export function notFound(): never {
   throw new CallFailure("status", "Unable to find the requested topic", { status: Code.NotFound });
 }
 
-/** Connections to brokers that exist only here, for lookups. */
+/** Creates a client for fake brokers that serve only lookups. */
 export function fakeBrokers(brokers: Record<string, FakeBroker>): FakeBrokers {
   const asked: string[] = [];
   const client = brokerClient(({ url, method, request, header }) => {

@@ -10,8 +10,8 @@ afterEach(() => void vi.useRealTimers());
 
 const silent: FakeBroker = { lookup: () => new Promise(() => {}) };
 
-describe("seeds", () => {
-  test("are asked in turn, and the good one is asked first the next time", async () => {
+describe("bootstrap brokers", () => {
+  test("tries seeds in order and starts the next lookup with the one that responded", async () => {
     const { find, asked } = lookupAmong({ [b]: says(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
     expect(asked).toEqual([`${a} ${topic}`, `${b} ${topic}`]);
@@ -20,7 +20,7 @@ describe("seeds", () => {
     expect(asked).toEqual([`${b} ${topic}`]);
   });
 
-  test("after the good one come the others, round to the first", async () => {
+  test("wraps around the seed list when the preferred seed fails", async () => {
     const { find, asked, brokers } = lookupAmong({ [b]: says(connectTo(b)) }, { seeds: [a, b, c] });
     await find();
     delete brokers[b];
@@ -30,7 +30,7 @@ describe("seeds", () => {
     expect(asked.map((call) => call.split(" ")[0])).toEqual([b, c, a]);
   });
 
-  test("a silent one is not waited for alone", async () => {
+  test("also queries the next seed after one second without a response", async () => {
     const { find } = lookupAmong({ [a]: silent, [b]: says(connectTo(b)) });
     const result = watch(find());
     await vi.advanceTimersByTimeAsync(999);
@@ -39,7 +39,7 @@ describe("seeds", () => {
     expect(result.value).toMatchObject({ target: { url: b } });
   });
 
-  test("one that answers others is busy, and is waited for until it has been silent", async () => {
+  test("waits longer for a seed that is responding to other lookups", async () => {
     const slow = { lookup: (name: string) => (name === topic ? new Promise<never>(() => {}) : connectTo(a)) };
     const { find } = lookupAmong({ [a]: slow, [b]: says(connectTo(b)) });
     const result = watch(find());
@@ -51,7 +51,7 @@ describe("seeds", () => {
     expect(result.value).toMatchObject({ target: { url: b } });
   });
 
-  test("what one broker says about the topic or the caller, another would say too", async () => {
+  test("does not try other seeds after an authentication, permission or argument error", async () => {
     for (const code of [Code.PermissionDenied, Code.Unauthenticated, Code.InvalidArgument]) {
       const refusal = new CallFailure("status", "no", { status: code });
       const { failure, asked } = lookupAmong({ [a]: fails(refusal), [b]: says(connectTo(b)) });
@@ -60,7 +60,7 @@ describe("seeds", () => {
     }
   });
 
-  test("an unavailable one is passed over", async () => {
+  test("skips an unavailable seed", async () => {
     const { find } = lookupAmong({
       [a]: fails(new CallFailure("status", "no leader", { status: Code.Unavailable })),
       [b]: says(connectTo(b)),
@@ -68,7 +68,7 @@ describe("seeds", () => {
     expect((await find()).target.url).toBe(b);
   });
 
-  test("when none answers, one failure tells of all, as hopeful as the most hopeful", async () => {
+  test("aggregates the failures of all seeds and reports the most retryable kind", async () => {
     const { failure } = lookupAmong({ [a]: fails(new CallFailure("garbled", "a is a web server")) });
     const reason = await failure();
     expect(reason).toBeInstanceOf(CallFailure);
@@ -77,39 +77,39 @@ describe("seeds", () => {
     expect((reason.cause as AggregateError).errors).toHaveLength(2);
   });
 
-  test("the failure of a single seed is passed on as it is", async () => {
+  test("rethrows the failure of a single seed unchanged", async () => {
     const garbled = new CallFailure("garbled", "a web server");
     const { failure } = lookupAmong({ [a]: fails(garbled) }, { seeds: [a] });
     expect(await failure()).toBe(garbled);
   });
 });
 
-describe("Connect", () => {
-  test("keeps the URL that answered, whatever is advertised", async () => {
+describe("Connect responses", () => {
+  test("keeps the URL that responded, regardless of the advertised address", async () => {
     for (const advertised of ["http://0.0.0.0:6650", "http://container-7:6650", "http://b:1", ""]) {
       const { find } = lookupAmong({ [a]: says(connectTo(advertised)) });
       expect((await find()).target).toEqual({ url: a, behindProxy: undefined });
     }
   });
 
-  test("also when what is advertised is no address at all", async () => {
+  test("keeps the URL that responded even if the advertised address is invalid", async () => {
     const { find } = lookupAmong({ [a]: says(connectTo("my broker:6650")) });
     expect((await find()).target.url).toBe(a);
   });
 
-  test("the broker's own name goes into the messages", async () => {
+  test("returns the broker's advertised URL as brokerUrl", async () => {
     const { find } = lookupAmong({ [a]: says(connectTo("http://x:1", { brokerUrl: "http://broker-1.danube:6650" })) });
     expect(await find()).toMatchObject({ topic, brokerUrl: "http://broker-1.danube:6650", assigned: true });
   });
 
-  test("old brokers give one address: it is the name as well", async () => {
+  test("falls back to the connect URL when an older broker omits brokerUrl", async () => {
     const { find } = lookupAmong({ [a]: says(connectTo("x:6650", { brokerUrl: "" })) });
     expect((await find()).brokerUrl).toBe("x:6650");
   });
 });
 
-describe("NOT_FOUND", () => {
-  test("is an answer: unassigned, to be created at the seed that said so", async () => {
+describe("NOT_FOUND responses", () => {
+  test("reports the topic as unassigned and targets the seed that responded", async () => {
     const { find, asked } = lookupAmong({ [b]: says(notFound) });
     expect(await find()).toEqual({
       topic,
@@ -122,12 +122,12 @@ describe("NOT_FOUND", () => {
   });
 });
 
-describe("a proxy", () => {
+describe("proxy mode", () => {
   const named = (name: string) => ({ proxy: true, brokerUrl: name });
   const [one, two] = ["http://broker-1:6650", "http://broker-2:6650"] as const;
   const proxied = named(two);
 
-  test("is dialled, and the broker named", async () => {
+  test("targets the proxy and specifies the broker behind it", async () => {
     const { find, asked } = lookupAmong({ [a]: says(connectTo("http://proxy:1", proxied)) });
     expect(await find()).toMatchObject({
       target: { url: "http://proxy:1", behindProxy: two },
@@ -138,13 +138,13 @@ describe("a proxy", () => {
     expect(asked).toHaveLength(1);
   });
 
-  test("the broker that is named is asked itself, through the proxy, before a Redirect is believed", async () => {
+  test("confirms a redirect by querying the target broker through the proxy", async () => {
     const seed = says(redirectTo("http://proxy:1", proxied));
     const owner = lookupAmong({ [a]: seed, [two]: says(connectTo("http://proxy:1", proxied)) });
     expect(await owner.find()).toMatchObject({ target: { url: "http://proxy:1", behindProxy: two }, certain: true });
     expect(owner.asked).toEqual([`${a} ${topic}`, `${two} ${topic}`]);
 
-    // Which another name was mistaken for.
+    // The redirect points to the owner of a topic with a similar name.
     const names = [topic, `${topic}-eu`];
     const mistaken = lookupAmong({
       [a]: says(redirectTo("http://proxy:1", named(one)), names),
@@ -157,27 +157,27 @@ describe("a proxy", () => {
     expect((await mistaken.find()).target.behindProxy).toBe(two);
   });
 
-  test("behind which the broker is dead: another one that has the topic, or a failure that names it", async () => {
+  test("finds the new owner, or reports the broker's URL, when a proxied broker is down", async () => {
     const dead = redirectTo("http://proxy:1", named(one));
     const { failure } = lookupAmong({ [a]: says(dead) }, { seeds: [a] });
     const reason = await failure();
     expect(reason).toMatchObject({ kind: "status", status: Code.Unavailable });
-    expect(reason.message).toMatch(/broker-1:6650 cannot be reached through http:\/\/proxy:1: upstream/);
+    expect(reason.message).toMatch(/cannot reach broker http:\/\/broker-1:6650 through http:\/\/proxy:1: upstream/);
 
     let answered = 0;
     const next = says(() => (answered++ === 0 ? dead : connectTo("http://proxy:1", named(two))));
     expect((await lookupAmong({ [a]: next }, { seeds: [a] }).find()).target.behindProxy).toBe(two);
   });
 
-  test("its address is mapped, the broker's name is not", async () => {
+  test("applies mapBrokerUrl to the proxy address but not to the broker URL", async () => {
     const mapBrokerUrl = (url: string) => url.replace("proxy", "127.0.0.1");
     const { find } = lookupAmong({ [a]: says(connectTo("proxy:1", proxied)) }, { mapBrokerUrl });
     expect((await find()).target).toMatchObject({ url: "http://127.0.0.1:1", behindProxy: "http://broker-2:6650" });
   });
 });
 
-describe("a gateway", () => {
-  test("gets every call itself, with the broker's name", async () => {
+describe("gateway mode", () => {
+  test("routes all calls through the gateway with the owner's URL", async () => {
     const broker = "http://broker-2:6650";
     for (const answer of [connectTo(broker), redirectTo(broker)]) {
       const { find } = lookupAmong({ [a]: says(answer), [broker]: says(connectTo(broker)) }, { gateway: true });
@@ -185,16 +185,16 @@ describe("a gateway", () => {
     }
   });
 
-  test("names no broker for a topic that nobody has", async () => {
+  test("specifies no broker for an unassigned topic", async () => {
     const { find } = lookupAmong({ [a]: says(notFound) }, { gateway: true });
     expect(await find()).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
 });
 
-describe("a broker that makes up addresses", () => {
-  test("is not kept an account of for ever", async () => {
+describe("bogus advertised addresses", () => {
+  test("limits the number of discovered brokers that are remembered", async () => {
     let made = 0;
-    // Every lookup is told of another broker, and none of them is there.
+    // Each lookup is redirected to a different broker that does not exist.
     const { find, asked } = lookupAmong(
       { [a]: says(() => redirectTo(`http://made-up-${++made}:1`)) },
       { seeds: [a], attemptTimeoutMs: 10, maxLearned: 64 },
@@ -208,21 +208,15 @@ describe("a broker that makes up addresses", () => {
     expect(new Set(asked).size).toBeLessThan(78);
   });
 
-  test.each(["http:", "https:"])(
-    "of a megabyte (%s): no broker, and none of its length in the error",
-    async (scheme) => {
-      const { failure } = lookupAmong(
-        { [a]: says(redirectTo(`${scheme}//${"a".repeat(1_000_000)}:1`)) },
-        { seeds: [a] },
-      );
-      const { kind, message } = await failure();
-      expect(kind).toBe("garbled");
-      expect(message.length).toBeLessThan(1_000);
-    },
-  );
+  test.each(["http:", "https:"])("rejects a 1 MB %s address and truncates it in the error", async (scheme) => {
+    const { failure } = lookupAmong({ [a]: says(redirectTo(`${scheme}//${"a".repeat(1_000_000)}:1`)) }, { seeds: [a] });
+    const { kind, message } = await failure();
+    expect(kind).toBe("garbled");
+    expect(message.length).toBeLessThan(1_000);
+  });
 });
 
-describe("behind a proxy that ends TLS, brokers do not know of it", () => {
+describe("TLS-terminating proxies", () => {
   const proxied = { proxy: true, brokerUrl: "http://broker-1:6650" };
   const find = (seeds: string[], advertised: string, options = {}) => {
     const [asked = ""] = seeds;
@@ -238,14 +232,14 @@ describe("behind a proxy that ends TLS, brokers do not know of it", () => {
     ["https://danube.example", "http://danube.example"],
     ["https://[::1]:8443", "http://[0:0:0:0:0:0:0:1]:8443"],
     ["http://danube.example:8080", "https://danube.example:8080"],
-  ])("%s is the way to %s", async (seed, advertised) => {
+  ])("uses the seed %s for the advertised address %s", async (seed, advertised) => {
     for (const secure of [true, false]) {
       const { target } = await find([seed], advertised, { secure: secure && seed.startsWith("https:") });
       expect(target).toEqual({ url: seed, behindProxy: proxied.brokerUrl, advertised });
     }
   });
 
-  test("one that mapBrokerUrl leads to, and another seed, are known as well", async () => {
+  test("matches an address from mapBrokerUrl against all seeds", async () => {
     const [seed, other] = ["https://localhost:8443", "https://localhost:8444"];
     const mapBrokerUrl = (url: string) => url.replace("danube.internal", "localhost");
     for (const url of [seed, other]) {
@@ -254,7 +248,7 @@ describe("behind a proxy that ends TLS, brokers do not know of it", () => {
     }
   });
 
-  test("another port or host is not", async () => {
+  test("rejects a plaintext address with a different port or host", async () => {
     for (const advertised of ["http://danube.example:8444", "http://other.example:8443"]) {
       await expect(find(["https://danube.example:8443"], advertised, { secure: true })).rejects.toMatchObject({
         kind: "garbled",
@@ -262,18 +256,18 @@ describe("behind a proxy that ends TLS, brokers do not know of it", () => {
     }
   });
 
-  test("and a seed without TLS is no way to it from one that has it", async () => {
+  test("rejects a downgrade from a TLS seed to a plaintext seed", async () => {
     const seeds = ["https://a.example:1", "http://b.example:1"];
-    await expect(find(seeds, "http://b.example:1")).rejects.toThrow("uses TLS, and this address does not");
+    await expect(find(seeds, "http://b.example:1")).rejects.toThrow("refusing to downgrade from TLS to plaintext");
   });
 });
 
-test("from a broker with TLS no way leads to one without, also where another seed has none", async () => {
+test("follows a redirect from TLS to plaintext only with allowInsecure", async () => {
   const seed = "https://a:1";
   const lookup = (allowInsecure: boolean) =>
     lookupAmong(
       { [seed]: says(redirectTo(c)), [c]: says(connectTo(c)) },
-      // As where the other seeds are not all of that kind.
+      // `secure` is false when some seeds do not use TLS.
       { seeds: [seed], secure: false, allowInsecure },
     );
   expect(await lookup(false).failure()).toMatchObject({ kind: "garbled" });

@@ -13,7 +13,7 @@ export const b = "http://b:1";
 export const c = "http://c:1";
 export const topic = "/default/orders";
 
-/** A broker that answers every lookup alike, and lists `names`, if any are given. */
+/** A broker that responds to every lookup with `answer`, and lists `names` if provided. */
 export function says(answer: FoundTopic | (() => FoundTopic), names?: string[]): FakeBroker {
   return {
     lookup: () => (typeof answer === "function" ? answer() : answer),
@@ -21,12 +21,12 @@ export function says(answer: FoundTopic | (() => FoundTopic), names?: string[]):
   };
 }
 
-/** What brokers list: a name that exists is answered with itself, another with all that begin so. */
+/** Emulates topic listing: returns an exact match if there is one, otherwise all names with the prefix. */
 export function listing(names: readonly string[]): (prefix: string) => string[] {
   return (prefix) => (names.includes(prefix) ? [prefix] : names.filter((name) => name.startsWith(prefix)));
 }
 
-/** The same from 0.17 on, where no name ends in a slash. */
+/** Like `listing`, for Danube 0.17 or later, which rejects a trailing slash. */
 export function laterListing(names: readonly string[]): (prefix: string) => string[] {
   const list = listing(names);
   return (prefix) => {
@@ -43,12 +43,12 @@ export function fails(failure: CallFailure): FakeBroker {
 
 export interface LookupTrial extends FakeBrokers {
   find(name?: string, signal?: AbortSignal): Promise<Owner>;
-  /** What a lookup fails with, under fake timers. */
+  /** Returns the error of a failing lookup. Requires fake timers. */
   failure(): Promise<CallFailure>;
   warnings(): string[];
 }
 
-/** A lookup with the seeds a and b, and the brokers that are given. */
+/** Creates a lookup over `brokers`. The seeds default to `a` and `b`. */
 export function lookupAmong(
   brokers: Record<string, FakeBroker>,
   { seeds = [a, b], ...options }: Partial<Omit<LookupOptions, "seeds">> & { seeds?: string[] } = {},

@@ -19,7 +19,7 @@ const a = "http://a:1";
 const b = "http://b:1";
 const refused = (url: string) => new CallFailure("unreachable", `cannot connect to ${url}`);
 
-/** What a seed says to each question: an answer, a failure, or nothing for ever. */
+/** How a seed handles each request: it responds, hangs or fails. */
 type Says = "yes" | "nothing" | Error;
 
 function trial(says: Record<string, Says>, token?: TokenSource) {
@@ -41,7 +41,7 @@ function trial(says: Record<string, Says>, token?: TokenSource) {
     doubt: outages.doubt,
     says,
     told,
-    /** Asks again and again, as recovery does, until there is an answer. Gives what ends it. */
+    /** Retries until a seed responds, as recovery does. Returns a function that stops the retries. */
     call(timeoutMs = 60_000) {
       const over = outages.trying(timeoutMs);
       let wanted = true;
@@ -62,49 +62,49 @@ function trial(says: Record<string, Says>, token?: TokenSource) {
   };
 }
 
-describe("when no broker answers", () => {
-  test("people are told after a second who was asked, why each failed, and how long it is tried", async () => {
+describe("when no broker responds", () => {
+  test("warns after one second with each seed's failure and the retry timeout", async () => {
     const { call, told } = trial({ [a]: refused(a), [b]: refused(b) });
     const end = call(30_000);
     await vi.advanceTimersByTimeAsync(999);
     expect(told).toEqual([]);
     await vi.advanceTimersByTimeAsync(501);
     expect(told).toEqual([
-      `no broker answers: cannot connect to ${a}; cannot connect to ${b}. Calls go on trying for up to 30 s`,
+      `no broker is responding: cannot connect to ${a}; cannot connect to ${b}; retrying for up to 30 s`,
     ]);
     end();
   });
 
-  test("seeds that accept and say nothing are told of too, when each had its second", async () => {
+  test("warns about unresponsive seeds after waiting one second for each", async () => {
     const { call, told } = trial({ [a]: "nothing", [b]: "nothing" });
     const end = call();
     await vi.advanceTimersByTimeAsync(1_900);
     expect(told).toEqual([]);
     await vi.advanceTimersByTimeAsync(600);
     expect(told).toEqual([
-      expect.stringMatching(/^no broker answers: http:\/\/a:1 says nothing; http:\/\/b:1 says nothing/),
+      expect.stringMatching(/^no broker is responding: http:\/\/a:1 has not responded; http:\/\/b:1 has not responded/),
     ]);
     end();
   });
 
-  test("a token that does not come is not blamed on the brokers", async () => {
+  test("reports a pending token instead of an unresponsive broker", async () => {
     const { call, told } = trial({ [a]: "yes" }, () => new Promise(() => {}));
     const end = call();
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(told).toEqual([expect.stringContaining("http://a:1 is not called yet: there is no token")]);
+    expect(told).toEqual([expect.stringContaining("http://a:1 not contacted yet (waiting for a token)")]);
     end();
   });
 
-  test("a token function that fails is not, either, and its words are not told", async () => {
+  test("reports a missing token without quoting the token function's error", async () => {
     const { call, told } = trial({ [a]: "yes" }, () => Promise.reject(new Error("the password is hunter2")));
     const end = call();
     await vi.advanceTimersByTimeAsync(2_000);
-    expect(told).toEqual([expect.stringContaining("http://a:1 is not called yet: there is no token")]);
+    expect(told).toEqual([expect.stringContaining("http://a:1 not contacted yet (waiting for a token)")]);
     expect(told[0]).not.toContain("hunter2");
     end();
   });
 
-  test("a proxy that says so in their place does not hide it", async () => {
+  test("warns when a proxy responds with UNAVAILABLE", async () => {
     const { call, told } = trial({
       [a]: new CallFailure("status", "no healthy upstream", { status: Code.Unavailable }),
     });
@@ -114,7 +114,7 @@ describe("when no broker answers", () => {
     end();
   });
 
-  test("it is told once, however many calls there are and however long it takes; and again when it begins again", async () => {
+  test("warns once per outage, regardless of its duration or the number of calls", async () => {
     const { call, told, says } = trial({ [a]: refused(a) });
     const ends = Array.from({ length: 10 }, () => call());
     await vi.advanceTimersByTimeAsync(30_000);
@@ -134,8 +134,8 @@ describe("when no broker answers", () => {
   });
 });
 
-describe("nothing is told", () => {
-  test("of a failover of a second", async () => {
+describe("false alarms", () => {
+  test("does not warn about a one-second failover", async () => {
     const { call, told, says } = trial({ [a]: refused(a), [b]: refused(b) });
     call();
     await vi.advanceTimersByTimeAsync(1_050);
@@ -145,9 +145,9 @@ describe("nothing is told", () => {
   });
 
   test.each<[string, Says]>([
-    ["away", refused(a)],
-    ["silent", "nothing"],
-  ])("where a single seed is %s", async (_, word) => {
+    ["unreachable", refused(a)],
+    ["unresponsive", "nothing"],
+  ])("does not warn when only one of two seeds is %s", async (_, word) => {
     const { call, told } = trial({ [a]: word, [b]: "yes" });
     for (let i = 0; i < 10; i++) {
       call();
@@ -156,7 +156,7 @@ describe("nothing is told", () => {
     expect(told).toEqual([]);
   });
 
-  test("where a broker refuses what is asked: that is an answer", async () => {
+  test("does not warn when a broker responds with an error status", async () => {
     const { call, told } = trial({ [a]: new CallFailure("status", "who are you?", { status: Code.Unauthenticated }) });
     const end = call();
     await vi.advanceTimersByTimeAsync(5_000);
@@ -164,7 +164,7 @@ describe("nothing is told", () => {
     end();
   });
 
-  test("where the process was held up, and the answers are there to be read", async () => {
+  test("does not warn when the event loop was blocked while responses were pending", async () => {
     const { call, told, says } = trial({ [a]: refused(a) });
     call();
     await vi.advanceTimersByTimeAsync(200);
@@ -176,17 +176,17 @@ describe("nothing is told", () => {
   });
 });
 
-describe("a broker that gives no sign of life while messages wait", () => {
-  test("is told of when no seed gives any", async () => {
+describe("an unresponsive broker with queued messages", () => {
+  test("warns when no seed responds", async () => {
     const { doubt, told } = trial({ [a]: "nothing" });
     for (let i = 0; i < 20; i++) {
       doubt();
       await vi.advanceTimersByTimeAsync(500);
     }
-    expect(told).toEqual([expect.stringContaining("http://a:1 says nothing")]);
+    expect(told).toEqual([expect.stringContaining("http://a:1 has not responded")]);
   });
 
-  test("is not when another one does", async () => {
+  test("does not warn when another seed responds", async () => {
     const { doubt, told } = trial({ [a]: "nothing", [b]: "yes" });
     for (let i = 0; i < 20; i++) {
       doubt();
@@ -198,7 +198,7 @@ describe("a broker that gives no sign of life while messages wait", () => {
   });
 });
 
-test("no timer is left when nothing is tried", async () => {
+test("leaves no timer after all calls have ended", async () => {
   const { call } = trial({ [a]: "nothing" });
   const ends = [call(), call()];
   await vi.advanceTimersByTimeAsync(3_000);

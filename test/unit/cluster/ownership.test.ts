@@ -28,7 +28,7 @@ function setUp() {
     createEventLog((event) => events.push(event)),
     createSweeper(60_000),
   );
-  /** Has the owner looked up and answered. */
+  /** Runs a lookup that resolves to `owner`. */
   const learn = async (owner: Owner) => {
     const asked = ownership.owner(owner.topic);
     await settled();
@@ -39,7 +39,7 @@ function setUp() {
 }
 
 describe("owner()", () => {
-  test("one lookup per topic at a time, and then none", async () => {
+  test("shares one lookup per topic between concurrent callers and caches the result", async () => {
     const { ownership, lookups } = setUp();
     const asked = Array.from({ length: 10 }, () => ownership.owner(topic));
     void ownership.owner("/default/other");
@@ -52,7 +52,7 @@ describe("owner()", () => {
     expect(ownership.status()).toEqual([owner]);
   });
 
-  test("a failed lookup fails all who wait, and the next one asks again", async () => {
+  test("rejects all waiters when a lookup fails, and looks up again on the next call", async () => {
     const { ownership, lookups } = setUp();
     const asked = [rejection(ownership.owner(topic)), rejection(ownership.owner(topic))];
     await settled();
@@ -65,7 +65,7 @@ describe("owner()", () => {
     expect(ownership.status()).toEqual([]);
   });
 
-  test("an unassigned topic is answered and not remembered", async () => {
+  test("does not cache an unassigned topic", async () => {
     const { ownership, lookups, events, learn } = setUp();
     expect(await learn(ownerAt("http://seed", { assigned: false }))).toMatchObject({ assigned: false });
     expect(ownership.status()).toEqual([]);
@@ -75,7 +75,7 @@ describe("owner()", () => {
     expect(lookups).toHaveLength(2);
   });
 
-  test("a lookup that nobody waits for any more is aborted, and its answer not taken", async () => {
+  test("aborts a lookup that has no waiters left and ignores its result", async () => {
     const { ownership, lookups } = setUp();
     const controller = new AbortController();
     const asked = rejection(ownership.owner(topic, controller.signal));
@@ -88,13 +88,13 @@ describe("owner()", () => {
     expect(ownership.status()).toEqual([]);
   });
 
-  test("a known owner needs no signal that is still alive", async () => {
+  test("returns a cached owner even if the signal is aborted", async () => {
     const { ownership, learn } = setUp();
     const owner = await learn(ownerAt("http://a"));
     expect(await ownership.owner(topic, AbortSignal.abort())).toBe(owner);
   });
 
-  test("tells what was found", async () => {
+  test("emits owner-found after a lookup", async () => {
     const { events, learn } = setUp();
     await learn(ownerAt("http://a"));
     expect(events).toEqual([{ type: "owner-found", topic, url: "http://a", brokerUrl: "http://a/advertised" }]);
@@ -102,7 +102,7 @@ describe("owner()", () => {
 });
 
 describe("forget()", () => {
-  test("the next to ask looks up again", async () => {
+  test("evicts the owner and emits owner-lost", async () => {
     const { ownership, learn, events } = setUp();
     ownership.forget(await learn(ownerAt("http://a")), because);
     expect(ownership.status()).toEqual([]);
@@ -110,7 +110,7 @@ describe("forget()", () => {
     expect((await learn(ownerAt("http://b"))).target.url).toBe("http://b");
   });
 
-  test("twice is once: many calls fail for the same reason", async () => {
+  test("emits owner-lost once when called twice for the same owner", async () => {
     const { ownership, learn, events } = setUp();
     const owner = await learn(ownerAt("http://a"));
     ownership.forget(owner, because);
@@ -118,19 +118,19 @@ describe("forget()", () => {
     expect(events.filter(({ type }) => type === "owner-lost")).toHaveLength(1);
   });
 
-  test("does not touch the one that is known by now", async () => {
+  test("does not evict a more recently found owner", async () => {
     const { ownership, learn } = setUp();
     const old = await learn(ownerAt("http://a"));
     ownership.forget(old, because);
     const current = await learn(ownerAt("http://b"));
     ownership.forget(old, because);
-    // The same broker once more, found anew: an old failure says nothing about it.
+    // The same broker, from a different lookup: an old failure does not apply to the current entry.
     ownership.forget(ownerAt("http://b"), because);
     expect(ownership.status()).toEqual([current]);
     expect(await ownership.owner(topic)).toBe(current);
   });
 
-  test("leaves other topics alone", async () => {
+  test("does not affect other topics", async () => {
     const { ownership, learn } = setUp();
     const owner = await learn(ownerAt("http://a"));
     const other = await learn(ownerAt("http://a", { topic: "/default/other" }));
@@ -140,7 +140,7 @@ describe("forget()", () => {
 });
 
 describe("confirm()", () => {
-  test("the broker that took an unassigned topic is its owner from then on", async () => {
+  test("caches the broker that accepted an unassigned topic as its owner", async () => {
     const { ownership, learn, events, lookups } = setUp();
     const found = await learn(ownerAt("http://seed", { assigned: false }));
     const confirmed = ownership.confirm(found);
@@ -152,7 +152,7 @@ describe("confirm()", () => {
     expect(ownership.status()).toEqual([]);
   });
 
-  test("an owner that is known already stays the same object", async () => {
+  test("returns the same object for an owner that is already cached", async () => {
     const { ownership, learn, events } = setUp();
     const owner = await learn(ownerAt("http://a"));
     expect(ownership.confirm(owner)).toBe(owner);
@@ -160,7 +160,7 @@ describe("confirm()", () => {
     expect(events).toHaveLength(1);
   });
 
-  test("one that was forgotten by another call is known again", async () => {
+  test("restores an owner that another call evicted", async () => {
     const { ownership, learn } = setUp();
     const owner = await learn(ownerAt("http://a"));
     ownership.forget(owner, because);
@@ -168,7 +168,7 @@ describe("confirm()", () => {
     expect(ownership.status()).toEqual([owner]);
   });
 
-  test("does not replace another one that is known by now", async () => {
+  test("does not replace a different cached owner", async () => {
     const { ownership, learn } = setUp();
     const found = await learn(ownerAt("http://seed", { assigned: false }));
     const other = await learn(ownerAt("http://b"));
@@ -177,11 +177,11 @@ describe("confirm()", () => {
   });
 });
 
-describe("a stale answer never overwrites a newer one", () => {
-  test("an answer asked for before a forget does not come in after it", async () => {
+describe("stale lookup results", () => {
+  test("does not cache the result of a lookup that started before forget()", async () => {
     const { ownership, lookups, learn } = setUp();
     const found = await learn(ownerAt("http://seed", { assigned: false }));
-    // Another caller asks before the first one has created the topic; its lookup is slow.
+    // A second, slow lookup starts before the first caller has created the topic.
     const slow = watch(ownership.owner(topic));
     await settled();
     const confirmed = ownership.confirm(found);
@@ -193,7 +193,7 @@ describe("a stale answer never overwrites a newer one", () => {
   });
 });
 
-test("confirm() of what is known gives it: whoever holds it can have it forgotten", async () => {
+test("confirm() returns the cached owner, so any caller can pass it to forget()", async () => {
   const { ownership, learn, events } = setUp();
   const unassigned = ownerAt("http://a", { assigned: false });
   const first = ownership.confirm(unassigned);
@@ -206,8 +206,8 @@ test("confirm() of what is known gives it: whoever holds it can have it forgotte
   expect(ownership.confirm(unassigned)).not.toBe(ownership.status()[0]);
 });
 
-describe("what nobody needs", () => {
-  test("is let go, also when it was never said to be needed", async () => {
+describe("unused owners", () => {
+  test("evicts owners that were released or never retained with need()", async () => {
     vi.useFakeTimers();
     try {
       const { ownership, learn } = setUp();
@@ -230,7 +230,7 @@ describe("what nobody needs", () => {
     }
   });
 
-  test("an answer to a lookup is kept that was asked for before", async () => {
+  test("resolves a pending lookup after its topic was swept", async () => {
     vi.useFakeTimers();
     try {
       const { ownership, lookups } = setUp();

@@ -6,7 +6,7 @@ import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection } from "../support/outcomes.ts";
 import { brokerClient } from "../support/scripted-brokers.ts";
 
-/** Brokers that answer with a failure, or well. */
+/** Fake brokers that fail with the given error, or succeed if it is `undefined`. */
 function fakeBrokers(answers: Record<string, Error | undefined>) {
   const asked: string[] = [];
   const brokers = brokerClient(({ url, method }) => {
@@ -24,13 +24,13 @@ const open = new AbortController().signal;
 const unreachable = (url: string) => new CallFailure("unreachable", `cannot connect to ${url}`);
 
 describe("firstAnswer", () => {
-  test("one seed that answers is enough", async () => {
+  test("resolves as soon as one seed responds", async () => {
     const fake = fakeBrokers({ a: unreachable("a"), b: undefined, c: undefined });
     await firstAnswer(["a", "b", "c"], fake.brokers, 1_000, open);
     expect(fake.asked).toEqual(["HealthCheck a", "HealthCheck b"]);
   });
 
-  test("each is asked once, and the error has every reason", async () => {
+  test("queries each seed once and includes every failure in the error", async () => {
     const fake = fakeBrokers({ a: unreachable("a"), b: unreachable("b") });
     const error = await rejection(firstAnswer(["a", "b"], fake.brokers, 1_000, open));
     expect(error).toBeInstanceOf(DanubeError);
@@ -44,22 +44,22 @@ describe("firstAnswer", () => {
     [new CallFailure("status", "Invalid token", { status: Code.Unauthenticated }), "UNAUTHENTICATED"],
     [new CallFailure("garbled", "a web server"), "PROTOCOL"],
     [new CallFailure("untrusted", "another authority"), "PROTOCOL"],
-    [new CallFailure("deadline", "did not answer in time"), "UNAVAILABLE"],
+    [new CallFailure("deadline", "did not respond in time"), "UNAVAILABLE"],
     [new DanubeError("UNAUTHENTICATED", "not without TLS"), "UNAUTHENTICATED"],
-  ])("%s is %s", async (failure, code) => {
+  ])("maps %s to %s", async (failure, code) => {
     const error = await rejection(firstAnswer(["a"], fakeBrokers({ a: failure }).brokers, 1_000, open));
     expect(error).toMatchObject({ code });
     expect((error as { cause: Error }).cause).toBeInstanceOf(DanubeError);
   });
 
-  test("where one failure would pass, that is the one to tell", async () => {
+  test("rejects with a retryable error if any seed's failure is transient", async () => {
     const fake = fakeBrokers({ a: new CallFailure("garbled", "a web server"), b: unreachable("b") });
     const error = await rejection(firstAnswer(["a", "b"], fake.brokers, 1_000, open));
     expect(error).toMatchObject({ code: "UNAVAILABLE", retryable: true });
     expect((error as Error).message).toContain("a web server");
   });
 
-  test("ends with the client, and gives up those that are slower", async () => {
+  test("rejects with CANCELED and aborts pending calls when the signal aborts", async () => {
     const signals: AbortSignal[] = [];
     const brokers = brokerClient(({ signal }) => {
       signals.push(signal);

@@ -8,7 +8,7 @@ import { settled, watch } from "../support/outcomes.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Attempts that fail with these actions, one after the other, and then succeed. */
+/** Runs `recover` with attempts that fail with `actions`, in order, and then succeed. */
 function setUp(actions: Action[], options: Partial<RecoveryOptions> = {}) {
   const errors = actions.map((_, i) => new DanubeError("UNAVAILABLE", `failure ${i + 1}`));
   const log: string[] = [];
@@ -44,7 +44,7 @@ function setUp(actions: Action[], options: Partial<RecoveryOptions> = {}) {
 const repeat = (action: Action, times: number): Action[] => Array.from({ length: times }, () => action);
 
 describe("recover", () => {
-  test("a success at once needs nothing", async () => {
+  test("emits no events and sets no timer when the first attempt succeeds", async () => {
     const { result, log } = setUp([]);
     await settled();
     expect(result).toEqual({ state: "resolved", value: "done" });
@@ -52,7 +52,7 @@ describe("recover", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test.each<Action>(["fail", "ask"])("%s is final", async (action) => {
+  test.each<Action>(["fail", "ask"])('does not retry on action "%s"', async (action) => {
     const { result, log, errors, attempts } = setUp([action]);
     await settled();
     expect(result).toEqual({ state: "rejected", value: errors[0] });
@@ -60,7 +60,7 @@ describe("recover", () => {
     expect(log).toEqual([]);
   });
 
-  test("locate forgets, waits as the backoff says, and tries again", async () => {
+  test('evicts the owner and retries with backoff on action "locate"', async () => {
     const { result, log, attempts } = setUp(["locate", "locate"]);
     await settled();
     expect(log).toEqual(["forget failure 1", "retry 1 of /default/t in 100: failure 1"]);
@@ -75,14 +75,14 @@ describe("recover", () => {
     expect(log.slice(2)).toEqual(["forget failure 2", "retry 2 of /default/t in 200: failure 2"]);
   });
 
-  test("again forgets nothing", async () => {
+  test('retries without evicting the owner on action "again"', async () => {
     const { result, log } = setUp(["again"]);
     await vi.advanceTimersByTimeAsync(100);
     expect(result.state).toBe("resolved");
     expect(log).toEqual(["retry 1 of /default/t in 100: failure 1"]);
   });
 
-  test("again is forgiven five times in a row, and not a sixth", async () => {
+  test('allows at most five consecutive "again" retries', async () => {
     const five = setUp(repeat("again", 5));
     await vi.advanceTimersByTimeAsync(100_000);
     expect(five.result.state).toBe("resolved");
@@ -92,20 +92,20 @@ describe("recover", () => {
     expect(six.attempts()).toBe(6);
   });
 
-  test("a locate in between begins the count anew", async () => {
+  test('resets the "again" retry count after a "locate" action', async () => {
     const { result } = setUp([...repeat("again", 5), "locate", ...repeat("again", 5)]);
     await vi.advanceTimersByTimeAsync(100_000);
     expect(result.state).toBe("resolved");
   });
 
-  test("locate has no limit but the signal", async () => {
+  test('does not limit the number of "locate" retries', async () => {
     const { result, attempts } = setUp(repeat("locate", 60));
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(result.state).toBe("resolved");
     expect(attempts()).toBe(61);
   });
 
-  test("the signal ends the wait at once, with the last failure", async () => {
+  test("rejects immediately with the last failure when aborted during backoff", async () => {
     const controller = new AbortController();
     const { result, errors, attempts } = setUp(["locate", "locate"], { signal: controller.signal });
     await vi.advanceTimersByTimeAsync(150);
@@ -118,14 +118,14 @@ describe("recover", () => {
     expect(attempts()).toBe(2);
   });
 
-  test("after the signal a failure is the last: nothing is forgotten or announced for it", async () => {
+  test("neither evicts the owner nor emits an event for a failure after abort", async () => {
     const { result, log, errors } = setUp(["locate"], { signal: AbortSignal.abort() });
     await settled();
     expect(result).toEqual({ state: "rejected", value: errors[0] });
     expect(log).toEqual([]);
   });
 
-  test("an attempt that the signal cut off says less than the failure before it", async () => {
+  test("rejects with the previous failure when an attempt is cancelled", async () => {
     const ended = new AbortController();
     const failures = [new DanubeError("UNAVAILABLE", "why"), new DanubeError("CANCELED", "the call was aborted")];
     const verdicts = failures.map((error, i) => ({ error, action: i === 0 ? ("locate" as const) : ("fail" as const) }));
@@ -137,7 +137,7 @@ describe("recover", () => {
     expect(result).toEqual({ state: "rejected", value: failures[0] });
   });
 
-  test("so does one that ends with the signal's reason, whatever the judge makes of that", async () => {
+  test("rejects with the previous failure when an attempt throws the abort reason", async () => {
     const ended = new AbortController();
     const failures = [new DanubeError("UNAVAILABLE", "why"), new DanubeError("PROTOCOL", "AbortError")];
     let attempts = 0;
@@ -163,7 +163,7 @@ describe("recover", () => {
     expect(result).toEqual({ state: "rejected", value: failures[0] });
   });
 
-  test("the judge may take its time", async () => {
+  test("supports asynchronous error classification", async () => {
     const error = new DanubeError("PERMISSION_DENIED", "no");
     const verdict = Promise.withResolvers<{ action: Action; error: DanubeError }>();
     const { result } = setUp(["ask"], { judge: () => verdict.promise });
@@ -174,7 +174,7 @@ describe("recover", () => {
     expect(result.value).toBe(error);
   });
 
-  test("a backoff that throws or answers rubbish makes neither an end nor a loop without a wait", async () => {
+  test("waits one second when the backoff function throws or returns an invalid delay", async () => {
     const broken = () => {
       throw new Error("a bug of the user's");
     };
@@ -188,7 +188,7 @@ describe("recover", () => {
     }
   });
 
-  test("repeat has no limit, forgets nothing, and is no excuse for again", async () => {
+  test('retries "repeat" indefinitely, keeping the owner and the "again" retry count', async () => {
     const patient = setUp(repeat("repeat", 60));
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(patient.result.state).toBe("resolved");

@@ -6,13 +6,13 @@ import { CallFailure } from "../../../src/transport/call-failure.ts";
 
 const hide = (text: string) => text.replaceAll("canary", "[secret]");
 
-describe("a failure", () => {
-  test("with nothing in it to hide stays as it is", () => {
+describe("redact", () => {
+  test("returns a failure without secrets unchanged", () => {
     const failure = new CallFailure("lost", "the connection was lost", { cause: new Error("ECONNRESET") });
     expect(redact(failure, hide)).toBe(failure);
   });
 
-  test("keeps its kind, its status and its words", () => {
+  test("keeps the kind, status and redacted message, and drops the metadata", () => {
     const metadata = new Headers({ "x-heard": "canary" });
     const cause = new ConnectError("no canary\n", Code.NotFound, metadata);
     const failure = redact(new CallFailure("status", "no canary\n", { status: 5, metadata, cause }), hide);
@@ -20,7 +20,7 @@ describe("a failure", () => {
     expect([failure.metadata, failure.cause]).toEqual([undefined, undefined]);
   });
 
-  test("keeps what is below Connect's error, and what stands in other failures", () => {
+  test("unwraps a ConnectError cause and redacts nested failures", () => {
     const own = new TypeError("of a user's interceptor");
     const below = new ConnectError("internal", Code.Internal, undefined, undefined, own);
     expect(redact(new CallFailure("lost", "lost", { cause: below }), hide).cause).toBe(own);
@@ -31,13 +31,13 @@ describe("a failure", () => {
 
   test.each([
     ["a secret", new Error("for canary")],
-    ["a terminal's escapes", new Error("\u001b[2J")],
-    ["Connect's error further down", new Error("x", { cause: new ConnectError("y") })],
-  ])("loses a cause with %s in it", (_, cause) => {
+    ["terminal escape sequences", new Error("\u001b[2J")],
+    ["a nested ConnectError", new Error("x", { cause: new ConnectError("y") })],
+  ])("drops a cause that contains %s", (_, cause) => {
     expect(redact(new CallFailure("lost", "lost", { cause }), hide).cause).toBeUndefined();
   });
 
-  test("comes to an end with causes in a circle, and with messages that are no strings", () => {
+  test("handles cyclic causes and non-string messages", () => {
     const connect = new ConnectError("x");
     connect.cause = connect;
     const failure = new CallFailure("lost", "lost");
@@ -48,15 +48,15 @@ describe("a failure", () => {
     }
   });
 
-  test("keeps a runtime's error of several lines", () => {
+  test("keeps a cause with a multi-line message", () => {
     const cause = new Error("one\ntwo");
     expect(redact(new CallFailure("lost", "lost", { cause }), hide).cause).toBe(cause);
   });
 
-  test("does not quote the message that a broker quotes", () => {
+  test("removes payload data from a broker's validation error", () => {
     const words = 'Payload validation failed: JSON Schema validation failed: "secret\nthing" is not of type "integer"';
     const { message } = redact(new CallFailure("status", words, { status: 7 }), hide);
-    expect(message).toMatch(/^Payload validation failed: JSON Schema validation failed \(where/);
+    expect(message).toMatch(/^Payload validation failed: JSON Schema validation failed \(configure the producer/);
     expect(message).not.toContain("thing");
   });
 });
@@ -67,7 +67,7 @@ describe("hide()", () => {
     return typeof given === "function" ? given(new AbortController().signal) : given;
   };
 
-  test("knows the token in use, the ones before it, and the API key", async () => {
+  test("redacts the current token, previous tokens and the API key", async () => {
     let asked = 0;
     const credentials = createCredentials(async () => ({ token: `token-number-${++asked}`, expiresAtMs: 0 }), {
       allowInsecure: false,
@@ -81,13 +81,13 @@ describe("hide()", () => {
     );
   });
 
-  test("leaves words alone that a short token is a part of", async () => {
+  test("does not redact a very short token", async () => {
     const credentials = createCredentials("a", { allowInsecure: false });
     await ask(credentials);
     expect(credentials.hide("a broker's words")).toBe("a broker's words");
   });
 
-  test("remembers a few, and not all that there ever were", async () => {
+  test("remembers only the eight most recent tokens", async () => {
     let asked = 0;
     const credentials = createCredentials(async () => ({ token: `<token-${++asked}>`, expiresAtMs: 0 }), {
       allowInsecure: false,

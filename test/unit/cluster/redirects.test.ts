@@ -8,19 +8,19 @@ import { a, b, c, fails, laterListing, listing, lookupAmong, says, topic } from 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-describe("Redirect", () => {
-  test("is believed when the broker it names says Connect", async () => {
+describe("Redirect responses", () => {
+  test("accepts a redirect once the target broker responds with Connect", async () => {
     const { find, asked } = lookupAmong({ [a]: says(redirectTo(c)), [c]: says(connectTo(c)) });
     expect(await find()).toMatchObject({ target: { url: c, behindProxy: undefined }, assigned: true });
     expect(asked).toEqual([`${a} ${topic}`, `${c} ${topic}`]);
   });
 
-  test("is followed further", async () => {
+  test("follows a chain of redirects", async () => {
     const { find } = lookupAmong({ [a]: says(redirectTo(b)), [b]: says(redirectTo(c)), [c]: says(connectTo(c)) });
     expect((await find()).target.url).toBe(c);
   });
 
-  test("an address without a scheme is http, or https among secure seeds", async () => {
+  test("defaults the scheme to http, or to https if the seeds use TLS", async () => {
     const plain = lookupAmong({ [a]: says(redirectTo("c:1")), [c]: says(connectTo("c:1")) });
     expect((await plain.find()).target.url).toBe(c);
     const [seed, owner] = ["https://a:1", "https://c:1"];
@@ -31,7 +31,7 @@ describe("Redirect", () => {
     expect((await secure.find()).target.url).toBe(owner);
   });
 
-  test("mapBrokerUrl is asked what the address means here", async () => {
+  test("applies mapBrokerUrl to the redirect address", async () => {
     const mapBrokerUrl = vi.fn((url: string) => url.replace("container-7", "c").replace("6650", "1"));
     const { find } = lookupAmong(
       { [a]: says(redirectTo("container-7:6650")), [c]: says(connectTo("http://container-7:6650")) },
@@ -41,7 +41,7 @@ describe("Redirect", () => {
     expect(mapBrokerUrl).toHaveBeenCalledWith("http://container-7:6650");
   });
 
-  test("an address that is none, or that mapBrokerUrl spoils, is the broker's fault and named", async () => {
+  test("reports the advertised address if it is invalid or mapBrokerUrl returns an invalid URL", async () => {
     const bad = await lookupAmong({ [a]: says(redirectTo("http://c/path")) }, { seeds: [a] }).failure();
     expect(bad.kind).toBe("garbled");
     expect(bad.message).toContain("http://c/path");
@@ -50,7 +50,7 @@ describe("Redirect", () => {
     expect(mapped.message).toContain(c);
   });
 
-  test("in a circle: an end, of the kind that passes", async () => {
+  test("fails with UNAVAILABLE on a redirect loop", async () => {
     const { failure, asked } = lookupAmong({
       [a]: says(redirectTo(b)),
       [b]: says(redirectTo(c)),
@@ -60,19 +60,19 @@ describe("Redirect", () => {
     expect(asked.length).toBeLessThan(10);
   });
 
-  test("in a circle that the owner is not in, because each mistakes the name: the owner is found", async () => {
+  test("finds an owner outside a redirect loop through another seed", async () => {
     const brokers = { [a]: says(redirectTo(b)), [b]: says(redirectTo(a)), [c]: says(connectTo(c)) };
     const { find } = lookupAmong(brokers, { seeds: [a, b, c] });
     expect((await find()).target.url).toBe(c);
   });
 
-  test("in a circle that longer names lead to: the topic does not exist", async () => {
+  test("reports the topic as unassigned when longer topic names cause a redirect loop", async () => {
     const names = [`${topic}-part-0`, `${topic}-part-1`];
     const { find } = lookupAmong({ [a]: says(redirectTo(b), names), [b]: says(redirectTo(a), names) });
     expect(await find()).toMatchObject({ assigned: false });
   });
 
-  test("to a broker that is dead: the error names its URL, who gave it, and the remedies", async () => {
+  test("reports an unreachable broker's URL, the broker that advertised it and possible fixes", async () => {
     const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(redirectTo(c)) });
     const reason = await failure();
     expect(reason.kind).toBe("unreachable");
@@ -82,21 +82,21 @@ describe("Redirect", () => {
     expect(reason.message).toContain("proxy");
   });
 
-  test("to a dead broker, while another seed has the topic already", async () => {
+  test("finds the owner through another seed after a redirect to an unreachable broker", async () => {
     const { find } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
   });
 
   test.each([
-    ["asks no more than the seeds", "/default/other", []],
-    ["asks every broker where another name could be meant", `${topic}-eu`, ["http://d:1"]],
-  ])("to a dead broker %s", async (_, other, more) => {
+    ["queries only the seeds", "/default/other", []],
+    ["queries all known brokers if the name is ambiguous", `${topic}-eu`, ["http://d:1"]],
+  ])("after a redirect to an unreachable broker, %s", async (_, other, more) => {
     const d = "http://d:1";
     const { find, asked } = lookupAmong({
       [a]: { lookup: (name) => redirectTo(name === topic ? c : d), names: listing([topic, other]) },
       [d]: says(connectTo(d)),
     });
-    // Tells of a broker.
+    // This lookup discovers broker d.
     await find(other);
     asked.length = 0;
     await find().catch(() => {});
@@ -104,7 +104,7 @@ describe("Redirect", () => {
     expect(asked).toEqual([...seedsAndOwner, ...(more.length > 0 ? [b, ...more] : [])].map((url) => `${url} ${topic}`));
   });
 
-  test("to an address that nobody can dial raises a warning, a refused connection does not", async () => {
+  test("warns about an unroutable address but not about a refused connection", async () => {
     const unspecified = lookupAmong({ [a]: says(redirectTo("http://0.0.0.0:6650")) });
     await unspecified.failure();
     expect(unspecified.warnings()).toEqual(["BROKER_ADDRESS"]);
@@ -121,17 +121,17 @@ describe("Redirect", () => {
     expect(dead.warnings()).toEqual([]);
   });
 
-  test("a refusal by the broker that is named is final", async () => {
+  test("does not try other seeds when the redirect target denies permission", async () => {
     const refusal = new CallFailure("status", "no binding grants", { status: Code.PermissionDenied });
     const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(connectTo(b)), [c]: fails(refusal) });
     expect(await failure()).toBe(refusal);
   });
 });
 
-describe("names that begin alike", () => {
+describe("topic names with a common prefix", () => {
   const longer = `${topic}-eu`;
 
-  test("without such a name, a Redirect is taken though the broker has not loaded the topic yet", async () => {
+  test("accepts a redirect for an unambiguous name before the broker has loaded the topic", async () => {
     for (const answer of [redirectTo(c), notFound]) {
       const { find, warnings } = lookupAmong({
         [a]: says(redirectTo(c), [topic, "/default/other"]),
@@ -142,10 +142,10 @@ describe("names that begin alike", () => {
     }
   });
 
-  test("with one, the broker that says Connect is waited for, at every seed", async () => {
+  test("polls all seeds for a Connect response when the name is ambiguous", async () => {
     let loaded = false;
     const { find } = lookupAmong({
-      // The broker of orders-eu is named, and it is not the owner of orders: b is, or will be.
+      // The redirect points to the owner of orders-eu. The owner of orders is b, which has not loaded it yet.
       [a]: says(redirectTo(c), [topic, longer]),
       [b]: says(() => (loaded ? connectTo(b) : redirectTo(c))),
       [c]: says(redirectTo(c)),
@@ -158,7 +158,7 @@ describe("names that begin alike", () => {
     expect(result.value).toMatchObject({ target: { url: b } });
   });
 
-  test("brokers are found by asking for the other topics of the namespace", async () => {
+  test("discovers brokers by looking up other topics in the namespace", async () => {
     const d = "http://d:1";
     const { find } = lookupAmong(
       {
@@ -176,7 +176,7 @@ describe("names that begin alike", () => {
     expect(result.value).toMatchObject({ target: { url: d } });
   });
 
-  test("where brokers list no whole namespace, as from 0.17 on, by those that begin with the same letter", async () => {
+  test("discovers brokers via topics with the same first letter on Danube 0.17 or later", async () => {
     const d = "http://d:1";
     const shorter = topic.slice(0, -1);
     const names = listing([shorter, topic, longer, "/default/other"]);
@@ -201,7 +201,7 @@ describe("names that begin alike", () => {
     expect(result.value).toMatchObject({ target: { url: d } });
   });
 
-  test("also among a thousand topics, of which the last hundreds tell nothing", async () => {
+  test("discovers the owner among 1,000 topics without looking up all of them", async () => {
     const d = "http://d:1";
     const many = Array.from({ length: 1_000 }, (_, i) => `/default/t${String(i).padStart(4, "0")}`);
     const { find, asked } = lookupAmong(
@@ -218,12 +218,12 @@ describe("names that begin alike", () => {
     const result = watch(find());
     await vi.advanceTimersByTimeAsync(3_000);
     expect(result.value).toMatchObject({ target: { url: d } });
-    // A few dozen at a time, and the one that begins alike among them.
+    // Topics are sampled a few dozen at a time, including the one with the common prefix.
     expect(asked.length).toBeLessThan(500);
     expect(asked).toContain(`${a} ${longer}`);
   });
 
-  test("where names have several parts, one may end with the other, and the owner is found among all that are known", async () => {
+  test("queries all known brokers when a multi-segment name may end with the topic name", async () => {
     const names = laterListing([topic]);
     const { find } = lookupAmong({
       // The broker of /plant/default/orders.
@@ -238,16 +238,16 @@ describe("names that begin alike", () => {
     ["/default/t-part-10", "/default/t-part-1"],
     ["/iot/temp/c", "/iot/temp"],
     ["/iot/temp/10", "/iot/temp/1"],
-  ])("brokers that list nothing by /namespace/ tell of names like %s beside %s all the same", async (name, other) => {
+  ])("resolves %s next to %s on brokers that cannot list a namespace", async (name, other) => {
     const { find } = lookupAmong({
       [a]: { ...says(redirectTo(c)), names: laterListing([name, other]) },
       [c]: says(redirectTo(c)),
     });
-    // At once, for nothing can be mistaken.
+    // The name is unambiguous, so the lookup does not wait.
     expect((await find(name)).target.url).toBe(c);
   });
 
-  test("when none says Connect, several seeds take the Redirect after all", async () => {
+  test("falls back to the redirect if none of several seeds responds with Connect", async () => {
     const { find, warnings } = lookupAmong({
       [a]: says(redirectTo(c), [topic, longer]),
       [b]: says(redirectTo(c)),
@@ -261,7 +261,7 @@ describe("names that begin alike", () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("and a client with one seed fails rather than split the topic", async () => {
+  test("fails with a single seed rather than risk splitting the topic across brokers", async () => {
     const { failure, warnings } = lookupAmong(
       { [a]: says(redirectTo(c), [topic, longer]), [c]: says(redirectTo(c)) },
       { seeds: [a] },
@@ -272,14 +272,14 @@ describe("names that begin alike", () => {
     expect(warnings()).toEqual(["AMBIGUOUS_OWNER"]);
   });
 
-  test("a name that does not exist is only the beginning of one that does: unassigned", async () => {
+  test("reports a nonexistent topic as unassigned when its name is a prefix of another", async () => {
     const { find } = lookupAmong({ [a]: says(redirectTo(c), [longer]), [c]: says(redirectTo(c)) });
     const result = watch(find());
     await vi.advanceTimersByTimeAsync(100);
     expect(result.value).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
 
-  test("where topics are not listed, Connect is waited for as well, and then the Redirect taken", async () => {
+  test("waits for Connect, then falls back to the redirect, when topics cannot be listed", async () => {
     let loaded = false;
     const brokers = {
       [a]: says(redirectTo(c)),
@@ -298,7 +298,7 @@ describe("names that begin alike", () => {
     expect(found.value).toMatchObject({ target: { url: b } });
   });
 
-  test("whoever gives up waiting ends it, without a warning about what was not waited for", async () => {
+  test("stops polling without a warning when the signal aborts", async () => {
     const { find, warnings } = lookupAmong({
       [a]: says(redirectTo(c), [topic, longer]),
       [b]: says(redirectTo(c)),

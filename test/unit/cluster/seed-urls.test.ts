@@ -4,22 +4,22 @@ import { thrown } from "../support/outcomes.ts";
 
 const [a, b] = ["http://a:1", "http://b:6650"];
 
-describe("a list of brokers", () => {
+describe("broker lists", () => {
   test.each<[what: string, given: unknown]>([
-    ["with commas", "a:1,b"],
-    ["with blanks around them", " a:1 , b "],
-    ["with a comma at its end", "a:1,b,"],
-    ["with a new line at its end, as files have it", "a:1,b\n"],
-    ["with a line for each", "a:1\r\nb\r\n"],
-    ["with some of them twice", "a:1,b,http://A:1/,b:6650"],
-    ["as an array", ["a:1", "b"]],
-    ["as an array with an empty part at its end", ["a:1", "b", ""]],
-    ["as an array of lists", ["a:1,b", " b,a:1\n"]],
-  ])("%s", (_what, given) => {
+    ["a comma-separated list", "a:1,b"],
+    ["whitespace around entries", " a:1 , b "],
+    ["a trailing comma", "a:1,b,"],
+    ["a trailing newline", "a:1,b\n"],
+    ["one entry per line", "a:1\r\nb\r\n"],
+    ["duplicate entries", "a:1,b,http://A:1/,b:6650"],
+    ["an array", ["a:1", "b"]],
+    ["an array with an empty last entry", ["a:1", "b", ""]],
+    ["an array of comma-separated lists", ["a:1,b", " b,a:1\n"]],
+  ])("accepts %s", (_what, given) => {
     expect(resolveSeeds(given, false)).toEqual([a, b]);
   });
 
-  test("of nothing but commas and blanks is empty", () => {
+  test("rejects a list of only commas and whitespace as empty", () => {
     for (const given of ["", " ", ",", " ,\n", [""], ["", ","]]) {
       expect((thrown(() => resolveSeeds(given, false)) as Error).message).toBe('"brokers[0]" must not be empty');
       expect(listedIn(String(given))).toEqual([]);
@@ -27,7 +27,7 @@ describe("a list of brokers", () => {
   });
 });
 
-describe("what is no address is a TypeError that names the option and says what was meant", () => {
+describe("invalid broker addresses", () => {
   test.each<[given: unknown, meant: string]>([
     ["6650", "http://localhost:6650"],
     [6650, "http://localhost:6650"],
@@ -47,23 +47,23 @@ describe("what is no address is a TypeError that names the option and says what 
     ["127.1", "http://127.0.0.1:6650"],
     ["0x7f.1", "http://127.0.0.1:6650"],
     ["2130706433:7000", "http://127.0.0.1:7000"],
-  ])("%j: %s", (given, meant) => {
+  ])("rejects %j and suggests %s", (given, meant) => {
     const error = thrown(() => resolveSeeds(given, false));
     expect(error).toBeInstanceOf(TypeError);
     expect((error as Error).message).toMatch(/^"brokers(\[0\])?" /);
-    expect((error as Error).message).toContain(`is ${meant} meant?`);
+    expect((error as Error).message).toContain(`did you mean ${meant}?`);
   });
 
   test.each(["my host", "'host:6650'", "fe80::1%eth0", "::1:6650", "[::1", "999.1.1.1", "x".repeat(2_000), {}])(
-    "%j: nothing comes to mind",
+    "rejects %j without a suggestion",
     (given) => {
       const error = thrown(() => resolveSeeds(given, false));
       expect(error).toBeInstanceOf(TypeError);
-      expect((error as Error).message).toMatch(/^"brokers" (?!.* meant\?)/);
+      expect((error as Error).message).toMatch(/^"brokers" (?!.*did you mean)/);
     },
   );
 
-  test("with tls given, https is", () => {
-    expect((thrown(() => resolveSeeds("host:", true)) as Error).message).toContain("is https://host:6650 meant?");
+  test("suggests https when TLS is enabled", () => {
+    expect((thrown(() => resolveSeeds("host:", true)) as Error).message).toContain("did you mean https://host:6650?");
   });
 });

@@ -16,13 +16,13 @@ afterEach(() => void vi.useRealTimers());
 
 const target = directTarget("http://a:6650");
 
-/** A connection to a broker, in the hands of the test. */
+/** A fake connection that the test controls. */
 interface Line {
-  /** The broker says how many streams it allows. */
+  /** Advertises the broker's concurrent stream limit. */
   allow(count: number): void;
-  /** The streams on it, as the broker has them. */
+  /** The streams that are open on this connection. */
   streams: Set<StreamListener>;
-  /** From now on no call is answered. */
+  /** Makes all later unary calls fail. */
   lose(): void;
   calls: number;
   closed: boolean;
@@ -72,7 +72,7 @@ function setUp({ url }: { url: string } = target) {
   const failures: unknown[] = [];
   const to = directTarget(url);
   const call = (at = to) => brokers.unary(at, healthCheck, {}, { timeoutMs: 5_000 });
-  /** Opens streams, as many, with which the broker does not begin before `answer`. */
+  /** Starts `count` streams, which stay pending until `answer` is called. */
   const open = (count: number): BrokerStream[] =>
     Array.from({ length: count }, () =>
       openBrokerStream(
@@ -87,7 +87,7 @@ function setUp({ url }: { url: string } = target) {
   return { lines, events, brokers, call, open, answer, spread, failures };
 }
 
-/** One whose first connection has said how many streams it allows, as the next ones do when they are used. */
+/** Like `setUp`, but every connection advertises a limit of `count` streams. */
 async function allowing(count: number) {
   const all = setUp();
   await all.call();
@@ -101,7 +101,7 @@ async function allowing(count: number) {
   return { ...all, open };
 }
 
-describe("connections are opened for streams, and one stream is left for calls", () => {
+describe("distributing streams across connections", () => {
   test.each([
     { allowed: 1, streams: 3, spread: [0, 1, 1, 1] },
     { allowed: 2, streams: 3, spread: [1, 1, 1] },
@@ -109,7 +109,7 @@ describe("connections are opened for streams, and one stream is left for calls",
     { allowed: 4, streams: 8, spread: [3, 3, 2] },
     { allowed: 100, streams: 150, spread: [99, 51] },
     { allowed: Number.POSITIVE_INFINITY, streams: 1_000, spread: [1_000] },
-  ])("$allowed allowed, $streams open: $spread", async ({ allowed, streams, spread }) => {
+  ])("with a limit of $allowed, distributes $streams streams as $spread", async ({ allowed, streams, spread }) => {
     const all = await allowing(allowed);
     const opened = all.open(streams);
     expect(all.spread()).toEqual(spread);
@@ -121,31 +121,31 @@ describe("connections are opened for streams, and one stream is left for calls",
     await all.call();
     const used = all.lines.findIndex(({ calls }) => calls === 1);
     expect(all.spread()[used]).toBeLessThan(allowed);
-    // The one with the most room.
+    // Unary calls use the least loaded connection.
     expect(all.spread()[used]).toBe(Math.min(...spread));
     expect(all.failures).toEqual([]);
   });
 
-  test("where many start at the same moment, and the broker has yet to say how many it allows", () => {
+  test("redistributes streams that were started before the broker advertised its limit", () => {
     const { lines, open, answer, spread, failures, events } = setUp();
     open(8);
     expect(spread()).toEqual([8]);
     lines[0]?.allow(4);
     expect(spread()).toEqual([3, 3, 2]);
-    // Other connections may lead to another proxy.
+    // Other connections may reach a different proxy, with a different limit.
     lines[1]?.allow(2);
     expect(spread()).toEqual([3, 1, 3, 1]);
     answer();
     expect([failures, events.filter(({ type }) => type === "disconnected")]).toEqual([[], []]);
   });
 
-  test("calls that are many at once open none", async () => {
+  test("opens no additional connection for concurrent unary calls", async () => {
     const { lines, brokers, call } = await allowing(1);
     await Promise.all(Array.from({ length: 10_000 }, () => call()));
     expect([lines.length, brokers.status().length]).toEqual([1, 1]);
   });
 
-  test("room that was left is used again, and what is not used is let go", async () => {
+  test("reuses freed stream capacity and closes unused connections", async () => {
     const { lines, brokers, open, spread } = await allowing(4);
     const opened = open(7);
     expect(spread()).toEqual([3, 3, 1]);
@@ -161,8 +161,8 @@ describe("connections are opened for streams, and one stream is left for calls",
   });
 });
 
-describe("when the broker allows", () => {
-  test("less than there are, streams that are open stay, and calls go elsewhere", async () => {
+describe("stream limit changes", () => {
+  test("keeps open streams and moves unary calls to a new connection when the limit drops", async () => {
     const { lines, call, open, spread } = await allowing(4);
     const opened = open(3);
     lines[0]?.allow(2);
@@ -176,7 +176,7 @@ describe("when the broker allows", () => {
     expect(spread()).toEqual([3, 1]);
   });
 
-  test("more, they are used", async () => {
+  test("uses the additional capacity when the limit rises", async () => {
     const { lines, open, spread } = await allowing(2);
     open(1);
     lines[0]?.allow(4);
@@ -184,7 +184,7 @@ describe("when the broker allows", () => {
     expect(spread()).toEqual([3]);
   });
 
-  test("none for a while, they are waited for, and no connection is opened or thrown away", async () => {
+  test("waits without opening or closing connections while the limit is zero", async () => {
     const { lines, brokers, open, spread, failures, events } = setUp();
     open(5);
     lines[0]?.allow(0);
@@ -200,7 +200,7 @@ describe("when the broker allows", () => {
   });
 });
 
-test("a connection that fails concerns its own streams only, and each is asked for over its own", async () => {
+test("probes each stream over its own connection and isolates connection failures", async () => {
   const { lines, open, call, answer, spread } = await allowing(4);
   const opened = open(6);
   expect(spread()).toEqual([3, 3]);
@@ -215,7 +215,7 @@ test("a connection that fails concerns its own streams only, and each is asked f
   expect(opened.map((stream) => stream.isLeftBehind())).toEqual([false, false, false, true, true, true]);
 });
 
-test("one without room for calls is judged by the connection that they went over", async () => {
+test("checks a stream on a full connection through the connection used for unary calls", async () => {
   const { lines, open, call, answer, spread } = await allowing(1);
   const [first, second] = open(2) as [BrokerStream, BrokerStream];
   await call(first.probe);
@@ -233,14 +233,14 @@ test("one without room for calls is judged by the connection that they went over
   expect([spread(), lines[1]?.closed]).toEqual([[0, 0, 1, 0, 1], true]);
 });
 
-describe("TOO_MANY_STREAMS: where the transport does not see what the server allows", () => {
+describe("TOO_MANY_STREAMS warning when the server's limit is unknown", () => {
   const warned = (events: DanubeEvent[]) => events.filter(({ type }) => type === "warning");
 
   test.each([
     ["http://a:6650", false, 100],
     ["https://a:6650", true, 100],
     ["http://a:6650", true, 6],
-  ])("%s, in a page: %s, at %d", async (url, isPage, most) => {
+  ])("warns for %s (browser: %s) at %d streams", async (url, isPage, most) => {
     vi.stubGlobal("location", isPage ? { origin: "http://b" } : undefined);
     const { events, lines, call, open, answer } = setUp({ url });
     await call();

@@ -7,8 +7,8 @@ import { rejection, settled, watch } from "../support/outcomes.ts";
 const topic = "/default/t";
 const never = () => new AbortController().signal;
 
-describe("creations", () => {
-  test("one at a time of a topic: the others wait for its end and are told to look again", async () => {
+describe("topic creation", () => {
+  test("creates a topic once at a time and makes concurrent attempts wait and retry", async () => {
     const creations = createTopicCreations();
     const first = Promise.withResolvers<string>();
     let second = 0;
@@ -26,7 +26,7 @@ describe("creations", () => {
     expect(await creations.attempt(topic, async () => ++second, never())).toBe(1);
   });
 
-  test("one that fails makes room, and fails nobody else with its own reason", async () => {
+  test("allows a new attempt after a failure without passing the error to waiters", async () => {
     const creations = createTopicCreations();
     const reason = new Error("no");
     const failing = creations.attempt(topic, () => Promise.reject(reason), never());
@@ -36,7 +36,7 @@ describe("creations", () => {
     expect(await creations.attempt(topic, async () => 2, never())).toBe(2);
   });
 
-  test("a topic that is in the brokers' records is not created again at a broker that has not heard of it, for a second", async () => {
+  test("blocks recreation for about a second after the topic's metadata was created", async () => {
     vi.useFakeTimers();
     try {
       const creations = createTopicCreations();
@@ -62,7 +62,7 @@ describe("creations", () => {
     }
   });
 
-  test("who waits may give up", async () => {
+  test("rejects a waiting attempt when its signal aborts", async () => {
     const creations = createTopicCreations();
     void creations.attempt(topic, () => new Promise(() => {}), never());
     const controller = new AbortController();
@@ -73,7 +73,7 @@ describe("creations", () => {
     expect(waiting).toMatchObject({ state: "rejected", value: { message: "enough" } });
   });
 
-  test("requests of a Worker that share what was begun: none waits for the promise of another, nor for one that has ended", async () => {
+  test("coordinates Worker requests without sharing promises, and expires abandoned attempts", async () => {
     vi.useFakeTimers();
     try {
       const begun = new Map<string, number>();
@@ -97,7 +97,7 @@ describe("creations", () => {
   });
 });
 
-/** What a promise that waits for timers comes to. */
+/** Advances the fake timers and returns the value or rejection reason of `promise`. */
 async function settling<T>(promise: Promise<T>): Promise<unknown> {
   const outcome = promise.catch((reason: unknown) => reason);
   await vi.advanceTimersByTimeAsync(100);

@@ -6,21 +6,21 @@ import { generations, versionOf } from "../../../src/testing/generations.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import { rejection } from "../support/outcomes.ts";
 
-// Names that only brokers from 0.17 on take: test/contract/names.ts tries them there.
+// These names require Danube 0.17 or later. test/contract/names.ts covers those versions.
 
 const before = generations.filter((generation) => !has(versionOf(generation), "topicPaths"));
 
-describe.each(before)("%s", (generation) => {
-  test.each(["/default/orders.v1", "/default/iot/temp"])("%s is refused, and what helps is said", async (topic) => {
+describe.each(before)("Danube %s", (generation) => {
+  test.each(["/default/orders.v1", "/default/iot/temp"])("rejects %s with a version hint", async (topic) => {
     await using broker = await startBroker({ generation });
     const danube = connect({ brokers: broker.urls });
     const plain = "/default/t";
-    const refused = { code: "INVALID_TOPIC", message: expect.stringContaining("need Danube 0.17") };
+    const refused = { code: "INVALID_TOPIC", message: expect.stringContaining("require Danube 0.17") };
     for (const call of [
       danube.createProducer({ topic }),
       danube.createProducer({ topic, partitions: 2 }),
       danube.subscribe({ topic, subscription: "s", create: {} }),
-      // Not only when the first message can't be handled.
+      // The dead-letter topic is validated on subscribe, not when the first message fails.
       danube.subscribe({ topic: plain, subscription: "s", deadLetter: topic, create: {} }),
       danube.schemas.ofTopic(topic),
     ]) {
@@ -30,10 +30,10 @@ describe.each(before)("%s", (generation) => {
   });
 });
 
-test("the administration says so, too", async () => {
+test("the admin API rejects a dotted topic name with a version hint", async () => {
   await using broker = await startBroker();
   const { topics, close } = connectAdmin(broker.adminUrl);
   const refused = await rejection(topics.create("/default/orders.v1", { dispatch: "reliable" }));
-  expect(refused).toMatchObject({ code: "INVALID_TOPIC", message: expect.stringContaining("need Danube 0.17") });
+  expect(refused).toMatchObject({ code: "INVALID_TOPIC", message: expect.stringContaining("require Danube 0.17") });
   await close();
 });

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { bundle } from "../../bundle.ts";
 
-// What bundlers find by the package's name, by the conditions of each kind of runtime. (For Workers: test/workers/entry.test.ts.)
+// Checks how bundlers resolve the package's export conditions. For Workers, see test/workers/entry.test.ts.
 
 const page = new URL("../../browser/failures-page.ts", import.meta.url);
 
 test.each(["browser", "edge-light"] as const)(
-  "by the condition %s the package's name leads to the entry for the web, and to nothing of a runtime's",
+  "the %s export condition resolves to the web entry point without runtime-specific code",
   async (condition) => {
     const { code, files, imports } = await bundle(page, condition);
     const entries = files.filter((file) => file.includes("dist/src/entries/"));

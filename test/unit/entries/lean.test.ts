@@ -17,7 +17,7 @@ import type { BuiltInTransport, TransportTable } from "../../../src/transport/se
 import { socketTransport } from "../../../src/transport/socket/transport.ts";
 import { rejection } from "../support/outcomes.ts";
 
-// What the small entry points leave out, and what they have all the same; over sockets of Node's, which the tests have.
+// Checks which features the publish-only build includes. It runs over Node sockets here.
 
 const full = "@danube-messaging/client/x/full";
 const own: BuiltInTransport = { create: socketTransport(dialNode), dials() {} };
@@ -46,20 +46,20 @@ async function client(
 const rows: Schema<string[]> = { subject: "rows", encode: (row) => new TextEncoder().encode(row.join(",")) };
 
 test.each<[string, Schema<never, unknown> | undefined, unknown]>([
-  ["none", undefined, "a"],
-  ["bytes without a subject", bytes(), Uint8Array.of(1)],
-  ["bytes with one", bytes("b"), Uint8Array.of(1)],
-  ["a text", text("t"), "a"],
-  ["JSON", json("j"), { a: 1 }],
-  ["a custom one", rows, ["a", "b"]],
-  ["a custom one from ownSchema", ownSchema(rows), ["a", "b"]],
-])("a producer with a schema: %s", async (_, schema, value) => {
+  ["no schema", undefined, "a"],
+  ["a bytes schema without a subject", bytes(), Uint8Array.of(1)],
+  ["a bytes schema with a subject", bytes("b"), Uint8Array.of(1)],
+  ["a text schema", text("t"), "a"],
+  ["a JSON schema", json("j"), { a: 1 }],
+  ["a custom schema", rows, ["a", "b"]],
+  ["a custom schema from ownSchema()", ownSchema(rows), ["a", "b"]],
+])("publishes with %s", async (_, schema, value) => {
   const { danube } = await client();
   const { send } = await danube.createProducer({ topic: "/default/lean", ...(schema && { schema }) });
   expect((await send(value as never)).sequence).toBe(1n);
 });
 
-test("intents, ttlMs and task need no consumer", async () => {
+test("supports intents, ttlMs and task in the publish-only build", async () => {
   const { danube, broker } = await client({}, "0.19");
   const { send, dispatch } = await danube.createProducer({ topic: "/default/lean", create: { intent: "task_queue" } });
   await send("job", { ttlMs: 60_000, task: "report" });
@@ -79,53 +79,59 @@ test.each<[string, (danube: Danube) => unknown]>([
     '"subscriptions"',
     ({ createProducer }) => createProducer({ topic: "/default/lean", subscriptions: [{ name: "s" }] }),
   ],
-])("%s is UNSUPPORTED, before any call", async (name, use) => {
+])("rejects %s with UNSUPPORTED before connecting", async (name, use) => {
   const { danube } = await client();
   await expect(async () => use(danube)).rejects.toMatchObject({
     code: "UNSUPPORTED",
-    message: expect.stringContaining(`${name} is in @danube-messaging/client/web/full`),
+    message: expect.stringContaining(
+      `${name} is not available in this entry point; import from @danube-messaging/client/web/full`,
+    ),
   });
   expect(danube.status().counters.transports).toBe(0);
 });
 
-test("danube.schemas says where it is", async () => {
+test("rejects danube.schemas calls with a pointer to the full entry point", async () => {
   const { danube } = await client();
   expect(await rejection(danube.schemas.latest("s"))).toMatchObject({
     code: "UNSUPPORTED",
-    message: `schemas.latest is in ${full}`,
+    message: `schemas.latest is not available in this entry point; import from ${full}`,
   });
 });
 
-describe("what is refused by connect()", () => {
+describe("connect() in the publish-only build", () => {
   const refuses = (options: Partial<ConnectOptions>) =>
     expect(() => connectWith({ brokers: "http://b", ...options }, build));
 
-  test("interceptors, and transports of the user's", () => {
+  test("rejects interceptors and custom transports", () => {
     const interceptor: Interceptor = (next) => next;
-    refuses({ interceptors: [interceptor] }).toThrow(/^"interceptors" cannot be had here: Connect is in .*full$/);
-    refuses({ transport: () => ({}) as Transport }).toThrow(/^"transport" cannot be a function here: .*full$/);
+    refuses({ interceptors: [interceptor] }).toThrow(
+      /^"interceptors" is not supported in this entry point: Connect is in .*full$/,
+    );
+    refuses({ transport: () => ({}) as Transport }).toThrow(
+      /^"transport" cannot be a function in this entry point: .*full$/,
+    );
   });
 
-  test("telemetry", () => {
+  test("rejects the telemetry option", () => {
     const options = { brokers: "http://b", telemetry: { instrument: (danube: Danube) => danube } };
     expect(() => connectWith(options, build)).toThrow(/^"telemetry" is not available .*full$/);
   });
 
-  test("brokers before 0.6, where they are named", () => {
-    refuses({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" here: .*full$/);
+  test("rejects a protocol option earlier than 0.6", () => {
+    refuses({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" in this entry point; .*full$/);
     expect(connectWith({ brokers: "http://b", protocol: "0.6" }, build).status().protocol).toBe("0.6");
   });
 });
 
-test("brokers before 0.6 that were not named are found out, and said to be", async () => {
+test("detects Danube 0.5 and points to the full entry point", async () => {
   const { danube } = await client({ createTimeoutMs: 5_000 }, "0.5");
   expect(await rejection(danube.createProducer({ topic: "/default/lean" }))).toMatchObject({
     code: "PROTOCOL",
-    message: expect.stringMatching(/it is older, and spoken to by .*full/),
+    message: expect.stringMatching(/for older brokers, import from .*full/),
   });
 });
 
-test("the full entry for browsers has what the small one leaves out", async () => {
+test("the full web entry point accepts options that the publish-only build rejects", async () => {
   const options: ConnectOptions = { brokers: "http://b", interceptors: [(next) => next], protocol: "0.4" };
   expect(() => connectWeb(options)).toThrow(TypeError);
   await connectWebFull(options).close();

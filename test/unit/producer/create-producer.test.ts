@@ -8,7 +8,7 @@ afterEach(() => void vi.useRealTimers());
 
 const topic = "/default/t";
 const unreachable = new CallFailure("unreachable", "cannot connect to http://a:1");
-/** The timer by which a client looks for connections that are not used. */
+/** The client's own timer, which sweeps idle connections. */
 const ofClient = 1;
 const hanging: Handler = () => new Promise(() => {});
 
@@ -21,8 +21,8 @@ function setUp(handlers: Record<string, Handler> = {}) {
   return { ...client, create };
 }
 
-describe("creating", () => {
-  test("ends in its time, with the last failure as the cause", async () => {
+describe("createProducer", () => {
+  test("times out after createTimeoutMs with the last failure as the cause", async () => {
     const { create, place } = setUp();
     place.failure = unreachable;
     const result = watch(create({ createTimeoutMs: 1_000 }));
@@ -34,7 +34,7 @@ describe("creating", () => {
     expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
   });
 
-  test("is ended by the caller's signal, with its reason, and by the client's close", async () => {
+  test("rejects with CANCELED on abort and with CLOSED when the client closes", async () => {
     const { create, danube } = setUp({ createProducer: hanging });
     const controller = new AbortController();
     const [mine, theirs] = [watch(create({ signal: controller.signal })), watch(create())];
@@ -49,7 +49,7 @@ describe("creating", () => {
     expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
   });
 
-  test("leaves no timer when it succeeds", async () => {
+  test("leaves no timer after the producer is created", async () => {
     const { create } = setUp();
     const { producer } = await create({ name: "n" });
     expect(producer).toMatchObject({ topic, name: "n", partitions: 0, dispatch: "non-reliable" });
@@ -58,7 +58,7 @@ describe("creating", () => {
 });
 
 describe("send", () => {
-  test("gives an id that counts, of a session that no other producer has", async () => {
+  test("returns an ID with an increasing sequence number and a unique producer session", async () => {
     const { create } = setUp();
     const [first, second] = [(await create()).producer, (await create()).producer];
     const ids = [await first.send("a"), await first.send("b"), await second.send("a")];
@@ -68,7 +68,7 @@ describe("send", () => {
     expect(ids[2]?.session).not.toBe(ids[0]?.session);
   });
 
-  test("takes payload and attributes during the call", async () => {
+  test("copies the payload and attributes before returning", async () => {
     const { create, calls } = setUp();
     const { producer } = await create();
     const payload = new Uint8Array([1, 2]);
@@ -80,7 +80,7 @@ describe("send", () => {
     expect(calls.at(-1)?.request).toMatchObject({ payload: new Uint8Array([1, 2]), attributes: { a: "1" } });
   });
 
-  test("never throws: wrong arguments reject, and use up no number", async () => {
+  test("rejects invalid arguments without throwing or consuming a sequence number", async () => {
     const { create } = setUp();
     const { producer } = await create();
     for (const call of [() => producer.send(1 as never), () => producer.send("x", { timeoutMs: 0 })]) {
@@ -94,7 +94,7 @@ describe("send", () => {
     expect((await producer.send("x")).sequence).toBe(1n);
   });
 
-  test("in flight when its time is over: TIMEOUT, unknown; behind it: not sent", async () => {
+  test('times out with outcome "unknown" if in flight and "not-sent" if queued', async () => {
     const { create } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [
@@ -106,12 +106,12 @@ describe("send", () => {
     await vi.advanceTimersByTimeAsync(1_000);
     expect(first.value).toMatchObject({ code: "TIMEOUT", outcome: "unknown", retryable: true });
     expect(second.value).toMatchObject({ code: "TIMEOUT", outcome: "not-sent" });
-    // The partition is watched for a stall a little longer.
+    // The partition's stall detection runs a little longer.
     await vi.advanceTimersByTimeAsync(11_000);
     expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
   });
 
-  test("a broker that stays away: TIMEOUT with the last failure as its cause", async () => {
+  test("times out with the last failure as the cause while the broker is unreachable", async () => {
     const { create, place } = setUp({ sendMessage: () => Promise.reject(unreachable) });
     const { producer } = await create({ sendTimeoutMs: 500 });
     place.failure = unreachable;
@@ -120,7 +120,7 @@ describe("send", () => {
     expect(sent.value).toMatchObject({ code: "TIMEOUT", outcome: "not-sent", cause: { code: "UNAVAILABLE" } });
   });
 
-  test("the caller may use its buffer again as soon as send returns", async () => {
+  test("allows the buffer to be reused as soon as send() returns", async () => {
     const { create, calls } = setUp();
     const { producer } = await create();
     const buffer = new Uint8Array([1, 2, 3]);
@@ -134,7 +134,7 @@ describe("send", () => {
     expect(payloads).toEqual([1, 2, 3].map((n) => new Uint8Array([n, n, n])));
   });
 
-  test("the caller's signal gives the message up", async () => {
+  test("rejects in-flight, queued and new sends with CANCELED when the signal aborts", async () => {
     const { create, count } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const controller = new AbortController();
@@ -151,7 +151,7 @@ describe("send", () => {
     expect(count("sendMessage")).toBe(1);
   });
 
-  test("beyond maxQueuedMessages or maxQueuedBytes: QUEUE_FULL at once, and room again once settled", async () => {
+  test("rejects with QUEUE_FULL at the queue limit until earlier sends settle", async () => {
     for (const limit of [{ maxQueuedMessages: 2 }, { maxQueuedBytes: 300 }]) {
       const { create } = setUp({ sendMessage: hanging });
       const { producer, status } = await create(limit);
@@ -168,7 +168,7 @@ describe("send", () => {
 });
 
 describe("flush", () => {
-  test("waits for what was sent before, failures included, and for nothing after", async () => {
+  test("waits for earlier sends, including failing ones, but not for later sends", async () => {
     const open: (() => void)[] = [];
     const { create } = setUp({ sendMessage: () => new Promise((resolve) => open.push(() => resolve({}))) });
     const { producer } = await create({ order: "none" });
@@ -188,7 +188,7 @@ describe("flush", () => {
   });
 });
 
-test("a producer that was quiet for minutes counts on, and so does one whose message takes that long", async () => {
+test("keeps the sequence and counters across long idle periods and slow sends", async () => {
   const { create, handlers } = setUp();
   const { producer, status } = await create();
   await producer.send("1");
@@ -200,28 +200,49 @@ test("a producer that was quiet for minutes counts on, and so does one whose mes
   expect([slow.value, status()]).toMatchObject([{ code: "TIMEOUT" }, { acknowledged: 2n, failed: 1n }]);
 });
 
-describe("attempts that fail", () => {
+describe("failed send attempts", () => {
   const said = (status: number, words: string) => new CallFailure("status", words, { status });
   const lost = new CallFailure("lost", "the connection was lost");
   const gone = said(5, "The producer with id 1 does not exist");
   const novel = said(7, "words that are new");
 
   test.each<[string, Partial<ProducerOptions>, CallFailure[], isAlive: boolean, result: object, attempts: number]>([
-    ["unknown words, and the producer lives", {}, [novel], true, { outcome: "rejected" }, 1],
-    ["unknown words, and the producer is gone", {}, [novel], false, { sequence: 1n }, 2],
-    ["a refusal after an attempt that never arrived", {}, [unreachable, novel], true, { outcome: "rejected" }, 2],
-    ["a refusal after one that may have arrived", {}, [lost, unreachable, novel], true, { outcome: "unknown" }, 3],
+    ["fails on an unknown error if the producer exists", {}, [novel], true, { outcome: "rejected" }, 1],
+    ["retries an unknown error if the producer is gone", {}, [novel], false, { sequence: 1n }, 2],
+    ['reports "rejected" after an unsent attempt', {}, [unreachable, novel], true, { outcome: "rejected" }, 2],
     [
-      "no resend: it may have arrived",
+      'reports "unknown" after an attempt that may have arrived',
+      {},
+      [lost, unreachable, novel],
+      true,
+      { outcome: "unknown" },
+      3,
+    ],
+    [
+      'resend "never" fails after a lost connection',
       { resend: "never" },
       [lost],
       true,
       { code: "UNAVAILABLE", outcome: "unknown" },
       1,
     ],
-    ["no resend: it was not accepted", { resend: "never" }, [gone, unreachable], true, { sequence: 1n }, 3],
-    ["no resend: unknown words of a lost producer", { resend: "never" }, [novel], false, { outcome: "unknown" }, 1],
-  ])("%s; the next message goes on", async (_, options, failures, isAlive, result, attempts) => {
+    [
+      'resend "never" retries a message that was not accepted',
+      { resend: "never" },
+      [gone, unreachable],
+      true,
+      { sequence: 1n },
+      3,
+    ],
+    [
+      'resend "never" fails on an unknown error if the producer is gone',
+      { resend: "never" },
+      [novel],
+      false,
+      { outcome: "unknown" },
+      1,
+    ],
+  ])("%s, then sends the next message", async (_, options, failures, isAlive, result, attempts) => {
     const { create, count } = setUp({
       sendMessage: () => (failures.length > 0 ? Promise.reject(failures.shift()) : {}),
       healthCheck: () => ({ status: isAlive ? 0 : 1 }),
@@ -232,7 +253,7 @@ describe("attempts that fail", () => {
     expect([first.value, next.state, count("sendMessage")]).toMatchObject([result, "resolved", attempts + 1]);
   });
 
-  test("a move to a broker with a longer name can make a message too large; the others cost one new producer", async () => {
+  test("recreates the producer once after a move and fails only messages that became too large", async () => {
     const { create, place, count, events } = setUp({
       sendMessage: (_, url) => (url === "http://a:1" ? Promise.reject(gone) : {}),
     });
@@ -248,7 +269,7 @@ describe("attempts that fail", () => {
 });
 
 describe("close", () => {
-  test("waits for what was taken, takes no more, and lets those go who wait for room", async () => {
+  test("drains queued messages, rejects new sends and releases ready() waiters", async () => {
     const open: (() => void)[] = [];
     const { create, danube } = setUp({ sendMessage: () => new Promise((resolve) => open.push(() => resolve({}))) });
     const { producer } = await create({ maxQueuedMessages: 1 });
@@ -269,7 +290,7 @@ describe("close", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("after timeoutMs what is left is CLOSED, also when that is said later", async () => {
+  test("rejects pending sends with CLOSED after the timeoutMs of a second close() call", async () => {
     const { create, danube } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [watch(producer.send("1")), watch(producer.send("2"))];

@@ -17,7 +17,7 @@ import { check, choices } from "../support/property.ts";
 import type { Random } from "../support/random.ts";
 
 const maxUint64 = 2n ** 64n - 1n;
-// Of each length in UTF-8, the first and the last, and what stands around the surrogates.
+// The first and last code point of each UTF-8 length, and those adjacent to the surrogates.
 const characters = [
   "\0",
   "a",
@@ -59,10 +59,10 @@ function message(
   return encodeMessage(fields({ payloadLength: payload.length, ...options }), payload, anything, where);
 }
 
-/** As a broker reads it. */
+/** Decodes the request as a broker would. */
 const read = ({ request }: EncodedMessage): StreamMessage => fromBinary(StreamMessageSchema, request.subarray(5));
 
-/** As protobuf-es encodes it. */
+/** The reference encoding, from protobuf-es. */
 function right(what: EncodedMessage): Uint8Array {
   const { fields, address } = what;
   const message = create(StreamMessageSchema, {
@@ -78,14 +78,14 @@ function right(what: EncodedMessage): Uint8Array {
   return toBinary(StreamMessageSchema, message);
 }
 
-// Lengths about which a varint grows, besides small ones.
+// Small lengths, and lengths around varint size boundaries.
 const lengths = [0, 0, 1, 2, 5, 20, 63, 64, 126, 127, 128, 129, 200, 16_383, 16_384];
 
 function text(random: Random): string {
   return Array.from({ length: Math.min(300, random.pick(lengths)) }, () => random.pick(characters)).join("");
 }
 
-/** Of any size: small numbers, powers of two, one less, and the largest. */
+/** Small numbers, powers of two and their neighbors, and the maximum. */
 function uint64(random: Random): bigint {
   const power = 2n ** BigInt(random.below(65));
   const value = random.pick([power, power - 1n, power + 1n, BigInt(random.below(1_000)), maxUint64, 0n]);
@@ -98,7 +98,7 @@ function attributes(random: Random): Record<string, string> {
 }
 
 describe("encodeMessage", () => {
-  test("gives protobuf-es's bytes behind their prefix, and the size before, for 3,000 random messages", async () => {
+  test("matches protobuf-es in bytes and size for 3,000 random messages", async () => {
     const property = fc.property(choices, fc.uint8Array({ minLength: 1 }), (replay, pattern) => {
       const random = replay();
       const payload = Uint8Array.from({ length: random.pick(lengths) }, (_, i) => pattern[i % pattern.length] ?? 0);
@@ -125,7 +125,7 @@ describe("encodeMessage", () => {
       }
       expect(told.request.slice(0, 5)).toEqual(prefix);
       expect(Buffer.compare(payloadOf(what), payload)).toBe(0);
-      // The next ones lie in what these leave behind.
+      // Later messages reuse the released buffers.
       if (random.below(4) !== 0) {
         release(what);
       }
@@ -133,20 +133,20 @@ describe("encodeMessage", () => {
     await check(property, 3_000);
   });
 
-  test("is right where the payload nears the broker's limit", () => {
+  test("computes the size of payloads near the broker's limit", () => {
     for (const length of [2_097_151, 2_097_152, 4_194_000, 4_194_304, 5_000_000]) {
       const what = message({}, address, new Uint8Array(length));
       expect(sizeOf(what)).toBe(right(what).length);
     }
   });
 
-  test("is right with nothing at all in it", () => {
+  test("encodes a message with only default values", () => {
     const where = { topic: "", producerName: "", producerId: 0n, brokerUrl: "", schema: undefined };
     const what = message({ sequence: 0 }, where);
     expect([...what.request.subarray(5)]).toEqual([...right(what)]);
   });
 
-  test("counts an attribute whatever its name is", () => {
+  test("encodes attributes with special names such as __proto__", () => {
     for (const name of ["constructor", "toString", "0", "__proto__"]) {
       const what = message({ attributes: JSON.parse(`{${JSON.stringify(name)}: "value"}`) as Record<string, string> });
       expect([...what.request.subarray(5)]).toEqual([...right(what)]);
@@ -154,7 +154,7 @@ describe("encodeMessage", () => {
     }
   });
 
-  test("copies the payload, and no message changes another's bytes", () => {
+  test("copies the payload and does not corrupt other messages when buffers are reused", () => {
     const payload = new Uint8Array(100).fill(1);
     const messages = Array.from({ length: 1_000 }, (_, i) => {
       payload.fill(i);
@@ -176,11 +176,11 @@ describe("readdressed", () => {
   const moved = { ...address, brokerUrl: "http://another:6650", producerId: 7n };
   const what = message({ key: "k" }, address, new Uint8Array([1, 2, 3]));
 
-  test("is the same message where nothing is different", () => {
+  test("returns the same message if the address is unchanged", () => {
     expect(readdressed(what, address, anything)).toBe(what);
   });
 
-  test("has the other owner's name, and all else as it was", () => {
+  test("updates only the broker address and producer ID", () => {
     const there = readdressed(what, moved, anything);
     expect(read(there)).toEqual({
       ...read(what),
@@ -188,7 +188,7 @@ describe("readdressed", () => {
     });
   });
 
-  test("has the payload in the bytes that the other brokers' consumers read", () => {
+  test("re-encodes the payload with the new broker's codec", () => {
     const { beforeRegistry: digits, ...eight } = int64("n");
     const number = encodeMessage(fields({ payloadLength: 8 }), eight.encode(12_345n), eight as never, address);
     const there = readdressed(number, moved, digits as never);
@@ -197,8 +197,8 @@ describe("readdressed", () => {
   });
 });
 
-describe("a request", () => {
-  test("puts everything in its place", () => {
+describe("SendMessage requests", () => {
+  test("encodes all message fields", () => {
     const options = {
       attributes: { source: "test" },
       key: "user-1",
@@ -217,14 +217,14 @@ describe("a request", () => {
     });
   });
 
-  test("an empty key is a key, and no key is none", () => {
+  test("distinguishes an empty key from a missing key", () => {
     expect(read(message({ key: "" })).routingKey).toBe("");
     expect(read(message()).routingKey).toBeUndefined();
   });
 });
 
 describe("utf8Length", () => {
-  test("is TextEncoder's, for each kind of character and for 2,000 random texts", async () => {
+  test("matches TextEncoder for boundary characters and 2,000 random strings", async () => {
     const encoder = new TextEncoder();
     const texts = fc.string({ unit: fc.constantFrom(...characters), maxLength: 200 });
     const property = fc.property(texts, (one) => void expect(utf8Length(one)).toBe(encoder.encode(one).length));

@@ -24,7 +24,7 @@ const sendComplaint = (options: unknown) => typeError(() => checkSendOptions(opt
 
 const wholeNumbers = [0, -1, 1.5, "1", Number.NaN, null, 1n, Number.POSITIVE_INFINITY];
 
-describe("wrong producer options are TypeErrors that name the option", () => {
+describe("producer option validation", () => {
   const wrong: [keyof ProducerOptions, unknown[]][] = [
     ["topic", [undefined, null, "", 1, {}, "/default/\ud800"]],
     ["name", ["", 1, null, "\udc00"]],
@@ -41,13 +41,13 @@ describe("wrong producer options are TypeErrors that name the option", () => {
     ["signal", [null, {}, new AbortController(), "abort"]],
   ];
 
-  test.each(wrong)("%s", (name, values) => {
+  test.each(wrong)("throws a TypeError for an invalid %s option", (name, values) => {
     for (const value of values) {
       expect(complaint({ topic, [name]: value })).toContain(`"${name}"`);
     }
   });
 
-  test("one that does not exist, or no object", () => {
+  test("rejects unknown producer options and non-object arguments", () => {
     expect(complaint({ topic, partition: 3 })).toContain('"partition"');
     for (const value of [undefined, null, topic, [topic]]) {
       complaint(value);
@@ -55,8 +55,8 @@ describe("wrong producer options are TypeErrors that name the option", () => {
   });
 });
 
-describe("what is resolved", () => {
-  test("the defaults", () => {
+describe("resolveProducerOptions", () => {
+  test("applies the defaults", () => {
     expect(resolveProducerOptions({ topic }, defaults)).toEqual({
       topic,
       name: "danube-js",
@@ -79,7 +79,7 @@ describe("what is resolved", () => {
     });
   });
 
-  test("what is given is taken, and the object left as it is", () => {
+  test("uses the provided values without mutating the options object", () => {
     const { signal } = new AbortController();
     const given = {
       topic,
@@ -103,7 +103,7 @@ describe("what is resolved", () => {
     expect(resolveProducerOptions(Object.freeze({ ...given }), defaults)).toEqual(given);
   });
 
-  test("reliable() is reliable, and its options are kept", () => {
+  test("resolves reliable() to reliable dispatch with its retention options", () => {
     const dispatch = reliable({ segmentSizeMb: 5 });
     expect(resolveProducerOptions({ topic, dispatch }, defaults)).toMatchObject({
       dispatch: "reliable",
@@ -125,7 +125,7 @@ describe("topic names", () => {
     "/iot/sensors/temp.c/7",
     "/a.b/.c",
     "/default/...",
-  ])("%s is one", (name) => expect(() => checkTopic(name)).not.toThrow());
+  ])("accepts the topic name %s", (name) => expect(() => checkTopic(name)).not.toThrow());
 
   test.each([
     "default/topic",
@@ -155,16 +155,16 @@ describe("topic names", () => {
     "/default/a-part-x-dlq",
     "/default/a-part-0-dlq-part-0",
     "/x-part-1/topic",
-  ])("%j is none", (name) => {
+  ])("rejects the topic name %j", (name) => {
     expect(typeError(() => checkTopic(name))).toContain('"topic"');
   });
 
-  test("a name of a megabyte is not repeated in full", () => {
+  test("truncates a 1 MB topic name in the error message", () => {
     expect(typeError(() => checkTopic(`/default/ ${"x".repeat(1_000_000)}`)).length).toBeLessThan(500);
   });
 });
 
-describe("wrong send options are TypeErrors that name the option", () => {
+describe("send option validation", () => {
   const wrong: [keyof SendOptions, unknown[]][] = [
     ["attributes", [null, "a=b", 1, true]],
     ["key", [null, 1, {}, "\ud83d"]],
@@ -172,37 +172,37 @@ describe("wrong send options are TypeErrors that name the option", () => {
     ["timeoutMs", wholeNumbers],
   ];
 
-  test.each(wrong)("%s", (name, values) => {
+  test.each(wrong)("throws a TypeError for an invalid %s option", (name, values) => {
     for (const value of values) {
       expect(sendComplaint({ [name]: value })).toContain(`"${name}"`);
     }
   });
 
-  test("an attribute that is no well-formed string", () => {
+  test("rejects an attribute value that is not a well-formed string", () => {
     for (const value of [1, null, undefined, {}, [], true, "\ud800", "x\udfffy"]) {
       expect(sendComplaint({ attributes: { fine: "x", source: value } })).toContain('"attributes.source"');
     }
   });
 
-  test("a name of an attribute that is not well-formed", () => {
+  test("rejects an attribute name that is not well-formed Unicode", () => {
     expect(sendComplaint({ attributes: { "a\ud800": "x" } })).toContain('"attributes');
   });
 
-  // Their entries are none of Object.entries', so they would be sent without a word, or under the names "0", "1", ….
-  test("attributes as a Map, Headers or an array", () => {
+  // Object.entries would silently drop their entries, or name them "0", "1", ….
+  test("rejects a Map, Headers or an array as attributes", () => {
     for (const attributes of [new Map([["a", "b"]]), new Headers({ a: "b" }), ["a", "b"], [["a", "b"]]]) {
       expect(sendComplaint({ attributes })).toContain('"attributes"');
     }
   });
 
-  test("one that does not exist, or no object", () => {
+  test("rejects unknown send options and non-object arguments", () => {
     expect(sendComplaint({ atributes: {} })).toContain('"atributes"');
     for (const value of [null, "key", []]) {
       sendComplaint(value);
     }
   });
 
-  test("and right ones pass", () => {
+  test("accepts valid send options", () => {
     const { signal } = new AbortController();
     const attributes = { "": "", é: "漢😀", [" "]: " " };
     expect(() => checkSendOptions({ attributes, key: "", signal, timeoutMs: 1 })).not.toThrow();

@@ -4,8 +4,8 @@ import type { Order } from "../../../src/entries/main.ts";
 import { sendTrial, type Trial, type TrialOptions } from "./chaos/send-trial.ts";
 import type { Sent } from "./chaos/trial-messages.ts";
 
-// What holds whatever happens: random sends through random trouble, checked afterwards. `SEEDS=1000` tries more of it;
-// a failure tells its seed and everything that was done.
+// Checks the delivery invariants after random sends under random faults. Set `SEEDS=1000` for a longer run.
+// A failure reports its seed and the full operation log.
 
 const seeds = Number(process.env["SEEDS"] ?? 20);
 const operations = 200;
@@ -13,22 +13,26 @@ const operations = 200;
 afterEach(() => void vi.useRealTimers());
 
 describe.each<Order>(["partition", "key", "none"])("order %s", (order) => {
-  test.each([undefined, 3])("partitions %s", { timeout: 60_000 + seeds * 1_000 }, async (partitions) => {
-    for (let seed = 1; seed <= seeds; seed++) {
-      const resend = seed % 3 === 0 ? "never" : "always";
-      const options: TrialOptions = { seed, order, partitions, resend, operations, log: [] };
-      try {
-        check(await sendTrial(options), options);
-      } catch (error) {
-        throw new Error(`seed ${seed}: ${(error as Error).message}\n${options.log.join("\n")}`, { cause: error });
+  test.each([undefined, 3])(
+    "keeps the delivery invariants (partitions: %s)",
+    { timeout: 60_000 + seeds * 1_000 },
+    async (partitions) => {
+      for (let seed = 1; seed <= seeds; seed++) {
+        const resend = seed % 3 === 0 ? "never" : "always";
+        const options: TrialOptions = { seed, order, partitions, resend, operations, log: [] };
+        try {
+          check(await sendTrial(options), options);
+        } catch (error) {
+          throw new Error(`seed ${seed}: ${(error as Error).message}\n${options.log.join("\n")}`, { cause: error });
+        }
       }
-    }
-  });
+    },
+  );
 });
 
 function check(trial: Trial, options: TrialOptions): void {
   const { complaints, left, peaks, maxInFlight } = trial;
-  expect(complaints.join("; "), "complaints").toBe("");
+  expect(complaints.join("; "), "invariant violations").toBe("");
   expect(left).toEqual({ calls: 0, timers: 0, transports: 0 });
   oneOutcomeEach(trial);
   outcomesAreTrue(trial);
@@ -36,7 +40,7 @@ function check(trial: Trial, options: TrialOptions): void {
     const twice = trial.sent.filter(({ accepted }) => accepted.length > 1);
     expect(
       twice.map(({ n }) => n),
-      "sent again",
+      "messages accepted more than once",
     ).toEqual([]);
   }
   expect(peaks.topic).toBeLessThanOrEqual(options.order === "partition" ? 1 : maxInFlight);
@@ -49,7 +53,7 @@ function check(trial: Trial, options: TrialOptions): void {
   }
 }
 
-/** Every send settled; and as the client counts them, each once. */
+/** Every send has settled, and the client has counted each one exactly once. */
 function oneOutcomeEach({ sent, counted }: Trial): void {
   expect(sent.filter(({ state }) => state === "pending").map(({ n }) => n)).toEqual([]);
   const taken = sent.filter((one) => one.taken);
@@ -60,29 +64,29 @@ function oneOutcomeEach({ sent, counted }: Trial): void {
   for (const { n, taken, error } of sent) {
     const codes = ["QUEUE_FULL", "MESSAGE_TOO_LARGE", "CLOSED", "CANCELED"];
     if (!taken && !(error?.outcome === "not-sent" && codes.includes(error.code))) {
-      expect.fail(`#${n} was not taken, and ended with ${error?.code} ${error?.outcome}`);
+      expect.fail(`#${n} was not queued, but ended with ${error?.code} ${error?.outcome}`);
     }
   }
 }
 
-/** What a send says of its message is so at the brokers, and stays so. */
+/** The outcome of each send matches what the brokers accepted. */
 function outcomesAreTrue({ sent }: Trial): void {
   for (const { n, state, id, error, accepted, settledAt, topic } of sent) {
     if (state === "resolved") {
-      expect(accepted[0], `#${n} was acknowledged, and accepted`).toBeLessThan(settledAt);
-      expect(topic, `where #${n} went`).toBe(
+      expect(accepted[0], `#${n} must be accepted before it is acknowledged`).toBeLessThan(settledAt);
+      expect(topic, `the destination of #${n}`).toBe(
         id?.partition === undefined ? id?.topic : `${id.topic}-part-${id.partition}`,
       );
     } else {
       expect(error?.outcome, `the outcome of #${n}`).toMatch(/^(not-sent|unknown|rejected)$/);
-      expect(error?.outcome === "unknown" ? 0 : accepted.length, `#${n} is ${error?.outcome}, and accepted`).toBe(0);
+      expect(error?.outcome === "unknown" ? 0 : accepted.length, `deliveries of ${error?.outcome} #${n}`).toBe(0);
     }
   }
 }
 
 /**
- * Within each strand messages are accepted for the first time in the order of the calls. Not counted are those that were
- * given up before: they may surface later.
+ * Within each ordering group, messages are first accepted in send order. Messages that failed before they were
+ * accepted are excluded, because they may arrive late.
  */
 function inOrder(sent: readonly Sent[], strandOf: (message: Sent) => string): void {
   const arrived = sent

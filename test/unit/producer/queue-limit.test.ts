@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 const rate = { begin() {}, step() {} };
 const wide = { late: () => false, rate, maxMessages: 1_000, maxBytes: 1_000_000, maxMessageBytes: 100 };
 
-test("the rate is that of messages that get through while others wait", () => {
+test("measures the send rate only while other messages are queued", () => {
   const steps: string[] = [];
   const noted = { begin: () => void steps.push("begin"), step: () => void steps.push("step") };
   const limit = createQueueLimit({ ...wide, rate: noted });
@@ -27,10 +27,10 @@ test("the rate is that of messages that get through while others wait", () => {
   expect(steps).toEqual(["begin", "step", "begin"]);
 });
 
-test("ready() waits while what is queued is late, though there is room; enter() does not", async () => {
+test("a slow queue blocks ready() but not enter(), even with free capacity", async () => {
   let isLate = false;
   const limit = createQueueLimit({ ...wide, late: () => isLate });
-  // Alone, nothing can be late.
+  // An empty queue is never late.
   isLate = true;
   await limit.ready();
   expect(limit.enter(10)).toBe(true);
@@ -48,7 +48,7 @@ test("ready() waits while what is queued is late, though there is room; enter() 
 });
 
 describe("enter", () => {
-  test("lets in up to maxMessages", () => {
+  test("admits up to maxMessages messages", () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 3 });
     expect([1, 1, 1, 1].map((size) => limit.enter(size))).toEqual([true, true, true, false]);
     expect([limit.messages(), limit.bytes()]).toEqual([3, 3]);
@@ -57,7 +57,7 @@ describe("enter", () => {
     expect([limit.messages(), limit.bytes()]).toEqual([3, 7]);
   });
 
-  test("lets in up to maxBytes, to the byte", () => {
+  test("admits up to exactly maxBytes bytes", () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 100 });
     expect(limit.enter(60)).toBe(true);
     expect(limit.enter(41)).toBe(false);
@@ -67,7 +67,7 @@ describe("enter", () => {
     expect(limit.enter(60)).toBe(true);
   });
 
-  test("always lets one in, however large it is", () => {
+  test("admits a message of any size into an empty queue", () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 10 });
     expect(limit.enter(99)).toBe(true);
     expect(limit.enter(1)).toBe(false);
@@ -75,7 +75,7 @@ describe("enter", () => {
     expect(limit.enter(99)).toBe(true);
   });
 
-  test("who is refused is not counted", () => {
+  test("does not count rejected messages", () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 1 });
     limit.enter(5);
     limit.enter(5);
@@ -86,7 +86,7 @@ describe("enter", () => {
 });
 
 describe("ready", () => {
-  test("resolves at once while there is room, and waits for it otherwise", async () => {
+  test("resolves immediately with free capacity and waits otherwise", async () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 2 });
     limit.enter(1);
     const first = watch(limit.ready());
@@ -101,7 +101,7 @@ describe("ready", () => {
     expect(second.state).toBe("resolved");
   });
 
-  test("means room for the largest message there may be", async () => {
+  test("waits until a message of the maximum size fits", async () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 150 });
     limit.enter(51);
     const waiting = watch(limit.ready());
@@ -114,7 +114,7 @@ describe("ready", () => {
     expect(limit.enter(100)).toBe(true);
   });
 
-  test("a limit below one message does not stop everything", async () => {
+  test("makes progress when maxBytes is below the maximum message size", async () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 10 });
     await limit.ready();
     expect(limit.enter(100)).toBe(true);
@@ -126,7 +126,7 @@ describe("ready", () => {
     expect(next.state).toBe("resolved");
   });
 
-  test("one place is promised to one at a time, in the order of asking", async () => {
+  test("grants each free slot to one waiter in FIFO order", async () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 1 });
     const order: number[] = [];
     const use = async (name: number) => {
@@ -144,7 +144,7 @@ describe("ready", () => {
     expect(order).toEqual([1, 2, 3]);
   });
 
-  test("a place that nobody comes for is given to the next", async () => {
+  test("passes an unused reservation to the next waiter", async () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 1 });
     await limit.ready();
     const next = watch(limit.ready());
@@ -154,7 +154,7 @@ describe("ready", () => {
     expect(next.state).toBe("resolved");
   });
 
-  test("leaves no timer once everything is quiet", async () => {
+  test("leaves no timer when idle", async () => {
     const limit = createQueueLimit(wide);
     for (let i = 0; i < 50; i++) {
       await limit.ready();
@@ -164,7 +164,7 @@ describe("ready", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("open lets everybody go", async () => {
+  test("releaseAll() resolves all waiters", async () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 1 });
     limit.enter(1);
     const waiting = [watch(limit.ready()), watch(limit.ready())];
@@ -175,7 +175,7 @@ describe("ready", () => {
     expect(waiting.map(({ state }) => state)).toEqual(["resolved", "resolved"]);
   });
 
-  test("whoever waits for ready is let in, for any sizes and limits", async () => {
+  test("guarantees that enter() succeeds after ready() for random sizes and limits", async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const random = seeded(seed);
       const limits = {

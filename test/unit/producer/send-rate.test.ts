@@ -10,7 +10,7 @@ function setUp(horizonMs: number) {
       rate.step();
     }
   };
-  /** How many may wait, to the next hundred. */
+  /** Number of messages allowed in the queue. Above 200, it is rounded up to a multiple of 100. */
   const limit = () => {
     let messages = 0;
     while (messages < 100_000 && rate.allows(messages)) {
@@ -21,11 +21,11 @@ function setUp(horizonMs: number) {
   return { rate, steps, limit, idle: (ms: number) => (time += ms) };
 }
 
-test("a few may wait before anything is known", () => {
+test("allows 64 queued messages before the rate is measured", () => {
   expect(setUp(15_000).limit()).toBe(64);
 });
 
-test("as many as get through within the horizon, when that is known", () => {
+test("allows as many queued messages as can be sent within the horizon", () => {
   const { steps, limit } = setUp(15_000);
   steps(200, 10);
   expect(limit()).toBe(1_500);
@@ -35,7 +35,7 @@ test("as many as get through within the horizon, when that is known", () => {
   expect(limit()).toBe(64);
 });
 
-test("many at once are timed together, and a broker that gets slow is noticed all the same", () => {
+test("detects a slow broker after a burst of fast sends", () => {
   const { steps, limit } = setUp(15_000);
   steps(1_000, 0.01);
   expect(limit()).toBeGreaterThan(99_999);
@@ -45,14 +45,14 @@ test("many at once are timed together, and a broker that gets slow is noticed al
   expect(limit()).toBeGreaterThan(99_999);
 });
 
-test("time without anything to send does not count, nor much of one in which nothing gets through", () => {
+test("ignores idle time and limits the effect of a stall on the rate", () => {
   const { rate, steps, limit, idle } = setUp(15_000);
   steps(200, 1);
   idle(3_600_000);
   rate.begin();
   steps(10, 1);
   expect(limit()).toBeGreaterThan(14_000);
-  // A failover of half a minute.
+  // A 30 s failover.
   steps(1, 30_000);
   steps(100, 1);
   expect(limit()).toBeGreaterThan(10_000);

@@ -5,7 +5,7 @@ import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing
 import { startBroker } from "../../../src/entries/testing.ts";
 import { texts as nextTexts, world } from "../support/world.ts";
 
-// Producers that come before the consumers of a reliable topic.
+// Covers producers that start before the consumers of a reliable topic.
 
 const topic = "/default/orders";
 const types = ["shared", "exclusive", "failover", "key-shared"] as const;
@@ -32,7 +32,7 @@ function administration({ urls, adminUrl }: EmbeddedBroker) {
   return admin;
 }
 
-/** Publishes all texts, and then has a worker read them that was not there before. */
+/** Publishes `texts`, then reads them with a client that connects afterwards. */
 async function publishAndRead(broker: EmbeddedBroker, options: Partial<ProducerOptions>, names: readonly string[]) {
   const { danube, warnings } = client(broker);
   const producer = await danube.createProducer({ topic, ...options });
@@ -54,9 +54,9 @@ async function publishAndRead(broker: EmbeddedBroker, options: Partial<ProducerO
 }
 
 describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
-  // With key-shared it takes seconds, and is the same for both.
+  // The key-shared case takes seconds and does not differ between the versions.
   test.each(generation === "0.15" ? types : types.slice(0, 3))(
-    "%s: what is published before the worker starts comes to it",
+    "delivers messages published before the %s consumer starts",
     async (type) => {
       const subscriptions = [{ name: "billing", type }];
       const { producer, read, warnings } = await publishAndRead(await start({ generation }), { subscriptions }, [
@@ -68,7 +68,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
     },
   );
 
-  test("several subscriptions, over all partitions", async () => {
+  test("creates several subscriptions on all partitions", async () => {
     const subscriptions = [{ name: "billing", type: "exclusive" as const }, { name: "mail" }];
     const options = { subscriptions, partitions: 3, order: "key" as const };
     const { read, warnings } = await publishAndRead(await start({ generation }), options, ["billing", "mail"]);
@@ -77,7 +77,7 @@ describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
   });
 });
 
-/** A topic that was there before, with a worker that runs. */
+/** Creates the topic and starts a consumer on it. */
 async function running(broker: EmbeddedBroker, name?: string) {
   await broker.createTopic(topic, { dispatch: "reliable" });
   const worker = client(broker);
@@ -90,7 +90,7 @@ test.each([
   ["0.15", "worker-1"],
   ["0.19", undefined],
   ["0.19", "worker-1"],
-] as const)("Danube %s: a worker that runs is not disturbed (its name: %s)", async (generation, name) => {
+] as const)("does not disrupt a running consumer on Danube %s (name: %s)", async (generation, name) => {
   const broker = await start({ generation });
   const { orders, events, count } = await running(broker, name);
   const { danube, warnings } = client(broker);
@@ -101,10 +101,10 @@ test.each([
   expect(warnings()).toEqual([]);
 });
 
-describe("a topic that was there before, and lacks one of two subscriptions", () => {
+describe("an existing topic with one of two subscriptions missing", () => {
   const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
 
-  test("Danube 0.19: it is created", async () => {
+  test("creates the missing subscription on Danube 0.19", async () => {
     const broker = await start({ generation: "0.19" });
     const { events, count } = await running(broker);
     const { danube, warnings } = client(broker);
@@ -113,7 +113,7 @@ describe("a topic that was there before, and lacks one of two subscriptions", ()
     expect([warnings(), events.slice(count)]).toEqual([[], []]);
   });
 
-  test.each(["0.15", "0.19"] as const)("where %s does not tell, a warning names the command", async (generation) => {
+  test.each(["0.15", "0.19"] as const)("warns on Danube %s if listing is denied", async (generation) => {
     const broker = await start({ generation });
     await running(broker);
     const heal = broker.fault({
@@ -131,7 +131,7 @@ describe("a topic that was there before, and lacks one of two subscriptions", ()
     ]);
   });
 
-  test("and with the option admin it is created, also if it has a failure policy", async () => {
+  test("creates the missing subscription with admin, even if it has a failure policy", async () => {
     const broker = await start();
     const { events, count } = await running(broker);
     const admin = administration(broker);
@@ -147,7 +147,7 @@ describe("a topic that was there before, and lacks one of two subscriptions", ()
   });
 });
 
-test("a partition that is added gets the subscriptions of the others", async () => {
+test("creates the subscriptions on an added partition", async () => {
   const broker = await start();
   const { danube, warnings } = client(broker);
   const subscriptions = [{ name: "billing" }];
@@ -160,7 +160,7 @@ test("a partition that is added gets the subscriptions of the others", async () 
   expect(warnings()).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING: .*any other subscription/)]);
 });
 
-test("brokers that answer late", async () => {
+test("creates subscriptions when the broker responds slowly", async () => {
   const broker = await start();
   for (const rpc of ["Nack", "CreateProducer", "Subscribe", "ReceiveMessages"] as const) {
     broker.fault({ rpc, delayMs: 200 });
@@ -171,7 +171,7 @@ test("brokers that answer late", async () => {
   expect(read).toEqual([texts]);
 });
 
-test("PERMISSION_DENIED: a client that may not consume, before it creates the topic", async () => {
+test("rejects with PERMISSION_DENIED before creating the topic if the client cannot consume", async () => {
   const broker = await start();
   broker.fault({ rpc: "Nack", code: 7, message: "no binding grants Consume on Topic" });
   const created = client(broker).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
@@ -179,7 +179,7 @@ test("PERMISSION_DENIED: a client that may not consume, before it creates the to
   expect(broker.topics()).toEqual([]);
 });
 
-test.each([1, 3])("services that start at the same moment: %i brokers", async (brokers) => {
+test.each([1, 3])("loses no messages when producers start concurrently on %i broker(s)", async (brokers) => {
   const broker = await start({ brokers });
   const clients = Array.from({ length: 6 }, () => client(broker));
   const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
@@ -199,7 +199,7 @@ test.each([1, 3])("services that start at the same moment: %i brokers", async (b
   }
 });
 
-test("UNSUPPORTED: before 0.10 a shared subscription keeps nothing, and the topic is not created; an exclusive one does", async () => {
+test("rejects shared subscriptions but supports exclusive ones before Danube 0.10", async () => {
   const broker = await start({ generation: "0.7" });
   const { danube } = client(broker);
   const shared = danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
@@ -210,13 +210,13 @@ test("UNSUPPORTED: before 0.10 a shared subscription keeps nothing, and the topi
   expect([read, warnings]).toEqual([[texts], []]);
 });
 
-test("UNSUPPORTED: before 0.5 no subscription keeps anything", async () => {
+test("rejects the subscriptions option with UNSUPPORTED before Danube 0.5", async () => {
   const { danube } = client(await start({ generation: "0.4" }));
   const created = danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
   await expect(created).rejects.toMatchObject({ code: "UNSUPPORTED" });
 });
 
-test("DISPATCH_MISMATCH: a topic that keeps no messages", async () => {
+test("rejects subscriptions on a non-reliable topic with DISPATCH_MISMATCH", async () => {
   const broker = await start();
   await broker.createTopic(topic, { dispatch: "non-reliable" });
   const { danube } = client(broker);
@@ -232,12 +232,12 @@ test.each([
   [{ subscriptions: "billing" }, /an array/],
   [{ subscriptions: [{ name: "" }] }, /subscriptions\[0\]\.name/],
   [{ subscriptions: [{ name: "a" }, { name: "b", type: "sharde" }] }, /subscriptions\[1\]\.type/],
-  [{ subscriptions: [{ name: "a", keys: [] }] }, /"subscriptions\[0\]" cannot have "keys"/],
-  [{ subscriptions: [{ name: "a" }, { name: "a", type: "exclusive" }] }, /"a" twice/],
+  [{ subscriptions: [{ name: "a", keys: [] }] }, /unknown property "keys" in "subscriptions\[0\]"/],
+  [{ subscriptions: [{ name: "a" }, { name: "a", type: "exclusive" }] }, /duplicate name "a"/],
   [{ subscriptions: [{ name: "a" }], dispatch: "non-reliable" }, /reliable/],
   [{ subscriptions: [{ name: "a" }], admin: {} }, /connectAdmin/],
   [{ subscriptions: [{ name: "a" }], topic: "orders" }, /"topic"/],
-])("a TypeError, before anything is done: %j", async (options, message) => {
+])("rejects %j with a TypeError before connecting", async (options, message) => {
   const { danube } = client(await start());
   const wrong = danube.createProducer({ topic, ...options } as ProducerOptions);
   await expect(wrong).rejects.toThrow(TypeError);
@@ -245,10 +245,10 @@ test.each([
   expect(danube.status().connections).toEqual([]);
 });
 
-describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that nobody subscribes to", () => {
+describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscriptions", () => {
   const dispatch = "reliable";
 
-  test("once, with the remedy", async () => {
+  test("warns once, on the first send, and suggests the subscriptions option", async () => {
     const { danube, warnings } = client(await start());
     const producer = await danube.createProducer({ topic, dispatch });
     expect(warnings()).toEqual([]);
@@ -263,7 +263,7 @@ describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that n
 
   test.each<[why: string, prepare: (broker: EmbeddedBroker) => Promise<{ warnings(): string[] }>]>([
     [
-      "the client subscribes before it",
+      "the client subscribed before sending",
       async (broker) => {
         const { danube, warnings } = client(broker);
         const { send } = await danube.createProducer({ topic, dispatch });
@@ -284,7 +284,7 @@ describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that n
       },
     ],
     [
-      "the topic was there before",
+      "the topic already existed",
       async (broker) => {
         await broker.createTopic(topic, { dispatch });
         const { danube, warnings } = client(broker);
@@ -293,7 +293,7 @@ describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that n
       },
     ],
     [
-      "the program says that nothing has to wait",
+      "subscriptions is an empty array",
       async (broker) => {
         const { danube, warnings } = client(broker);
         await (await danube.createProducer({ topic, dispatch, subscriptions: [] })).send("a");
@@ -301,7 +301,7 @@ describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that n
       },
     ],
     [
-      "the topic is not reliable",
+      "the topic is non-reliable",
       async (broker) => {
         const { danube, warnings } = client(broker);
         await (await danube.createProducer({ topic })).send("a");
@@ -309,7 +309,7 @@ describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that n
       },
     ],
     [
-      "another client has subscribed, as brokers tell from 0.17 on",
+      "another client has subscribed (Danube 0.17 or later)",
       async (broker) => {
         const { danube, warnings } = client(broker);
         const { send } = await danube.createProducer({ topic, dispatch });
@@ -318,16 +318,16 @@ describe("SUBSCRIPTION_MISSING: the first message to a new reliable topic that n
         return { warnings };
       },
     ],
-  ])("not if %s", async (_, prepare) => {
+  ])("does not warn if %s", async (_, prepare) => {
     const { warnings } = await prepare(await start({ generation: "0.19" }));
-    // As long as the broker may take to tell of subscriptions.
+    // Allow time for the broker to list the subscriptions.
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(warnings()).toEqual([]);
   });
 });
 
 test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(next) => next] }])(
-  "calls of the administration also go by Connect: %o",
+  "makes admin calls over Connect with %o",
   async (options) => {
     const broker = await start({ generation: "0.19" });
     await broker.createTopic(topic);
@@ -337,7 +337,7 @@ test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(nex
 );
 
 test.each(["0.17", "0.19"] as const)(
-  "on %s, a subscription that has only a failure policy is created",
+  "creates a subscription that has only a failure policy on Danube %s",
   async (generation) => {
     const { danube, broker, admin } = await world({ generation });
     await broker.createTopic(topic);

@@ -4,7 +4,7 @@ import { rejection, settled, watch } from "../support/outcomes.ts";
 
 const id = { topic: "/default/t", producer: "p", session: "s", sequence: 1n };
 
-/** A producer whose sends are settled by hand, or refused at once. */
+/** A fake producer whose sends are settled manually, or rejected immediately with `refusal`. */
 function setUp(refusal?: Error) {
   const sends: { value: string; key: string | undefined; resolve(): void; reject(reason: unknown): void }[] = [];
   const sink = {
@@ -21,7 +21,7 @@ function setUp(refusal?: Error) {
 }
 
 describe("writable", () => {
-  test("takes the next value before the last one is acknowledged", async () => {
+  test("accepts the next value before the previous one is acknowledged", async () => {
     const { writer, sends } = setUp();
     await writer.write("a1");
     await writer.write("b2");
@@ -35,7 +35,7 @@ describe("writable", () => {
     await writer.close();
   });
 
-  test("what is refused at once fails the write itself", async () => {
+  test("rejects write() when the send fails immediately", async () => {
     const refusal = new TypeError('"payload" must be something else');
     const { writer } = setUp(refusal);
     writer.closed.catch(() => {});
@@ -43,7 +43,7 @@ describe("writable", () => {
     expect(await rejection(writer.write("b"))).toBe(refusal);
   });
 
-  test("a send that fails later errors the stream", async () => {
+  test("errors the stream when a send fails later", async () => {
     const { writer, sends } = setUp();
     const closed = watch(writer.closed);
     await writer.write("a");

@@ -45,8 +45,8 @@ function setUp(told: Generation, handlers: Record<string, Handler> = {}) {
   return { ...fake, protocol, produce, request, warnings };
 }
 
-describe("0.4", () => {
-  test("a reliable topic goes with all its options", async () => {
+describe("protocol 0.4", () => {
+  test("sends all retention options for a reliable topic", async () => {
     const { produce, request, warnings } = setUp("0.4");
     const options = { segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 } as const;
     await produce(text("my_schema"), { dispatch: "reliable", retention: reliable(options), access: "exclusive" });
@@ -64,7 +64,7 @@ describe("0.4", () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("also where none were given: 20 MB, until acknowledged, a day", async () => {
+  test("defaults to 20 MB segments, retention until acknowledged and a one-day period", async () => {
     const { produce, request } = setUp("0.4");
     await produce(anything, { dispatch: "reliable" });
     expect(request()?.["dispatchStrategy"]).toEqual({
@@ -73,19 +73,19 @@ describe("0.4", () => {
     });
   });
 
-  test("a non-reliable one says so, without options", async () => {
+  test("sends no retention options for a non-reliable topic", async () => {
     const { produce, request } = setUp("0.4");
     await produce();
     expect(request()?.["dispatchStrategy"]).toEqual({ strategy: 0 });
   });
 
-  test("schemas are never asked for along the way, which could stop the broker", async () => {
+  test("does not call GetSchema when creating a producer, because it can hang the broker", async () => {
     const { produce, count } = setUp("0.4");
     await produce(text("s"), { isNew: false });
     expect(count("getSchema")).toBe(0);
   });
 
-  test("and one at a time where the user asks", async () => {
+  test("serializes explicit GetSchema calls", async () => {
     let open = 0;
     let most = 0;
     const { protocol } = setUp("0.4", {
@@ -104,8 +104,8 @@ describe("0.4", () => {
   });
 });
 
-describe("0.5", () => {
-  test("has the dispatch of today, and warns of options once", async () => {
+describe("protocol 0.5", () => {
+  test("sends dispatch as an enum and warns once about ignored retention options", async () => {
     const { produce, request, warnings } = setUp("0.5");
     const retention = reliable({ segmentSizeMb: 5 });
     await produce(anything, { access: "exclusive", retention });
@@ -125,7 +125,7 @@ describe("0.5", () => {
   });
   const existing = { isNew: false };
 
-  test("a topic with another schema is refused, as later brokers do", async () => {
+  test("rejects with SCHEMA_MISMATCH if the topic has a different schema", async () => {
     for (const [handlers, schema] of [
       [keeps("other", 1), text("mine")],
       [keeps("mine", 2), text("mine")],
@@ -136,7 +136,7 @@ describe("0.5", () => {
     }
   });
 
-  test("one with the same is not, nor one that was made without, which warns", async () => {
+  test("accepts a matching schema, and warns if the topic was created without one", async () => {
     for (const [handlers, expected] of [
       [keeps("mine", 1), []],
       [keeps("bytes_schema", 0), ["SCHEMA_DIFFERS"]],
@@ -147,7 +147,7 @@ describe("0.5", () => {
     }
   });
 
-  test("another JSON Schema of the same name warns; a producer that brings none takes it as it is", async () => {
+  test("warns about a different JSON Schema only if the producer provides a definition", async () => {
     const handlers = keeps("orders", 3, '{ "type": "object" }');
     const { produce, warnings } = setUp("0.5", handlers);
     await produce(json("orders", { schema: { type: "object" } }), existing);
@@ -157,7 +157,7 @@ describe("0.5", () => {
     expect(warnings().map(({ code }) => code)).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("one whose bytes mean nothing without its definition is refused where the topic has another", async () => {
+  test("rejects a different definition for a schema that requires an exact match", async () => {
     const exact = (definition: string): Schema<never, unknown> => ({
       subject: "rows",
       type: "avro",
@@ -170,7 +170,7 @@ describe("0.5", () => {
     expect(await rejection(produce(exact('"long"'), existing))).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 
-  test("a topic that the broker does not know is created", async () => {
+  test("creates the producer if GetSchema does not find the topic", async () => {
     const { produce, count } = setUp("0.5", {
       getSchema() {
         throw new CallFailure("status", "Unable to find the requested topic", { status: Code.NotFound });
@@ -180,14 +180,14 @@ describe("0.5", () => {
     expect(count("createProducer")).toBe(1);
   });
 
-  test("without a schema, nothing is asked and nothing compared", async () => {
+  test("does not call GetSchema for a producer without a schema", async () => {
     const { produce, count } = setUp("0.5", keeps("other", 1));
     await produce(anything, existing);
     expect(count("getSchema")).toBe(0);
   });
 });
 
-describe("0.6", () => {
+describe("protocol 0.6", () => {
   const registered = {
     schemaId: 7n,
     version: 1,
@@ -197,7 +197,7 @@ describe("0.6", () => {
   };
   const known: Record<string, Handler> = { getLatestSchema: () => ({ ...registered, tags: [] }) };
 
-  test("options of reliable() raise one warning", async () => {
+  test("warns once that the options of reliable() are ignored", async () => {
     const { produce, warnings } = setUp("0.6");
     const retention = reliable({ retentionSeconds: 5 });
     await produce(anything, { dispatch: "reliable", retention });
@@ -205,7 +205,7 @@ describe("0.6", () => {
     expect(warnings().map(({ code }) => code)).toEqual(["RETENTION_IGNORED"]);
   });
 
-  test("a new topic with a schema is created twice, which ties it; one that exists, or has none, once", async () => {
+  test("calls CreateProducer twice only to bind a schema to a new topic", async () => {
     for (const [schema, isNew, calls] of [
       [text("s"), true, 2],
       [text("s"), false, 1],
@@ -217,7 +217,7 @@ describe("0.6", () => {
     }
   });
 
-  test("the schema is asked for once for a producer, and again after a failure that it may be the reason of", async () => {
+  test("fetches the schema once per producer, and again after a schema-related failure", async () => {
     let fails = 0;
     const { cluster, count } = setUp("0.6", {
       ...known,
@@ -240,16 +240,16 @@ describe("0.6", () => {
   });
 });
 
-describe.each(["0.4", "0.5"] as const)("%s: schemas", (generation) => {
+describe.each(["0.4", "0.5"] as const)("inline schemas in protocol %s", (generation) => {
   test.each<[string, Schema<never, unknown>, [name: string, type: number, data: string]]>([
-    ["none", anything, ["bytes_schema", 0, ""]],
+    ["default", anything, ["bytes_schema", 0, ""]],
     ["bytes", bytes("b"), ["b", 0, ""]],
     ["text", text("t"), ["t", 1, ""]],
     ["int64", int64("n"), ["n", 2, ""]],
     ["json", json("j"), ["j", 3, "{}"]],
-    ["json with its schema", json("j", { schema: { type: "object" } }), ["j", 3, '{"type":"object"}']],
-    ["the user's own", { subject: "own", encode: () => new Uint8Array() }, ["own", 0, ""]],
-  ])("%s", async (_, schema, [name, typeSchema, data]) => {
+    ["JSON Schema", json("j", { schema: { type: "object" } }), ["j", 3, '{"type":"object"}']],
+    ["custom", { subject: "own", encode: () => new Uint8Array() }, ["own", 0, ""]],
+  ])("sends the %s schema inline", async (_, schema, [name, typeSchema, data]) => {
     const { produce, request, warnings } = setUp(generation);
     const { mark } = await produce(schema);
     expect(request()?.["schema"]).toEqual({ name, typeSchema, schemaData: new TextEncoder().encode(data) });
@@ -257,21 +257,21 @@ describe.each(["0.4", "0.5"] as const)("%s: schemas", (generation) => {
     expect(warnings()).toEqual([]);
   });
 
-  test("int64 is written in digits, which is what the consumers of these topics read", async () => {
+  test("encodes int64 as decimal digits, as consumers of these versions expect", async () => {
     const { codec } = await setUp(generation).produce(int64("n"));
     const encode = codec.encode as (value: bigint) => Uint8Array;
     expect(new TextDecoder().decode(encode(-9_223_372_036_854_775_808n))).toBe("-9223372036854775808");
     expect(int64("n").beforeRegistry?.decode?.(encode(42n))).toBe(42n);
   });
 
-  test("what they do not know is bytes to them, with a warning", async () => {
+  test("sends an unsupported schema type as bytes and warns", async () => {
     const { produce, request, warnings } = setUp(generation);
     await produce(double("d"));
     expect(request()?.["schema"]).toMatchObject({ name: "d", typeSchema: 0 });
     expect(warnings().map(({ code }) => code)).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("versions beyond the first are UNSUPPORTED", async () => {
+  test("rejects schema versions above 1 with UNSUPPORTED", async () => {
     const { produce, count } = setUp(generation);
     for (const version of [2, { min: 2 }]) {
       expect(await rejection(produce(text("t", { version })))).toMatchObject({ code: "UNSUPPORTED" });
@@ -282,8 +282,8 @@ describe.each(["0.4", "0.5"] as const)("%s: schemas", (generation) => {
   });
 });
 
-// Which requests another generation cannot read is what finding out stands on.
-describe("no generation reads a request of another as its own", () => {
+// Protocol detection relies on brokers failing to decode the requests of other versions.
+describe("CreateProducer requests across protocol versions", () => {
   const v04 = (init: MessageInitShape<typeof V04>) => toBinary(V04, create(V04, init));
   const v05 = (init: MessageInitShape<typeof V05>) => toBinary(V05, create(V05, init));
   const names = { producerName: "p", topicName: "/default/t" };
@@ -296,7 +296,7 @@ describe("no generation reads a request of another as its own", () => {
     }
   };
 
-  test("0.4's, by its dispatch", () => {
+  test("a 0.4 request fails to decode in later versions because of its dispatch field", () => {
     const request = v04({ ...names, schema: { name: "s" }, dispatchStrategy: { strategy: 0 } });
     for (const schema of [V05, Current]) {
       expect(refusal(schema, request)).toBe(
@@ -305,18 +305,18 @@ describe("no generation reads a request of another as its own", () => {
     }
   });
 
-  test("0.5's, by a dispatch that is written also when it is 0, and a definition also when it is empty", () => {
+  test("a 0.5 request fails to decode in other versions, even with default field values", () => {
     const request = v05({ ...names, schema: { name: "s", schemaData: new Uint8Array() }, dispatchStrategy: 0 });
     expect(refusal(V04, request)).toContain("dispatch_strategy: invalid wire type: Varint");
     expect(refusal(Current, request)).toContain("version_ref: ProducerRequest.schema_ref: invalid wire type");
   });
 
   test.each([
-    ["none", undefined],
-    ["the latest", text("s")],
-    ["at least a version", text("s", { version: { min: 2 } })],
-    ["a version", text("s", { version: 2 })],
-  ] as const)("0.6's, with a reference to %s", async (_, schema) => {
+    ["no schema", undefined],
+    ["the latest schema version", text("s")],
+    ["a minimum schema version", text("s", { version: { min: 2 } })],
+    ["a pinned schema version", text("s", { version: 2 })],
+  ] as const)("older versions do not misread a 0.6 request with %s", async (_, schema) => {
     const version = schema?.version === undefined ? 1 : 2;
     const registered = {
       schemaId: 7n,
@@ -334,7 +334,7 @@ describe("no generation reads a request of another as its own", () => {
       if (schema) {
         expect(refusal(V05, bytes)).toContain("schema_data: ProducerRequest.schema: invalid wire type: Varint");
       } else {
-        // It means the same to them: no schema, and this dispatch.
+        // 0.5 reads this request correctly: no schema, and the same dispatch.
         expect(decode(V05, bytes)).toMatchObject({ dispatchStrategy: dispatch === "reliable" ? 1 : 0 });
         expect(decode(V05, bytes)).not.toHaveProperty("schema");
       }

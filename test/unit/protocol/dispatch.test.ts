@@ -7,7 +7,7 @@ import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
 import { rejection } from "../support/outcomes.ts";
 
-// Whether a topic is reliable, which brokers tell only by what they refuse: on all brokers that tell it at all.
+// Brokers reveal a topic's dispatch strategy only by rejecting a mismatch. Covers all versions that check it.
 
 const telling = generations.filter((generation) => has(versionOf(generation), "dispatchCompared"));
 const dispatches = ["reliable", "non-reliable"] as const;
@@ -26,8 +26,8 @@ async function setUp(options: BrokerOptions) {
   };
 }
 
-describe.each(telling)("%s", (generation) => {
-  test("left out, it is that of the topic, and a new topic is non-reliable", async () => {
+describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
+  test("defaults to the existing topic's strategy, or non-reliable for a new topic", async () => {
     await using world = await setUp({ generation });
     const { broker, danube } = world;
     for (const dispatch of dispatches) {
@@ -38,21 +38,21 @@ describe.each(telling)("%s", (generation) => {
     expect(broker.topics().find((one) => one.topic === topic)).toMatchObject({ dispatch: "non-reliable" });
   });
 
-  test("given, another one is DISPATCH_MISMATCH", async () => {
+  test("rejects a strategy that differs from the topic's with DISPATCH_MISMATCH", async () => {
     await using world = await setUp({ generation });
     for (const [dispatch, other] of [dispatches, dispatches.toReversed()] as const) {
       const name = `/default/${dispatch}`;
       await world.broker.createTopic(name, { dispatch });
       expect(await rejection(world.danube.createProducer({ topic: name, dispatch: other }))).toMatchObject({
         code: "DISPATCH_MISMATCH",
-        message: expect.stringContaining(`${name} is ${dispatch}, and ${other} was asked for`),
+        message: expect.stringContaining(`dispatch mismatch for ${name}: requested ${other}, found ${dispatch}`),
       });
     }
   });
 });
 
-describe.each(["0.15", "0.17"] as const)("%s", (generation) => {
-  test("a topic that is deleted before its producer is created comes back as a new one: non-reliable", async () => {
+describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (generation) => {
+  test("recreates a topic as non-reliable if it is deleted during producer creation", async () => {
     await using world = await setUp({ generation });
     const { broker, danube } = world;
     await broker.createTopic(topic, { dispatch: "reliable" });
@@ -64,14 +64,14 @@ describe.each(["0.15", "0.17"] as const)("%s", (generation) => {
     expect(broker.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
   });
 
-  test("clients that create a topic at once agree on what it is", async () => {
+  test("clients that create a topic concurrently agree on its dispatch strategy", async () => {
     await using world = await setUp({ generation, brokers: 3 });
     const { broker } = world;
     const clients = Array.from({ length: 4 }, () => connect({ brokers: broker.urls }));
     const created = new Set<string>();
     for (let i = 0; i < 20; i++) {
       const name = `/default/t${i}`;
-      // One of them asks for a reliable one, and may come too late.
+      // One client requests a reliable topic and may lose the race.
       const others = clients.map((danube, k) =>
         danube.createProducer({ topic: name, dispatch: k === i ? "reliable" : undefined }),
       );
@@ -94,11 +94,11 @@ describe.each(["0.15", "0.17"] as const)("%s", (generation) => {
 test.each([
   ["0.15", "non-reliable", 1],
   ["0.15", "reliable", 2],
-  // That it is not reliable, only a refusal tells.
+  // Only a rejected request reveals that the topic is non-reliable.
   ["0.17", "non-reliable", 2],
   ["0.17", "reliable", 2],
 ] as const)(
-  "%s: the producer of a %s topic takes one lookup, and CreateProducer %i times",
+  "on Danube %s, a producer for a %s topic needs one lookup and %i CreateProducer call(s)",
   async (generation, dispatch, times) => {
     await using world = await setUp({ generation });
     const { broker, danube } = world;
@@ -109,7 +109,7 @@ test.each([
       await danube.createProducer({ topic: `/default/t${i}` });
       expect([broker.calls("TopicLookup"), broker.calls("CreateProducer")]).toEqual([i + 1, times * (i + 1)]);
     }
-    // Once for the broker.
+    // The version probe runs once per broker.
     expect(broker.calls("ExtendVisibility")).toBe(1);
   },
 );

@@ -9,10 +9,10 @@ test.each<[Feature, Version[]]>([
   ["errorTrailer", ["0.4.0", "0.5.2", "0.6.0", "0.6.2", "0.7.1"]],
   ["bareAddress", ["0.4.0", "0.5.2", "0.6.0", "0.6.2", "0.7.1", "0.7.2"]],
   ["shapeCompared", ["0.6.2", "0.7.1", "0.7.2", "0.8.0", "0.10.3", "0.11.0", "0.15.1"]],
-  // 0.10 is after 0.9: numbers, not decimals.
+  // Versions compare by component, so 0.10 is later than 0.9.
   ["apiKeys", ["0.4.0", "0.5.2", "0.6.0", "0.6.2", "0.7.1", "0.7.2", "0.8.0", "0.10.3"]],
   ["standalone", ["0.15.1"]],
   ["listSubjects", ["0.15.1"]],
-])("%s", (feature, those) => {
+])("reports which versions have the %s feature", (feature, those) => {
   expect(versions.filter((version) => has(version, feature))).toEqual(those);
 });

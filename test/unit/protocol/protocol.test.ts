@@ -17,7 +17,7 @@ const undecodable = () =>
   status(Code.Internal, "failed to decode Protobuf message: ProducerRequest.dispatch_strategy: invalid wire type: …");
 const unknownCall = () => status(Code.Unimplemented, "");
 
-/** Brokers that understand one generation each, by their URL. */
+/** Fake brokers with one protocol version each, keyed by URL. */
 function setUp(is: Record<string, Generation>, told?: Generation) {
   const inquiries: string[] = [];
   const fake = scriptedCluster({
@@ -55,8 +55,8 @@ function setUp(is: Record<string, Generation>, told?: Generation) {
   return { protocol, speak, spoken, inquiries, events, is, fake };
 }
 
-describe("finding out", () => {
-  test("costs nothing where the newest is spoken", async () => {
+describe("protocol detection", () => {
+  test("makes no extra calls if the broker uses the newest protocol", async () => {
     const { speak, spoken, inquiries, events, protocol } = setUp({ "http://a:1": "0.6" });
     expect(await speak()).toBe("0.6");
     expect(spoken).toEqual(["0.6"]);
@@ -68,7 +68,7 @@ describe("finding out", () => {
   test.each([
     ["0.4", ["0.6", "0.4"]],
     ["0.5", ["0.6", "0.4", "0.5"]],
-  ] as const)("%s: by one question, and then it is known", async (generation, tries) => {
+  ] as const)("detects %s with one probe and caches the result", async (generation, tries) => {
     const { speak, spoken, inquiries, events, protocol } = setUp({ "http://a:1": generation });
     expect(await speak()).toBe(generation);
     expect(spoken).toEqual(tries);
@@ -82,17 +82,17 @@ describe("finding out", () => {
 
   test.each([
     [
-      "a request that lacks what old brokers want",
+      "a missing-schema error",
       () => status(Code.InvalidArgument, "Unable to create a topic without specifying the Schema"),
     ],
-    ["one that lacks their dispatch", () => status(Code.InvalidArgument, "Dispatch strategy is missing")],
-    ["a call that the broker does not have", unknownCall],
-  ])("is begun by %s", async (_, refuse) => {
+    ["a missing-dispatch error", () => status(Code.InvalidArgument, "Dispatch strategy is missing")],
+    ["an UNIMPLEMENTED status", unknownCall],
+  ])("starts detection after %s", async (_, refuse) => {
     const { speak } = setUp({ "http://a:1": "0.4" });
     expect(await speak(target, refuse)).toBe("0.4");
   });
 
-  test("many at once ask one question of a broker", async () => {
+  test("shares one probe between concurrent calls", async () => {
     const { speak, inquiries } = setUp({ "http://a:1": "0.5" });
     expect(await Promise.all(Array.from({ length: 50 }, () => speak()))).toEqual(
       Array.from({ length: 50 }, () => "0.5"),
@@ -100,7 +100,7 @@ describe("finding out", () => {
     expect(inquiries).toHaveLength(1);
   });
 
-  test("again when the brokers became others, up or down", async () => {
+  test("detects the protocol again after a broker upgrade or downgrade", async () => {
     const { speak, is, events } = setUp({ "http://a:1": "0.4" });
     await speak();
     for (const next of ["0.5", "0.6", "0.4", "0.6", "0.5", "0.4"] as const) {
@@ -110,7 +110,7 @@ describe("finding out", () => {
     expect(events).toHaveLength(7);
   });
 
-  test("in the middle of a rolling upgrade each broker is understood", async () => {
+  test("uses the right protocol for each broker during a rolling upgrade", async () => {
     const { speak } = setUp({ "http://a:1": "0.4", "http://b:1": "0.6" });
     for (const [where, generation] of [
       [target, "0.4"],
@@ -122,7 +122,7 @@ describe("finding out", () => {
     }
   });
 
-  test("a failure that was understood is passed on, and tells the generation as well", async () => {
+  test("detects the protocol from an ordinary broker error and rethrows the error", async () => {
     const { protocol, inquiries } = setUp({ "http://a:1": "0.4" });
     const failure = status(Code.Unavailable, "The topic metadata was created, need to redo the lookup");
     const work = async ({ generation }: Dialect) => {
@@ -134,7 +134,7 @@ describe("finding out", () => {
     expect(inquiries).toHaveLength(1);
   });
 
-  test("what became of the connection tells nothing", async () => {
+  test("does not infer the protocol from a connection failure", async () => {
     const { protocol } = setUp({ "http://a:1": "0.4" });
     const lost = new CallFailure("lost", "the connection was lost");
     const work = async ({ generation }: Dialect) => {
@@ -144,7 +144,7 @@ describe("finding out", () => {
     expect(protocol.generation()).toBe("0.6");
   });
 
-  test("ends with the failure in what was believed where no dialect is understood", async () => {
+  test("rejects with the first failure if the broker understands no protocol version", async () => {
     const { protocol, inquiries } = setUp({ "http://a:1": "0.4" });
     const failures: CallFailure[] = [];
     const work = async () => {
@@ -161,7 +161,7 @@ describe("finding out", () => {
     new CallFailure("lost", "the connection was lost"),
     status(Code.Unavailable, "no healthy upstream"),
     status(Code.Unauthenticated, "Invalid token"),
-  ])("the question itself may fail ($message), and that is what comes of it", async (failure) => {
+  ])("rejects with the probe's failure ($message)", async (failure) => {
     const { speak, fake, protocol } = setUp({ "http://a:1": "0.4" });
     fake.handlers["listVersions"] = () => {
       throw failure;
@@ -171,15 +171,15 @@ describe("finding out", () => {
   });
 });
 
-describe("told", () => {
-  test("nothing is asked", async () => {
+describe("explicit protocol option", () => {
+  test("uses the configured protocol without probing", async () => {
     const { speak, spoken, inquiries } = setUp({ "http://a:1": "0.5" }, "0.5");
     expect(await speak()).toBe("0.5");
     expect(spoken).toEqual(["0.5"]);
     expect(inquiries).toEqual([]);
   });
 
-  test("wrong, that is PROTOCOL with the remedy", async () => {
+  test("rejects with PROTOCOL and names the option if the broker uses another version", async () => {
     const { speak, inquiries } = setUp({ "http://a:1": "0.6" }, "0.4");
     const error = await rejection(speak());
     expect(error).toMatchObject({ code: "PROTOCOL", retryable: false });

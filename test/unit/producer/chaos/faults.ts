@@ -2,25 +2,25 @@ import { Code } from "@connectrpc/connect";
 import { CallFailure } from "../../../../src/transport/call-failure.ts";
 import type { Random } from "../../support/random.ts";
 
-// What can go wrong with a call, written down apart from the error table, so that the one can be held against the other.
+// Call failures, defined independently of the error table so that each checks the other.
 
 export interface Fault {
-  /** What the client is told; `undefined`: nothing, until its time is over. */
+  /** The failure that the client sees. If `undefined`, the call hangs until it times out. */
   failure: CallFailure | undefined;
-  /** Whether the broker acts on the call: not at all, before the client is told, or some time after. */
+  /** Whether the broker processes the call: never, before the client sees the failure, or some time after. */
   acts: "never" | "before" | "late";
 }
 
 type Status = readonly [code: Code, message: string];
 
-/** Calls that do not reach a broker. Nothing has happened there. */
+/** Calls that never reach a broker. */
 const barred = ["unreachable", "refused"] as const;
-/** Calls whose connection breaks somewhere on the way there and back. */
+/** Calls whose connection breaks during the request or the response. */
 const broken = ["lost", "silent"] as const;
 
 const publish = (why: string): Status => [Code.PermissionDenied, `Unable to publish the message: ${why}`];
 
-/** The broker answers, and has not taken the message. All of them pass. */
+/** Transient errors: the broker has not accepted the message. */
 const refusals: readonly Status[] = [
   [Code.NotFound, "The producer with id 1 does not exist"],
   [Code.ResourceExhausted, "too many requests"],
@@ -30,7 +30,7 @@ const refusals: readonly Status[] = [
   publish("WAL is not configured for a reliable topic"),
   publish("words that nobody has heard"),
 ];
-/** The same, and final. */
+/** Permanent errors: the broker has not accepted the message. */
 const verdicts: readonly Status[] = [
   [Code.Unauthenticated, "Invalid token"],
   [Code.PermissionDenied, 'no binding grants Produce on Topic("/default/t")'],
@@ -40,7 +40,7 @@ const verdicts: readonly Status[] = [
   [Code.Unimplemented, "no such method"],
   publish("Payload validation failed: not what the schema says"),
 ];
-/** The broker, or a proxy, answers, and the message may have been taken. */
+/** Errors from the broker or a proxy after which the message may have been accepted. */
 const doubts: readonly Status[] = [
   [Code.Unavailable, "upstream connect error"],
   [Code.Canceled, "stream closed"],
@@ -51,7 +51,7 @@ const doubts: readonly Status[] = [
   publish("write buffer is full"),
 ];
 
-/** Of the other calls: what passes, and now and then what does not. */
+/** Errors for calls other than SendMessage, mostly transient. */
 const elsewhere: Record<string, readonly Status[]> = {
   TopicLookup: [[Code.Unavailable, "starting"]],
   TopicPartitions: [[Code.Unavailable, "starting"]],
@@ -65,7 +65,7 @@ const elsewhere: Record<string, readonly Status[]> = {
   ],
 };
 
-/** A fault for a call of `method`. `final` lets there be such as no retry helps against. */
+/** Picks a random fault for a call of `method`. `final` also allows non-retryable faults. */
 export function drawFault(random: Random, method: string, final: boolean): Fault {
   const acts = () => random.pick(["never", "before", "late"] as const);
   const status = ([code, message]: Status): CallFailure => new CallFailure("status", message, { status: code });

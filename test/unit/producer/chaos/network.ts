@@ -9,31 +9,31 @@ import { drawFault } from "./faults.ts";
 
 export interface ChaosOptions {
   random: Random;
-  /** Does `work` after so many milliseconds. */
+  /** Runs `work` after `ms` milliseconds. */
   later(work: () => void, ms: number): void;
   accept(message: SentMessage): void;
   log(line: string): void;
 }
 
 export interface ChaosBrokers extends Pick<SimulatedBrokers, "urls" | "transport" | "wasted"> {
-  /** The share of calls that fail, and whether failures are among them that no retry helps against. */
+  /** The fraction of calls that fail, and whether non-retryable failures are included. */
   readonly weather: { faults: number; final: boolean };
   change(weather: ChaosBrokers["weather"]): void;
-  /** Gives a topic to another broker. */
+  /** Moves a topic to another broker. */
   move(topic: string): void;
-  /** A broker ends with everything it has in memory, and comes back later. */
+  /** Kills a broker, which loses its in-memory state and restarts later. */
   kill(url: string): void;
-  /** Calls that the client waits for: of a method, or of all. */
+  /** Number of calls in flight, optionally only those of `method`. */
   inFlight(method?: string): number;
-  /** The most that were in flight at once: SendMessage by topic and by key, CreateProducer by topic. */
+  /** Peak concurrency: SendMessage per topic and per key, CreateProducer per topic. */
   readonly peaks: { topic: number; key: number; creating: number };
-  /** Transports that are not closed. */
+  /** Number of open transports. */
   open(): number;
 }
 
 const topicOf = ({ request }: Call) => request.topicName ?? request.msgId?.topicName;
 
-/** Three simulated brokers on a network where calls go wrong in every way. */
+/** Three simulated brokers on a network that injects random faults. */
 export function chaosBrokers({ random, later, accept, log }: ChaosOptions): ChaosBrokers {
   const brokers = simulatedBrokers({ urls: ["http://a:1", "http://b:1", "http://c:1"], travel, accept });
   const { urls, owners, down, underWay } = brokers;
@@ -42,10 +42,10 @@ export function chaosBrokers({ random, later, accept, log }: ChaosOptions): Chao
   const soon = (work: () => void) => later(work, random.below(3));
   const another = (url: string) => random.pick(urls.filter((one) => one !== url && !down.has(one)));
 
-  /** Lets a call go its way: there, back, or astray. */
+  /** Delivers a call and its response, or injects a fault. */
   function travel(call: Call, arrive: () => () => void): void {
     notePeaks(call);
-    // Calls that are given up may still be on their way.
+    // A cancelled call may still reach the broker.
     const ghost = random.below(2) === 0;
     const act = () => (ghost || underWay.has(call) ? arrive() : () => {});
     const fault = random.next() < weather.faults && drawFault(random, call.method, weather.final);
@@ -55,7 +55,7 @@ export function chaosBrokers({ random, later, accept, log }: ChaosOptions): Chao
       soon(() => soon(act()));
     } else {
       const { failure, acts } = fault;
-      log(`  ${call.method} to ${call.url}: ${failure?.message ?? "no answer"}, acts ${acts}`);
+      log(`  ${call.method} to ${call.url}: ${failure?.message ?? "no response"}, acts ${acts}`);
       soon(() => {
         if (acts === "before") {
           act();
@@ -86,7 +86,7 @@ export function chaosBrokers({ random, later, accept, log }: ChaosOptions): Chao
     move(topic) {
       const from = owners.get(topic);
       if (from !== undefined) {
-        // The old one either has unloaded the topic, or is about to.
+        // The previous owner has either unloaded the topic or is about to.
         if (random.below(2) === 0) {
           brokers.unload(topic);
         }

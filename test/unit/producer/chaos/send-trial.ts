@@ -12,7 +12,7 @@ export interface TrialOptions {
   partitions: number | undefined;
   resend: Resend;
   operations: number;
-  /** Written to as it goes: also there when the trial itself fails. */
+  /** Appended to during the trial, so that it is available even if the trial throws. */
   log: string[];
 }
 
@@ -20,20 +20,20 @@ export interface Trial {
   readonly sent: readonly Sent[];
   readonly maxInFlight: number;
   readonly peaks: ChaosBrokers["peaks"];
-  /** What was seen to be wrong on the way. */
+  /** Invariant violations observed during the trial. */
   readonly complaints: readonly string[];
-  /** What there still was after the client was closed. */
+  /** Resources that remained after the client was closed. */
   readonly left: { calls: number; timers: number; transports: number };
-  /** As the client counts. */
+  /** The client's own counters. */
   readonly counted: { acknowledged: bigint; failed: bigint };
 }
 
 const topic = "/default/trial";
 const sendTimeoutMs = 300;
-/** Time-outs that are near each other come together. */
+/** Timeouts that are close together fire in one batch. */
 const slackMs = 25;
 
-/** Does random things to a producer while its brokers do random things to it, and lets it settle everything. */
+/** Runs random producer operations under injected faults until every send has settled. */
 export async function sendTrial({ seed, order, partitions, resend, operations, log }: TrialOptions): Promise<Trial> {
   const random = seeded(seed);
   const time = virtualTime();
@@ -41,7 +41,7 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
   const complaints: string[] = [];
   const note = (line: string) => log.push(`${String(Date.now() - begin).padStart(5)} ms  ${line}`);
   const complain = (what: string) => {
-    note(`WRONG: ${what}`);
+    note(`VIOLATION: ${what}`);
     complaints.push(what);
   };
 
@@ -70,7 +70,7 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
     const all = danube.status().producers;
     const count = all.reduce((sum, producer) => sum + producer.queuedMessages, 0);
     const bytes = all.reduce((sum, producer) => sum + producer.queuedBytes, 0);
-    // One message is always let in.
+    // An empty queue always accepts one message.
     const tooMany = count > limits.maxQueuedMessages || (bytes > limits.maxQueuedBytes && count > 1);
     if (tooMany || count < 0 || bytes < 0 || (count === 0) !== (bytes === 0)) {
       complain(`the queue holds ${count} messages, ${bytes} bytes`);
@@ -78,7 +78,7 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
     return { messages: count, bytes };
   }
 
-  /** What is asked of the producer and always comes. */
+  /** Producer promises that must eventually resolve. */
   const awaited: { what: string; done: boolean }[] = [];
   function expectEnd(what: string, promise: Promise<void>, then: () => void): void {
     const wait = { what, done: false };
@@ -96,12 +96,12 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
     expectEnd("flush", producer.flush(), () => {
       const late = before.find(({ state }) => state === "pending");
       if (late) {
-        complain(`flushed while #${late.n} was not settled`);
+        complain(`flush() resolved before #${late.n} settled`);
       }
     });
   }
 
-  /** A producer, by brokers that behave for so long. */
+  /** Creates a producer with fault injection paused. */
   async function open(): Promise<Producer> {
     const { faults } = brokers.weather;
     brokers.weather.faults = 0;
@@ -119,7 +119,7 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
     await time.until(closed, limitMs).catch((error) => complain(`close of ${what}: ${String(error)}`));
     send(producer);
     if (pending().length > 1 || brokers.inFlight("SendMessage") > 0) {
-      complain(`${what} is closed, and messages are on their way`);
+      complain(`${what} closed with messages still in flight`);
     }
   }
 
@@ -134,14 +134,14 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
     }
   }
 
-  /** Trouble leaves nothing behind: once the brokers behave, whatever is sent is acknowledged. */
+  /** Checks recovery: once the faults stop, every send is acknowledged. */
   async function calm(): Promise<void> {
     note("calm");
     brokers.weather.faults = 0;
     await time.advance(100);
     await time.until(producer.flush(), sendTimeoutMs + slackMs);
     if (queued().messages !== 0) {
-      complain("everything is settled, and the queue is not empty");
+      complain("the queue is not empty after all sends settled");
     }
     const first = sent.length;
     for (let i = 0; i < 30; i++) {
@@ -151,7 +151,7 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
     await time.until(producer.flush(), sendTimeoutMs);
     for (const { n, state, error } of sent.slice(first)) {
       if (state !== "resolved" && error?.code !== "MESSAGE_TOO_LARGE") {
-        complain(`in the calm #${n} failed`);
+        complain(`#${n} failed after the faults stopped`);
       }
     }
     if (brokers.open() > brokers.urls.length) {
@@ -186,13 +186,13 @@ export async function sendTrial({ seed, order, partitions, resend, operations, l
   await time.advance(1);
   const left = { calls, timers: time.timers(), transports: brokers.open() };
 
-  // What is still on its way to a broker arrives.
+  // Let calls that are still in transit reach the brokers.
   await time.advance(200);
   if (brokers.wasted() > 0) {
-    complain(`${brokers.wasted()} calls were made for messages that had been given up`);
+    complain(`${brokers.wasted()} calls were made for abandoned messages`);
   }
   for (const { what } of awaited.filter(({ done }) => !done)) {
-    complain(`${what} never came`);
+    complain(`${what}() never resolved`);
   }
   const { messagesAcknowledged: acknowledged, messagesFailed: failed } = danube.status().counters;
   const { maxInFlight } = limits;

@@ -3,31 +3,31 @@ import type { Random } from "../../support/random.ts";
 import type { SentMessage } from "../../support/simulated-brokers.ts";
 import type { VirtualTime } from "../../support/virtual-time.ts";
 
-/** A message, and everything that became of it. Moments are counted, not measured: of two, the later is larger. */
+/** A message and its history. Times are values of a logical clock, not milliseconds. */
 export interface Sent {
-  /** Counts the calls of `send`. */
+  /** Zero-based index of the `send` call. */
   readonly n: number;
   readonly text: string;
   readonly key: string | undefined;
   readonly attributes: Readonly<Record<string, string>>;
-  /** Whether the producer took it into its queue. */
+  /** Whether the producer queued the message. */
   taken: boolean;
   state: "pending" | "resolved" | "rejected";
   settledAt: number;
   id: MessageId | undefined;
   error: DanubeError | undefined;
-  /** The moments at which a broker accepted it. */
+  /** The logical times at which a broker accepted the message. */
   readonly accepted: number[];
-  /** Where. */
+  /** The topic or partition that accepted the message. */
   topic: string | undefined;
 }
 
 export interface TrialMessages {
-  /** By their numbers. */
+  /** Indexed by `n`. */
   readonly sent: readonly Sent[];
-  /** Sends a random message; not `wild`: with nothing that could end it before its time. */
+  /** Sends a random message. If `wild` is false, the send has no abort signal or custom timeout. */
   send(producer: Producer, wild?: boolean): void;
-  /** A broker took one. */
+  /** Records that a broker accepted a message. */
   accepted(message: SentMessage): void;
   pending(): Sent[];
 }
@@ -36,16 +36,16 @@ export interface TrialMessagesOptions {
   random: Random;
   time: VirtualTime;
   limits: { maxQueuedMessages: number; maxQueuedBytes: number };
-  /** The time of a send that says nothing about it, and how much later it may settle. */
+  /** The default send timeout, and how much later than its timeout a send may settle. */
   sendTimeoutMs: number;
   slackMs: number;
-  /** What the client says that its queue holds. */
+  /** The queue size that the client reports. */
   queued(): { messages: number; bytes: number };
   note(line: string): void;
   complain(what: string): void;
 }
 
-/** Sends messages and keeps book of them. Says at once what can be said at once. */
+/** Sends and tracks messages, and reports violations as soon as they are detectable. */
 export function trialMessages(options: TrialMessagesOptions): TrialMessages {
   const { random, time, limits, sendTimeoutMs, slackMs, queued, note, complain } = options;
   const sent: Sent[] = [];
@@ -70,7 +70,7 @@ export function trialMessages(options: TrialMessagesOptions): TrialMessages {
       controller.abort();
       return controller.signal;
     }
-    const check = () => message.state === "pending" && complain(`#${message.n} was aborted, and is not settled`);
+    const check = () => message.state === "pending" && complain(`#${message.n} is still pending after abort`);
     time.later(() => {
       controller.abort();
       time.later(check, 0);
@@ -83,7 +83,7 @@ export function trialMessages(options: TrialMessagesOptions): TrialMessages {
       Object.assign(message, { state, settledAt: ++moment, ...outcome });
       note(`  ${state} #${message.n} ${message.error?.code ?? ""} ${message.error?.outcome ?? ""}`);
       if (Date.now() > due) {
-        complain(`#${message.n} was settled ${Date.now() - due} ms after its time`);
+        complain(`#${message.n} settled ${Date.now() - due} ms after its deadline`);
       }
     };
     result.then(
@@ -103,19 +103,21 @@ export function trialMessages(options: TrialMessagesOptions): TrialMessages {
       const signal = wild ? randomSignal(message) : undefined;
       const given = { payload: new TextEncoder().encode(text), attributes: { ...attributes } };
       const result = producer.send(given.payload, { key, attributes: given.attributes, timeoutMs, signal });
-      // What the caller does with its own memory afterwards is its own affair.
+      // Mutating the arguments after send() must not affect the message.
       given.payload.fill(0);
       given.attributes["late"] = "yes";
 
       message.taken = queued().messages > before.messages;
       const what = `key ${key}, ${text.length} bytes, timeoutMs ${timeoutMs}`;
-      note(`send #${n} ${what}, ${message.taken ? "taken" : "refused"}`);
+      note(`send #${n} ${what}, ${message.taken ? "queued" : "rejected"}`);
       watch(message, result, Date.now() + (timeoutMs ?? sendTimeoutMs) + slackMs);
       result.catch(({ code }: DanubeError) => {
-        // 1,000: more than any message.
+        // 1,000 bytes exceeds the maximum message size.
         const full = before.messages >= limits.maxQueuedMessages || before.bytes + 1_000 > limits.maxQueuedBytes;
         if (code === "QUEUE_FULL" && !full) {
-          complain(`#${n} was refused with ${before.messages} messages, ${before.bytes} bytes in the queue`);
+          complain(
+            `#${n} failed with QUEUE_FULL with only ${before.messages} messages, ${before.bytes} bytes in the queue`,
+          );
         }
       });
     },
@@ -124,7 +126,7 @@ export function trialMessages(options: TrialMessagesOptions): TrialMessages {
       const message = sent[Number.parseInt(text, 10)];
       note(`  accepted #${message?.n}`);
       if (!message || text !== message.text || routingKey !== message.key || !same(attributes, message.attributes)) {
-        complain(`what was accepted as #${message?.n} is not what was sent`);
+        complain(`the broker received #${message?.n} with different content`);
         return;
       }
       message.topic ??= msgId.topicName;
