@@ -2,12 +2,12 @@ import { Worker } from "node:worker_threads";
 
 export interface FuzzJob {
   target: string;
-  /** The seed of the first input. Each later one has the next seed. */
+  /** Seed of the first input. It is incremented for each later input. */
   first: number;
-  /** It ends after this many inputs or seconds. */
+  /** The job stops after this many inputs or seconds, whichever comes first. */
   inputs: number;
   seconds: number;
-  /** The time limit of one input. */
+  /** Time limit per input. */
   limitMs: number;
 }
 
@@ -19,7 +19,7 @@ export interface FuzzResult {
 
 const maxHeapMb = 256;
 
-/** Rejects with the command that repeats the first input that fails, takes too long, or exhausts the heap. */
+/** If an input fails, times out or exhausts the heap, rejects with the command that reproduces it. */
 export async function fuzz(job: FuzzJob): Promise<FuzzResult> {
   const current = new Uint32Array(new SharedArrayBuffer(4));
   const worker = new Worker(new URL("worker.ts", import.meta.url), {

@@ -22,9 +22,7 @@ const limits = {
 for (const target of positionals.length > 0 ? positionals : Object.keys(targets)) {
   try {
     const { inputs, accepted, slowestMs } = await fuzz({ target, ...limits });
-    console.log(
-      `${target}: ${inputs} inputs from seed ${limits.first}, ${accepted} accepted, the slowest in ${slowestMs} ms`,
-    );
+    console.log(`${target}: ${inputs} inputs from seed ${limits.first}, ${accepted} accepted, slowest ${slowestMs} ms`);
   } catch (error) {
     console.error(error);
     process.exitCode = 1;

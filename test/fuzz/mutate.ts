@@ -36,7 +36,7 @@ const tokens: readonly Uint8Array[] = [
     .map((text) => Buffer.from(text)),
 ];
 
-/** A few random edits. Repeating a part makes inputs deep or long, which shows superlinear time. */
+/** Applies a few random edits. Repeating a part makes inputs deep or long, which exposes superlinear time. */
 export function mutate(seed: Uint8Array, random: Random): Uint8Array {
   let data = Buffer.from(seed);
   for (let edits = 1 + random.below(4); edits > 0; edits--) {
@@ -58,7 +58,7 @@ export function mutate(seed: Uint8Array, random: Random): Uint8Array {
   return new Uint8Array(data);
 }
 
-/** The bytes in up to eight chunks. */
+/** Splits the bytes into at most eight chunks. */
 export function split(data: Uint8Array, random: Random): Uint8Array[] {
   const cuts = Array.from({ length: random.below(8) }, () => random.below(data.length + 1)).sort((a, b) => a - b);
   return [0, ...cuts].map((from, i) => data.subarray(from, cuts[i]));

@@ -18,9 +18,9 @@ import { mutate, split } from "./mutate.ts";
 /** Runs one random input. Throws if the parser misbehaves, and returns whether it accepted the input. */
 export type Target = (random: Random) => boolean | Promise<boolean>;
 
-/** Errors of the runtime, which a parser that checks its input does not meet. */
+/** Runtime errors that indicate a missing input check. The Avro reader's own index check is not one of them. */
 const accidental =
-  /Cannot read properties|is not (a function|iterable)|Invalid (array|string|typed array) length|out of range|outside/;
+  /Cannot read properties|is not (a function|iterable)|Invalid (array|string|typed array) length|(?<! index -?\d+ is )out of range|outside/;
 
 function rejection(error: unknown): string {
   assert.ok(error instanceof Error);
@@ -69,7 +69,7 @@ function avroTarget(encoding: AvroEncoding): Target {
   return (random) => outcome(() => decode?.(mutate(random.pick(seeds), random))) !== "rejected";
 }
 
-/** Valid framing around a damaged schema or record, which mutations of a whole container rarely keep. */
+/** Puts valid framing around a corrupt schema or record. Mutating a whole container rarely preserves the framing. */
 function containerParts(): Target {
   const { decode } = avro("s", { schema: { ...node, fields: node.fields.slice(0, 2) }, encoding: "container" });
   const [definition, datum] = [
@@ -105,7 +105,7 @@ const message = calls.StreamMessage.encode({
   routingKey: "k",
 });
 
-/** The hand-written decoder agrees with the generated table, and no table fails by accident. */
+/** Checks that the hand-written decoder matches the generated table, and that no table throws a runtime error. */
 const wire: Target = (random) => {
   const data = mutate(message, random);
   for (const { output } of [calls.topicLookup, calls.subscribe, calls.topicPartitions]) {
@@ -133,7 +133,7 @@ const response = Buffer.concat([
   frame(0x80, Buffer.from("grpc-status: 5\r\ngrpc-message: a%20b\r\n")),
 ]);
 
-/** The frames do not depend on the chunks. */
+/** Checks that the parsed frames do not depend on chunk boundaries. */
 const grpcWeb: Target = (random) => {
   const data = mutate(response, random);
   const framesIn = (chunks: Uint8Array[]) => {
@@ -151,10 +151,10 @@ const grpcWeb: Target = (random) => {
   return expected !== "rejected";
 };
 
-/** By default the CLI stops at the first. */
+/** Number of invalid records after which to stop reading. By default, the CLI stops at the first. */
 const maxProblems = 100;
 
-/** The records of a file as the CLI reads them. `undefined` is one that it rejects. */
+/** Reads the records of a file as the CLI does. A rejected record is `undefined`. */
 async function recordsOf(
   chunks: Uint8Array[],
   format: Format | undefined,
@@ -205,7 +205,7 @@ const tables = [",", ";", "\t", "|"].map((separator) =>
   ),
 );
 
-/** Whatever a record becomes is valid JSON. */
+/** Checks that every converted record is valid JSON. */
 const csv: Target = async (random) => {
   const table: Table = { hasHeader: true, wantsNames: true };
   const records = await recordsOf(split(mutate(random.pick(tables), random), random), "csv", table);
@@ -222,7 +222,7 @@ const csv: Target = async (random) => {
 const values = Buffer.from('[{"id":12345678901234567890,"a":["]\\"",{}]},\n {"id":"x","b":1.5e300}, null, "s"]');
 const line = Buffer.from('{"a":[1,"}"],"id":12345678901234567890.5,"b":"\\\\"}\n');
 
-/** The values do not depend on the chunks, and are those of `JSON.parse`. */
+/** Checks that the values do not depend on chunk boundaries and match those from `JSON.parse`. */
 const jsonSplitting: Target = async (random) => {
   const data = mutate(values, random);
   const records = await recordsOf([data], "json", {});
@@ -239,7 +239,7 @@ const jsonSplitting: Target = async (random) => {
 
 const takeKey = parseKeyFrom("json:id", {}, true);
 
-/** Exact numbers change nothing else, and a line stays JSON without its key. */
+/** Checks that exact parsing affects only numbers, and that a line is still valid JSON after its key is extracted. */
 const jsonLines: Target = async (random) => {
   const data = mutate(line, random);
   await recordsOf([data], undefined, {});

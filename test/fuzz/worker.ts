@@ -1,4 +1,4 @@
-// Runs the inputs of one target, in a thread that can be ended and has a heap limit of its own.
+// Runs the inputs of one target in a worker thread, which can be terminated and has a separate heap limit.
 import { parentPort, workerData } from "node:worker_threads";
 import { seeded } from "../unit/support/random.ts";
 import type { FuzzJob, FuzzResult } from "./fuzz.ts";

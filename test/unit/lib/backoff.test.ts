@@ -5,32 +5,32 @@ const none = () => 0;
 const whole = () => 1;
 
 describe("exponentialBackoff", () => {
-  test("without chance, the waits double from 50 ms up to 2 s", () => {
+  test("doubles the delay from 50 ms up to 2 s without jitter", () => {
     const backoff = exponentialBackoff({}, none);
     expect([1, 2, 3, 4, 5, 6, 7, 8].map(backoff)).toEqual([50, 100, 200, 400, 800, 1_600, 2_000, 2_000]);
   });
 
-  test("first wait, factor and limit are as asked for", () => {
+  test("honors initialMs, factor and maxMs", () => {
     const backoff = exponentialBackoff({ initialMs: 10, factor: 3, maxMs: 100 }, none);
     expect([1, 2, 3, 4, 100].map(backoff)).toEqual([10, 30, 90, 100, 100]);
   });
 
-  test("a first wait above the limit is cut", () => {
+  test("caps the initial delay at maxMs", () => {
     expect(exponentialBackoff({ initialMs: 5_000, maxMs: 300 }, none)(1)).toBe(300);
   });
 
-  test("chance takes away the share of jitter, at most, and never adds", () => {
+  test("reduces the delay by at most the jitter fraction and never increases it", () => {
     expect(exponentialBackoff({}, whole)(1)).toBe(25);
     expect(exponentialBackoff({ jitter: 0.2 }, whole)(1)).toBe(40);
     expect(exponentialBackoff({ jitter: 1 }, whole)(3)).toBe(0);
     expect(exponentialBackoff({ jitter: 0 }, whole)(3)).toBe(200);
   });
 
-  test("thousands of failures do not overflow", () => {
+  test("does not overflow after many failures", () => {
     expect(exponentialBackoff({ factor: 100 }, none)(1_000_000)).toBe(2_000);
   });
 
-  test("by default the waits are random, half to whole", () => {
+  test("randomizes the delay between 50% and 100% by default", () => {
     const backoff = exponentialBackoff();
     const waits = Array.from({ length: 200 }, () => backoff(1));
     expect(new Set(waits).size).toBeGreaterThan(100);

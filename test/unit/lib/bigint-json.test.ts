@@ -23,23 +23,23 @@ afterAll(async () => {
 });
 
 const given: Record<string, object | undefined> = {
-  "a message's id": id,
+  "a message ID": id,
   "status()": danube.status(),
-  "its counters": danube.status().counters,
-  "its producers": danube.status().producers,
-  "a message that the embedded broker took": broker.messages(topic)[0],
-  "a message that was read": read,
+  "status().counters": danube.status().counters,
+  "status().producers": danube.status().producers,
+  "a message stored by the embedded broker": broker.messages(topic)[0],
+  "a message from openReader()": read,
   "the embedded broker's topics": broker.topics(),
-  "a registration": registration,
-  "a version": await danube.schemas.latest("s"),
-  "a version by its number": await danube.schemas.get(schemaId, 1),
-  "all versions": await danube.schemas.versions("s"),
-  "all subjects": await danube.schemas.subjects(),
-  "a topic's settings": await danube.schemas.topicConfig(topic),
+  "a schema registration": registration,
+  "the latest schema version": await danube.schemas.latest("s"),
+  "a schema version fetched by ID": await danube.schemas.get(schemaId, 1),
+  "the list of schema versions": await danube.schemas.versions("s"),
+  "the list of subjects": await danube.schemas.subjects(),
+  "a topic's schema settings": await danube.schemas.topicConfig(topic),
   "a topic's schema": await danube.schemas.ofTopic(topic),
 };
 
-/** The same as literals make it. */
+/** Deep-copies a value into plain object and array literals. */
 function literal(value: unknown): unknown {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) {
     return value;
@@ -50,7 +50,7 @@ function literal(value: unknown): unknown {
 }
 
 describe.each(Object.entries(given))("%s", (_, value) => {
-  test("can be written as JSON, with every bigint as a string of its digits", () => {
+  test("serializes to JSON with bigints as decimal strings", () => {
     const parsed = JSON.parse(JSON.stringify(value));
     const expected = JSON.stringify(literal(value), (_key, inner) =>
       typeof inner === "bigint" ? String(inner) : inner,
@@ -58,20 +58,20 @@ describe.each(Object.entries(given))("%s", (_, value) => {
     expect({ ...parsed, payload: undefined }).toEqual({ ...JSON.parse(expected), payload: undefined });
   });
 
-  test("is what a literal is to those who compare, copy or print it", () => {
+  test("behaves like an object literal when compared, cloned or inspected", () => {
     const same = literal(value);
     assert.deepEqual(value, same);
     assert.deepEqual(same, value);
     expect(value).toStrictEqual(same);
     expect(structuredClone(value)).toStrictEqual(same);
     expect({ ...value }).toStrictEqual({ ...(same as object) });
-    // The text of the embedded broker's messages is a getter.
+    // `text` is a getter on the embedded broker's messages.
     const shown = (one: unknown) => inspect(one, { depth: 9 }).replace(/text: .*/, "");
     expect(shown(value)).toBe(shown(same));
   });
 });
 
-test("bytes of the test kit's messages are in base64, beside their text", () => {
+test("serializes testing messages to JSON with a base64 payload and its text", () => {
   for (const message of [broker.messages(topic)[0], read]) {
     expect(JSON.parse(JSON.stringify(message))).toMatchObject({
       payload: "/wA=",

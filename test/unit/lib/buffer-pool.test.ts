@@ -7,7 +7,7 @@ interface Thing {
   mark: number;
 }
 
-test("nothing is written over before it is free, in 50,000 steps at random", () => {
+test("never overwrites a buffer in use during 50,000 random operations", () => {
   const random = seeded(5);
   const { place, free } = createBufferPool(100, 4);
   const seen = new Set<ArrayBufferLike>();
@@ -16,7 +16,7 @@ test("nothing is written over before it is free, in 50,000 steps at random", () 
     const thing = random.below(2) === 0 && things.splice(random.below(things.length), 1)[0];
     if (thing) {
       expect(thing.buffer.bytes.every((byte) => byte === thing.mark)).toBe(true);
-      // Now and then one is forgotten, as those are whose call was never answered.
+      // Occasionally leak a buffer, as happens when a call never gets a response.
       if (random.below(50) > 0) {
         free(thing.buffer);
       }
@@ -30,11 +30,11 @@ test("nothing is written over before it is free, in 50,000 steps at random", () 
       things.push({ buffer, mark });
     }
   }
-  // Of about 1,250,000 bytes that were wanted.
+  // About 1,250,000 bytes were requested in total.
   expect(seen.size).toBeLessThan(3_000);
 });
 
-test("things that come and go one by one take one slab, and those as long as before the same view of it", () => {
+test("reuses one slab for sequential allocations, and one view for equal lengths", () => {
   const { place, free } = createBufferPool(100, 4);
   const first = place(30);
   free(first);
@@ -50,7 +50,7 @@ test("things that come and go one by one take one slab, and those as long as bef
   }
 });
 
-test("only so many are kept that nobody uses", () => {
+test("limits the number of idle slabs", () => {
   const { place, free } = createBufferPool(100, 4);
   const fill = () => Array.from({ length: 20 }, () => place(100));
   const before = fill();

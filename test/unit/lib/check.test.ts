@@ -13,7 +13,7 @@ import { thrown } from "../support/outcomes.ts";
 
 type Check = (value: unknown) => void;
 
-// Of each check: what it lets through and what it does not.
+// Each check with its valid and invalid values.
 const checks: [name: string, check: Check, right: unknown[], wrong: unknown[]][] = [
   [
     "checkString",
@@ -51,13 +51,13 @@ const checks: [name: string, check: Check, right: unknown[], wrong: unknown[]][]
 ];
 
 describe.each(checks)("%s", (_, check, right, wrong) => {
-  test("lets what is right pass", () => {
+  test("accepts valid values", () => {
     for (const value of right) {
       expect(() => check(value)).not.toThrow();
     }
   });
 
-  test("throws a TypeError that names the option for everything else", () => {
+  test("throws a TypeError that names the option for invalid values", () => {
     for (const value of wrong) {
       const error = thrown(() => check(value));
       expect(error).toBeInstanceOf(TypeError);
@@ -66,39 +66,39 @@ describe.each(checks)("%s", (_, check, right, wrong) => {
   });
 });
 
-describe("messages", () => {
-  test("say what was given", () => {
-    expect(() => checkString("name", null)).toThrow("not null");
-    expect(() => checkString("name", [1])).toThrow("not an array");
-    expect(() => checkInteger("count", "7", 1)).toThrow('not "7"');
-    expect(() => checkInteger("count", 0.5, 1)).toThrow("at least 1, not 0.5");
-    expect(() => checkInteger("count", 11, 1, 10)).toThrow("at least 1 and at most 10, not 11");
-    expect(() => checkOneOf("mode", "c", ["a", "b"])).toThrow('"mode" must be one of "a", "b", not "c"');
+describe("error messages", () => {
+  test("include the received value", () => {
+    expect(() => checkString("name", null)).toThrow("; received null");
+    expect(() => checkString("name", [1])).toThrow("; received an array");
+    expect(() => checkInteger("count", "7", 1)).toThrow('; received "7"');
+    expect(() => checkInteger("count", 0.5, 1)).toThrow("at least 1; received 0.5");
+    expect(() => checkInteger("count", 11, 1, 10)).toThrow("at least 1 and at most 10; received 11");
+    expect(() => checkOneOf("mode", "c", ["a", "b"])).toThrow('"mode" must be one of "a", "b"; received "c"');
   });
 
-  test("do not repeat a megabyte", () => {
+  test("truncate very long values", () => {
     expect((thrown(() => checkBoolean("flag", "x".repeat(1_000_000))) as Error).message.length).toBeLessThan(300);
   });
 });
 
 describe("checkOptions", () => {
-  test("takes an object of known names", () => {
+  test("accepts an object with only known properties", () => {
     expect(() => checkOptions("the options", {}, ["a"])).not.toThrow();
     expect(() => checkOptions("the options", { a: undefined }, ["a", "b"])).not.toThrow();
   });
 
-  test("a misspelt name is named, and the right ones with it", () => {
+  test("reports an unknown property and lists the known ones", () => {
     expect(() => checkOptions("the options", { a: 1, tpoic: 1 }, ["a", "topic"])).toThrow(TypeError);
     expect(() => checkOptions("the options", { a: 1, tpoic: 1 }, ["a", "topic"])).toThrow(
-      'the options cannot have "tpoic"; there are "a", "topic"',
+      'unknown property "tpoic" in the options; expected one of "a", "topic"',
     );
   });
 
-  test("names that every object inherits are no options", () => {
+  test("rejects Object.prototype member names as unknown properties", () => {
     expect(() => checkOptions("the options", { toString: 1 }, ["a"])).toThrow('"toString"');
   });
 
-  test("only an object will do", () => {
+  test("rejects non-objects", () => {
     for (const wrong of [null, undefined, [], "text", 1, () => {}]) {
       expect(() => checkOptions("the options", wrong, ["a"])).toThrow(TypeError);
     }

@@ -5,8 +5,8 @@ import { classOf, isBytes, isError, isPlain, isTypeError } from "../../../src/li
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { foreign, polyfilledSignal } from "../support/foreign.ts";
 
-describe("values of another realm", () => {
-  test("are what they are", () => {
+describe("type guards", () => {
+  test("recognize values from another realm", () => {
     expect(foreign("new Uint8Array(1)") instanceof Uint8Array).toBe(false);
     expect([isBytes(foreign("new Uint8Array(1)")), isBytes(Buffer.alloc(1))]).toEqual([true, true]);
     for (const other of [
@@ -18,7 +18,7 @@ describe("values of another realm", () => {
     ]) {
       expect([other, isBytes(foreign(other))]).toEqual([other, false]);
     }
-    // Who says so of itself is not.
+    // A spoofed tag is not enough.
     expect(isBytes({ [Symbol.toStringTag]: "Uint8Array" })).toBe(false);
     expect([
       isError(foreign("new RangeError('x')")),
@@ -34,7 +34,7 @@ describe("values of another realm", () => {
   });
 });
 
-describe("a program of another realm", () => {
+describe("an application in another realm", () => {
   const topic = "/default/realms";
 
   async function use<T>(
@@ -47,7 +47,7 @@ describe("a program of another realm", () => {
     return { result, sent: broker.messages(topic) };
   }
 
-  test("publishes its bytes, objects and options", async () => {
+  test("can publish with cross-realm bytes and options", async () => {
     const { sent } = await use(async (danube) => {
       const { send } = await danube.createProducer(
         foreign<ProducerOptions>(`{ topic: "${topic}", partitions: undefined }`),
@@ -57,7 +57,7 @@ describe("a program of another realm", () => {
     expect(sent).toMatchObject([{ text: "hi", key: "k", attributes: { a: "1" } }]);
   });
 
-  test("attributes are a plain object there too", async () => {
+  test("cannot pass a Map or an array as attributes", async () => {
     await use(async (danube) => {
       const { send } = await danube.createProducer({ topic });
       for (const attributes of ["new Map([['a', '1']])", "[['a', '1']]"]) {
@@ -66,7 +66,7 @@ describe("a program of another realm", () => {
     });
   });
 
-  test("what its own schemas throw, and give, counts", async () => {
+  test("can return cross-realm values and throw cross-realm errors from a custom schema", async () => {
     await use(async (danube) => {
       const encode = (value: string) => foreign<Uint8Array>(value);
       const { send } = await danube.createProducer({ topic, schema: { subject: "own", encode } });
@@ -74,14 +74,16 @@ describe("a program of another realm", () => {
       await expect(send("(() => { throw new TypeError('mine') })()")).rejects.toThrow(/^mine$/);
       await expect(send("(() => { throw new RangeError('odd') })()")).rejects.toMatchObject({
         code: "SCHEMA_REJECTED",
-        message: "the message does not fit schema own: odd",
+        message: "the message does not match schema own: odd",
       });
-      // A promise that is rejected and that nobody looks at would end the process.
-      await expect(send("Promise.reject(new Error('late'))")).rejects.toThrow('"schema.encode" must give a Uint8Array');
+      // An unhandled rejection would terminate the process.
+      await expect(send("Promise.reject(new Error('late'))")).rejects.toThrow(
+        '"schema.encode" must return a Uint8Array',
+      );
     });
   });
 
-  test("values go through the library's schemas", () => {
+  test("can use cross-realm values with the built-in schemas", () => {
     const record = {
       type: "record",
       name: "R",
@@ -101,7 +103,7 @@ describe("a program of another realm", () => {
     }
   });
 
-  test("a polyfill's signal ends a send, and createProducer", async () => {
+  test("can cancel send() and createProducer() with a polyfilled AbortSignal", async () => {
     await use(async (danube) => {
       const { send } = await danube.createProducer({ topic });
       const [sending, creating, before] = [polyfilledSignal(), polyfilledSignal(), polyfilledSignal()];

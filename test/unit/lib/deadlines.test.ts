@@ -6,7 +6,7 @@ interface Item extends Due<Item> {
   name: string;
 }
 
-// Another clock than that of the day: nobody can set it.
+// Measured on the monotonic clock, not the wall clock.
 let start = 0;
 let expired: { name: string; at: number }[] = [];
 
@@ -20,7 +20,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** What has come is read once more before anything is over. */
+/** Expiry waits one more event loop turn, so that pending I/O is processed first. */
 const turn = 1;
 
 const note = ({ name }: Item) => void expired.push({ name, at: performance.now() - start });
@@ -31,14 +31,14 @@ const due = (name: string, inMs: number): Item => ({
   newer: undefined,
 });
 
-/** With one group, and its means. */
+/** Creates a deadline tracker with a single group. */
 function createGroup(expire: (item: Item) => void) {
   const deadlines = createDeadlines<Item>(expire);
   return { ...deadlines.group(), close: deadlines.close };
 }
 
 describe("createDeadlines", () => {
-  test("each item at its time, whatever the order they came in", () => {
+  test("expires each item at its deadline, regardless of insertion order", () => {
     const deadlines = createGroup(note);
     for (const item of [due("c", 300), due("a", 100), due("b", 200)]) {
       deadlines.add(item);
@@ -52,7 +52,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("nothing expires early, and nothing more than 20 ms and a turn late", () => {
+  test("never expires an item early, or more than 20 ms plus one event loop turn late", () => {
     const deadlines = createGroup(note);
     const times = [10, 11, 12, 29, 30, 31, 50, 55, 90, 91, 500];
     for (const inMs of times) {
@@ -66,12 +66,12 @@ describe("createDeadlines", () => {
     }
   });
 
-  test("what is answered while the process was held up does not expire, and the rest is given that time back", async () => {
+  test("extends deadlines by the duration of an event loop stall", async () => {
     const deadlines = createGroup(note);
     const [answered, silent] = [due("answered", 100), due("silent", 100)];
     deadlines.add(answered);
     deadlines.add(silent);
-    // The timer comes late, and before what lies in the socket is read.
+    // The timer fires late, before pending socket data is read.
     const real = performance.now.bind(performance);
     vi.spyOn(performance, "now").mockImplementation(() => real() + 3_000);
     vi.advanceTimersByTime(100);
@@ -83,7 +83,7 @@ describe("createDeadlines", () => {
     expect(expired.map(({ name }) => name)).toEqual(["silent"]);
   });
 
-  test("those that come due close together are handled together", () => {
+  test("batches deadlines that are close together", () => {
     const deadlines = createGroup(note);
     for (let i = 0; i < 15; i++) {
       deadlines.add(due(String(i), 100 + i));
@@ -93,7 +93,7 @@ describe("createDeadlines", () => {
     expect(new Set(expired.map(({ at }) => at)).size).toBeLessThanOrEqual(2);
   });
 
-  test("a deadline that is over expires with the next timer, not within add", () => {
+  test("expires a past deadline on the next timer, not synchronously in add()", () => {
     const deadlines = createGroup(note);
     deadlines.add(due("past", -5));
     expect(expired).toEqual([]);
@@ -101,7 +101,7 @@ describe("createDeadlines", () => {
     expect(expired.map(({ name }) => name)).toEqual(["past"]);
   });
 
-  test("an item that was deleted does not expire", () => {
+  test("does not expire a deleted item", () => {
     const deadlines = createGroup(note);
     const [a, b] = [due("a", 100), due("b", 200)];
     deadlines.add(a);
@@ -116,7 +116,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("items that come one by one share a timer, which holds the process while there is one of them", async () => {
+  test("reuses one timer for sequential items and refs it only while one is pending", async () => {
     const made: { ref: () => void; unref: () => void }[] = [];
     const holds: boolean[] = [];
     vi.stubGlobal("setTimeout", () => {
@@ -135,7 +135,7 @@ describe("createDeadlines", () => {
     vi.unstubAllGlobals();
   });
 
-  test("when one has expired, the process is held no longer than by those that are left", async () => {
+  test("unrefs the timer when the last item is deleted after an earlier one expired", async () => {
     const timers = vi.spyOn(globalThis, "setTimeout");
     const held = () => (timers.mock.results.at(-1)?.value as NodeJS.Timeout | undefined)?.hasRef();
     const deadlines = createGroup(note);
@@ -151,7 +151,7 @@ describe("createDeadlines", () => {
     timers.mockRestore();
   });
 
-  test("where timers are numbers, and hold a process, there is none without items", async () => {
+  test("clears the timer when idle if timers are numbers and cannot be unrefed", async () => {
     const timers = new Set<number>();
     vi.stubGlobal("setTimeout", () => {
       timers.add(timers.size + 1);
@@ -168,7 +168,7 @@ describe("createDeadlines", () => {
     vi.unstubAllGlobals();
   });
 
-  test("groups share the timer, and each knows its own", () => {
+  test("shares one timer between groups and tracks their items separately", () => {
     const deadlines = createDeadlines<Item>(note);
     const groups = [deadlines.group(), deadlines.group(), deadlines.group()];
     const items = groups.map((group, i) => {
@@ -185,7 +185,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("close forgets everything", () => {
+  test("discards all items on close()", () => {
     const deadlines = createGroup(note);
     deadlines.add(due("a", 100));
     deadlines.close();
@@ -194,7 +194,7 @@ describe("createDeadlines", () => {
     expect(expired).toEqual([]);
   });
 
-  test("after the last one was deleted a later item, due earlier or later, has a timer again", () => {
+  test("expires an item that is added after the last one was deleted", () => {
     const deadlines = createGroup(note);
     const first = due("first", 100);
     deadlines.add(first);
@@ -206,7 +206,7 @@ describe("createDeadlines", () => {
     expect(expired).toEqual([{ name: "second", at: 400 + turn }]);
   });
 
-  test("one timer for ten thousand items", () => {
+  test("uses one timer for 10,000 items", () => {
     const deadlines = createGroup(note);
     for (let i = 0; i < 10_000; i++) {
       deadlines.add(due(String(i), 60_000 + i));
@@ -214,7 +214,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(1);
   });
 
-  test("all at once: every item expires once", () => {
+  test("expires each item exactly once when all share a deadline", () => {
     const deadlines = createGroup(note);
     const items = Array.from({ length: 10_000 }, (_, i) => due(String(i), 100));
     items.forEach(deadlines.add);
@@ -223,7 +223,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("what expires may delete itself and others, and add new ones", () => {
+  test("allows the expiry callback to delete and add items", () => {
     const items = { a: due("a", 100), b: due("b", 100), c: due("c", 150) };
     const deadlines = createGroup((item) => {
       note(item);
@@ -239,7 +239,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("a deadline beyond what a timer can wait for does not expire at once", () => {
+  test("supports deadlines beyond the maximum timer delay", () => {
     const deadlines = createGroup(note);
     const inMs = 2 ** 31 + 5_000;
     deadlines.add(due("far", inMs));

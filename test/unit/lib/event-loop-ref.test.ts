@@ -7,7 +7,7 @@ function setUp() {
   return { applied, hold: createEventLoopRef((on) => void applied.push(on)) };
 }
 
-test("what is not needed any more is let go of, and held when it is", async () => {
+test("defers unref and applies ref immediately", async () => {
   const { applied, hold } = setUp();
   hold(true);
   hold(false);
@@ -21,7 +21,7 @@ test("what is not needed any more is let go of, and held when it is", async () =
   expect(applied).toEqual([false, true]);
 });
 
-test("what somebody who awaited its end needs again stays held", async () => {
+test("skips the unref if a promise continuation needs the ref again", async () => {
   const { applied, hold } = setUp();
   for (let i = 0; i < 3; i++) {
     const ended = Promise.resolve();

@@ -22,7 +22,7 @@ function setUp(order: InFlightOrder, maxInFlight: number) {
 const items = (...keys: (string | undefined)[]): Item[] => keys.map((key, number) => ({ number, key }));
 
 describe("partition", () => {
-  test("one after the other, whatever maxInFlight and the keys are", () => {
+  test("runs items one at a time, regardless of maxInFlight and keys", () => {
     const { window, numbers } = setUp("partition", 100);
     const all = items("a", "b", undefined, "a");
     all.forEach(window.add);
@@ -35,7 +35,7 @@ describe("partition", () => {
 });
 
 describe("key", () => {
-  test("keys run beside each other, each in order", () => {
+  test("runs different keys concurrently and each key in order", () => {
     const { window, numbers } = setUp("key", 100);
     const all = items("a", "a", "b", "b", "a");
     all.forEach(window.add);
@@ -48,13 +48,13 @@ describe("key", () => {
     expect(numbers()).toEqual([0, 2, 3, 1, 4]);
   });
 
-  test("those without a key are one more key", () => {
+  test("treats items without a key as sharing one key", () => {
     const { window, numbers } = setUp("key", 100);
     items(undefined, undefined, "a").forEach(window.add);
     expect(numbers()).toEqual([0, 2]);
   });
 
-  test("no more at once than maxInFlight", () => {
+  test("limits concurrency to maxInFlight", () => {
     const { window, numbers } = setUp("key", 2);
     const all = items("a", "b", "c", "d");
     all.forEach(window.add);
@@ -63,14 +63,14 @@ describe("key", () => {
     expect(numbers()).toEqual([0, 1, 2]);
   });
 
-  test("a busy key does not keep the others waiting", () => {
+  test("does not block other keys behind a busy key", () => {
     const { window, numbers } = setUp("key", 2);
     const all = items("a", ...Array.from({ length: 50 }, () => "a"), "b");
     all.forEach(window.add);
     expect(numbers()).toEqual([0, 51]);
   });
 
-  test("names that every object inherits are keys like any other", () => {
+  test("supports Object.prototype member names as keys", () => {
     const { window, numbers } = setUp("key", 10);
     items("__proto__", "constructor", "__proto__").forEach(window.add);
     expect(numbers()).toEqual([0, 1]);
@@ -78,7 +78,7 @@ describe("key", () => {
 });
 
 describe("none", () => {
-  test("as many as maxInFlight at once, in any order of ending", () => {
+  test("runs up to maxInFlight items concurrently and lets them finish in any order", () => {
     const { window, numbers } = setUp("none", 3);
     const all = items("a", "a", "a", "a", "a");
     all.forEach(window.add);
@@ -89,7 +89,7 @@ describe("none", () => {
   });
 });
 
-test("more than its buffer holds are begun in order, also when it never runs empty", () => {
+test("starts items in order when the backlog outgrows its buffer and never drains", () => {
   const { window, started, numbers } = setUp("none", 1);
   const count = 10_000;
   let next = 0;
@@ -107,9 +107,9 @@ test("more than its buffer holds are begun in order, also when it never runs emp
   expect(numbers()).toEqual(Array.from({ length: next }, (_, i) => i));
 });
 
-// Any schedule: additions and endings as they come.
+// Random interleavings of additions, removals and completions.
 describe.each(["partition", "key", "none"] as const)("order %s, random schedules", (order) => {
-  test("each strand in order, no more at once than allowed, never idle for nothing, everything once, but what was taken out", () => {
+  test("starts each remaining item once, in order, using but never exceeding maxInFlight", () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = seeded(seed);
       const maxInFlight = 1 + random.below(6);
@@ -128,7 +128,7 @@ describe.each(["partition", "key", "none"] as const)("order %s, random schedules
         for (; seen < started.length; seen++) {
           const item = started[seen] as Item;
           expect(waiting.delete(item)).toBe(true);
-          // Nothing of its strand runs, and nothing that came before it in its strand waits.
+          // No item of the same strand is running, and no earlier item of that strand is waiting.
           const strand = strandOf(item);
           expect([...running].some((other) => strandOf(other) === strand)).toBe(false);
           expect([...waiting].some((other) => strandOf(other) === strand && other.number < item.number)).toBe(false);

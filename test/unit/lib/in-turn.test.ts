@@ -7,7 +7,7 @@ afterEach(() => void vi.useRealTimers());
 
 const final = new Error("final");
 
-/** Candidates a, b, c, … that are answered by hand. */
+/** Candidates a, b, c, … whose attempts the test settles manually. */
 function trial(names: string) {
   const asked: string[] = [];
   const answers = new Map<string, { resolve(value: string): void; reject(reason: unknown): void }>();
@@ -32,7 +32,7 @@ function trial(names: string) {
 }
 
 describe("inTurn", () => {
-  test("the first that answers is enough: the others are never asked", async () => {
+  test("does not try other candidates if the first succeeds", async () => {
     const { asked, result, resolve } = trial("abc");
     expect(asked).toEqual(["a"]);
     await resolve("a");
@@ -42,7 +42,7 @@ describe("inTurn", () => {
     expect(asked).toEqual(["a"]);
   });
 
-  test("a failure moves on at once", async () => {
+  test("tries the next candidate immediately after a failure", async () => {
     const { asked, result, resolve, reject } = trial("abc");
     await reject("a");
     expect(asked).toEqual(["a", "b"]);
@@ -53,7 +53,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("a slow one is left after the patience, and can still win", async () => {
+  test("tries the next candidate after patienceMs but still accepts the slow result", async () => {
     const { asked, result, resolve } = trial("abc");
     await vi.advanceTimersByTimeAsync(999);
     expect(asked).toEqual(["a"]);
@@ -66,7 +66,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("patience begins anew with each candidate", async () => {
+  test("restarts the patienceMs timer for each candidate", async () => {
     const { asked, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(900);
     await reject("a");
@@ -76,7 +76,7 @@ describe("inTurn", () => {
     expect(asked).toEqual(["a", "b", "c"]);
   });
 
-  test("late winners and losers change nothing", async () => {
+  test("ignores attempts that settle after the first success", async () => {
     const { asked, result, resolve, reject } = trial("abcd");
     await vi.advanceTimersByTimeAsync(2_000);
     expect(asked).toEqual(["a", "b", "c"]);
@@ -89,7 +89,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("a final failure ends it: nobody else is asked, and who answers later is too late", async () => {
+  test("rejects on a final failure without trying other candidates or accepting late results", async () => {
     const { asked, result, resolve, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(1_000);
     await reject("b", final);
@@ -101,7 +101,7 @@ describe("inTurn", () => {
     expect(result.value).toBe(final);
   });
 
-  test("all failed: an AggregateError in the candidates' order, not the failures'", async () => {
+  test("rejects with an AggregateError in candidate order if all candidates fail", async () => {
     const { result, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(2_000);
     await reject("c");
@@ -118,7 +118,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("the last one is waited for, however slow: no timer is left for it", async () => {
+  test("waits indefinitely for the last candidate, without a timer", async () => {
     const { result, resolve, reject } = trial("ab");
     await reject("a");
     expect(vi.getTimerCount()).toBe(0);
@@ -128,7 +128,7 @@ describe("inTurn", () => {
     expect(result).toEqual({ state: "resolved", value: "from b" });
   });
 
-  test("a single candidate: its failure is in an AggregateError too", async () => {
+  test("wraps the failure of a single candidate in an AggregateError", async () => {
     const { result, reject } = trial("a");
     await reject("a");
     expect((result.value as AggregateError).errors).toHaveLength(1);

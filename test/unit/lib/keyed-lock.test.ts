@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createKeyedLock } from "../../../src/lib/keyed-lock.ts";
 
-test("work of one key is done in turn, also after a failure; who no longer waits begins at once", async () => {
+test("serializes work per key, even after a failure, and starts aborted waiters immediately", async () => {
   const lock = createKeyedLock();
   const log: string[] = [];
   const never = new AbortController().signal;

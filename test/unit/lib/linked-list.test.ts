@@ -8,7 +8,7 @@ interface Item extends LinkedItem<Item> {
 
 const item = (n: number): Item => ({ n, older: undefined, newer: undefined });
 
-test("has its items in the order of their coming, whichever are taken out: as a Set, over 10,000 random steps", () => {
+test("keeps insertion order like a Set during 10,000 random operations", () => {
   const random = seeded(11);
   const chain = createLinkedList<Item>();
   const right = new Set<Item>();
@@ -32,7 +32,7 @@ test("has its items in the order of their coming, whichever are taken out: as a 
   }
 });
 
-test("tells what was not in it", () => {
+test("returns false from delete() for an item that is not in the list", () => {
   const chain = createLinkedList<Item>();
   const [a, b] = [item(1), item(2)];
   expect(chain.delete(a)).toBe(false);

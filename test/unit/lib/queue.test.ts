@@ -3,7 +3,7 @@ import { createQueue } from "../../../src/lib/queue.ts";
 import { seeded } from "../support/random.ts";
 
 describe("createQueue", () => {
-  test("first in, first out, and nothing when it is empty", () => {
+  test("returns items in FIFO order, and undefined when empty", () => {
     const queue = createQueue<{ name: string }>();
     expect([queue.size(), queue.shift()]).toEqual([0, undefined]);
     queue.push({ name: "a" });
@@ -17,12 +17,12 @@ describe("createQueue", () => {
     ]);
   });
 
-  test("does as a plain array does, for any order of operations", () => {
+  test("behaves like an array for random sequences of operations", () => {
     for (let seed = 1; seed <= 100; seed++) {
       const random = seeded(seed);
       const queue = createQueue<{ number: number }>();
       const model: { number: number }[] = [];
-      // Some runs grow long, some stay short, some lose most of what they have.
+      // Vary the rates so that some queues grow long, some stay short and some lose most of their items.
       const [growth, removal] = [0.3 + 0.5 * random.next(), 0.5 * random.next()];
       for (let number = 0; number < 1_000; number++) {
         if (random.next() < growth) {
@@ -44,8 +44,8 @@ describe("createQueue", () => {
     }
   });
 
-  // Each at the cost of the whole queue would take minutes.
-  test("what is taken out from the end costs the same, however many there are", { timeout: 60_000 }, () => {
+  // With O(n) removal, this test would take minutes.
+  test("removes items from the end in constant time", { timeout: 60_000 }, () => {
     const queue = createQueue<{ number: number }>();
     const items = Array.from({ length: 500_000 }, (_, number) => ({ number }));
     items.forEach(queue.push);

@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from "vitest";
 import { singleFlight, unlessAborted } from "../../../src/lib/single-flight.ts";
 import { rejection, settled, watch } from "../support/outcomes.ts";
 
-/** Work whose every run is settled by hand. */
+/** A work function whose runs the test settles manually. */
 function byHand<V>() {
   const runs: { abandoned: AbortSignal; resolve(value: V): void; reject(reason: unknown): void }[] = [];
   const work = (abandoned: AbortSignal) =>
@@ -12,7 +12,7 @@ function byHand<V>() {
 }
 
 describe("singleFlight", () => {
-  test("who asks while it runs shares its result; one work per key", async () => {
+  test("shares one run per key between concurrent callers", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const a = [flight("a", work), flight("a", work), flight("a", work)];
@@ -24,7 +24,7 @@ describe("singleFlight", () => {
     expect(await b).toBe("of b");
   });
 
-  test("nothing is kept: once settled, the next to ask starts anew", async () => {
+  test("does not cache results after a run settles", async () => {
     const flight = singleFlight<string, number>();
     let runs = 0;
     const work = async () => ++runs;
@@ -32,7 +32,7 @@ describe("singleFlight", () => {
     expect(await flight("a", work)).toBe(2);
   });
 
-  test("a failure is shared, and not kept either", async () => {
+  test("shares a failure between concurrent callers without caching it", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const asked = [flight("a", work), flight("a", work)].map(rejection);
@@ -44,7 +44,7 @@ describe("singleFlight", () => {
     expect(await next).toBe("yes");
   });
 
-  test("work that throws before it begins rejects, and is not kept", async () => {
+  test("turns a synchronous throw into a rejection without caching it", async () => {
     const flight = singleFlight<string, string>();
     const reason = new Error("at once");
     const broken = () => {
@@ -54,7 +54,7 @@ describe("singleFlight", () => {
     expect(await flight("a", async () => "then")).toBe("then");
   });
 
-  test("who leaves gets the signal's reason at once; the others get the result", async () => {
+  test("rejects an aborted caller immediately and resolves the others", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controller = new AbortController();
@@ -69,7 +69,7 @@ describe("singleFlight", () => {
     expect(runs).toHaveLength(1);
   });
 
-  test("the work is abandoned when the last one leaves, and not before", async () => {
+  test("aborts the work only when the last caller aborts", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controllers = [new AbortController(), new AbortController()];
@@ -82,7 +82,7 @@ describe("singleFlight", () => {
     expect(runs[0]?.abandoned.aborted).toBe(true);
   });
 
-  test("who waits without a signal keeps the work going", async () => {
+  test("keeps the work running for a caller without a signal", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controller = new AbortController();
@@ -95,7 +95,7 @@ describe("singleFlight", () => {
     expect(await staying).toBe("done");
   });
 
-  test("after an abandonment the next starts anew, and what the old work does is no matter to it", async () => {
+  test("starts a new run after an abandoned one and ignores the abandoned result", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controller = new AbortController();
@@ -107,14 +107,14 @@ describe("singleFlight", () => {
     expect(runs).toHaveLength(2);
     runs[0]?.resolve("too late");
     await settled();
-    // The old one has landed: it must not have taken the new one off the list.
+    // Settling the old run must not remove the new run from the map.
     const third = flight("a", work);
     expect(runs).toHaveLength(2);
     runs[1]?.resolve("new");
     expect(await Promise.all([second, third])).toEqual(["new", "new"]);
   });
 
-  test("the late failure of abandoned work is nobody's: no unhandled rejection", async () => {
+  test("does not cause an unhandled rejection when abandoned work fails", async () => {
     const unhandled = vi.fn();
     process.on("unhandledRejection", unhandled);
     const flight = singleFlight<string, string>();
@@ -129,7 +129,7 @@ describe("singleFlight", () => {
     expect(unhandled).not.toHaveBeenCalled();
   });
 
-  test("a signal that is aborted already: the work is not even started", async () => {
+  test("does not start the work if the signal is already aborted", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const reason = new Error("before");
@@ -137,7 +137,7 @@ describe("singleFlight", () => {
     expect(runs).toHaveLength(0);
   });
 
-  test("callers' signals are left without listeners", async () => {
+  test("removes its listeners from callers' signals", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const { signal } = new AbortController();
@@ -153,14 +153,14 @@ describe("unlessAborted", () => {
   const reason = new Error("enough");
   const never = new Promise<string>(() => {});
 
-  test("settles as the promise does, with a signal and without", async () => {
+  test("settles like the promise, with or without a signal", async () => {
     for (const signal of [undefined, new AbortController().signal]) {
       expect(await unlessAborted(Promise.resolve("done"), signal)).toBe("done");
       expect(await rejection(unlessAborted(Promise.reject(reason), signal))).toBe(reason);
     }
   });
 
-  test("rejects with the signal's reason when that is aborted first", async () => {
+  test("rejects with the abort reason if the signal aborts first", async () => {
     const controller = new AbortController();
     const result = watch(unlessAborted(never, controller.signal));
     await settled();
@@ -170,8 +170,8 @@ describe("unlessAborted", () => {
     expect(result).toEqual({ state: "rejected", value: reason });
   });
 
-  // An aborted signal fires no event any more.
-  test("also when it was aborted before", async () => {
+  // An already aborted signal fires no event.
+  test("rejects if the signal is already aborted", async () => {
     const result = watch(unlessAborted(never, AbortSignal.abort(reason)));
     await settled();
     expect(result).toEqual({ state: "rejected", value: reason });

@@ -7,7 +7,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 describe("sleep", () => {
-  test("resolves after the time and not before", async () => {
+  test("resolves after the delay and not before", async () => {
     const slept = watch(sleep(100));
     await vi.advanceTimersByTimeAsync(99);
     expect(slept.state).toBe("pending");
@@ -15,14 +15,14 @@ describe("sleep", () => {
     expect(slept.state).toBe("resolved");
   });
 
-  test("with a signal that is aborted already, resolves at once and sets no timer", async () => {
+  test("resolves immediately without a timer if the signal is already aborted", async () => {
     const slept = watch(sleep(1_000, AbortSignal.abort()));
     expect(vi.getTimerCount()).toBe(0);
     await settled();
     expect(slept.state).toBe("resolved");
   });
 
-  test("resolves, not rejects, when the signal is aborted, and leaves neither timer nor listener", async () => {
+  test("resolves on abort and removes its timer and listener", async () => {
     const controller = new AbortController();
     const slept = watch(sleep(1_000, controller.signal));
     controller.abort(new Error("enough"));
@@ -32,7 +32,7 @@ describe("sleep", () => {
     expect(getEventListeners(controller.signal, "abort")).toEqual([]);
   });
 
-  test("leaves no listener on the signal when the time is over", async () => {
+  test("removes its abort listener after the delay", async () => {
     const { signal } = new AbortController();
     const slept = sleep(10, signal);
     expect(getEventListeners(signal, "abort")).toHaveLength(1);
@@ -41,8 +41,8 @@ describe("sleep", () => {
     expect(getEventListeners(signal, "abort")).toEqual([]);
   });
 
-  // setTimeout takes more than 2^31 - 1 ms for 1 ms: a long wait between tries would become none.
-  test("a wait that is longer than a timer can be does not end at once", async () => {
+  // setTimeout treats delays above 2^31 - 1 ms as 1 ms, which would skip a long backoff.
+  test("does not resolve early for a delay beyond the timer maximum", async () => {
     const slept = watch(sleep(2 ** 31));
     await vi.advanceTimersByTimeAsync(60_000);
     expect(slept.state).toBe("pending");

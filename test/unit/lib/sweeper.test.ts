@@ -4,7 +4,7 @@ import { createSweeper } from "../../../src/lib/sweeper.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test("visits each until it is done, with one timer, and none after", () => {
+test("calls each callback until it returns true, using one timer that stops when idle", () => {
   const sweeper = createSweeper(1_000);
   const visits = { a: 0, b: 0 };
   const a = () => ++visits.a === 2;
@@ -23,7 +23,7 @@ test("visits each until it is done, with one timer, and none after", () => {
   expect(visits.a).toBe(3);
 });
 
-test("close ends it", () => {
+test("stops sweeping after close()", () => {
   const sweeper = createSweeper(1_000);
   let visits = 0;
   sweeper.add(() => ++visits > 100);

@@ -4,16 +4,16 @@ import { timeLimit } from "../../../src/lib/time-limit.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test("is over after its time, and not before", () => {
+test("expires after the timeout and not before", () => {
   const { signal, isOver } = timeLimit(1_000, undefined);
   vi.advanceTimersByTime(999);
   expect([signal.aborted, isOver()]).toEqual([false, false]);
-  // And a turn of the event loop, in which what has come is read.
+  // One extra event loop turn lets pending I/O be processed first.
   vi.advanceTimersByTime(2);
   expect([signal.aborted, isOver()]).toEqual([true, true]);
 });
 
-test("after the process was held up, there is time to read what has come meanwhile", () => {
+test("extends the timeout by the duration of an event loop stall", () => {
   const { isOver, end } = timeLimit(1_000);
   const real = performance.now.bind(performance);
   const held = vi.spyOn(performance, "now").mockImplementation(() => real() + 400);
@@ -25,7 +25,7 @@ test("after the process was held up, there is time to read what has come meanwhi
   end();
 });
 
-test("ends with another signal, which is not its time", () => {
+test("aborts with a linked signal without reporting a timeout", () => {
   const other = new AbortController();
   const { signal, isOver, end } = timeLimit(1_000, undefined, other.signal);
   other.abort();
@@ -34,7 +34,7 @@ test("ends with another signal, which is not its time", () => {
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("when it ends, what goes on is given up, and its time is never over", () => {
+test("aborts the signal and cancels the timeout on end()", () => {
   const { signal, isOver, end } = timeLimit(1_000);
   end();
   vi.advanceTimersByTime(10_000);
@@ -42,7 +42,7 @@ test("when it ends, what goes on is given up, and its time is never over", () =>
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("a time beyond what timers can hold is not over at once", () => {
+test("does not expire early for a timeout beyond the timer maximum", () => {
   const { isOver, end } = timeLimit(Number.MAX_SAFE_INTEGER);
   vi.advanceTimersByTime(1_000);
   expect(isOver()).toBe(false);

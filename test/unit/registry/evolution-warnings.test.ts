@@ -5,18 +5,21 @@ import { world } from "../support/world.ts";
 const of = (type: string) => ({ type: "object", properties: { a: { type: "array", items: { type } } } });
 
 test.each([
-  ["integer", undefined, /^SCHEMA_DIFFERS .* at \/properties\/a\/items\/type: its consumers can read/],
+  ["integer", undefined, /^SCHEMA_DIFFERS .* at \/properties\/a\/items\/type: consumers of that version can read/],
   ["string", undefined, /^SCHEMA_DIFFERS .* may fail .*a\[\]: written as string, read as number/],
   ["integer", "evolve", /^SCHEMA_BREAKS .* messages of version 1: a\[\]: written as number, read as integer/],
   ["number", "evolve", /^$/],
-] as const)("numbers become %s, register: %s", async (type, register, warning) => {
-  const { danube } = await world();
-  await danube.schemas.register("s", { type: "json_schema", definition: of("number") });
-  await danube.createProducer({ topic: "/default/t", schema: json("s", { schema: of(type), register }) });
-  expect(
-    danube
-      .status()
-      .warnings.map(({ code, message }) => `${code} ${message}`)
-      .join(),
-  ).toMatch(warning);
-});
+] as const)(
+  "reports the impact of changing array items from number to %s (register: %s)",
+  async (type, register, warning) => {
+    const { danube } = await world();
+    await danube.schemas.register("s", { type: "json_schema", definition: of("number") });
+    await danube.createProducer({ topic: "/default/t", schema: json("s", { schema: of(type), register }) });
+    expect(
+      danube
+        .status()
+        .warnings.map(({ code, message }) => `${code} ${message}`)
+        .join(),
+    ).toMatch(warning);
+  },
+);

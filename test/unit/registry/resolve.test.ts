@@ -15,7 +15,7 @@ const encode = () => new Uint8Array();
 const wrapped = (definition: string) =>
   new TextEncoder().encode(JSON.stringify({ JsonSchema: { raw_schema: definition, fingerprint: "f" } }));
 
-/** A registry with one subject, `orders`, with these definitions as its versions 1 and so on. */
+/** A registry with one subject, `orders`, whose versions 1, 2, … have the given definitions. */
 function registryOf(...definitions: string[]) {
   const state = { definitions, type: "json_schema", incompatible: false, id: 7n, deleted: new Set<number>() };
   const found = (version: number) => ({
@@ -66,8 +66,8 @@ function registryOf(...definitions: string[]) {
   return { ...fake, state, resolver, resolve, warnings };
 }
 
-describe("a subject that exists", () => {
-  test("its latest version is taken, and nothing registered", async () => {
+describe("an existing subject", () => {
+  test("resolves to the latest version without registering", async () => {
     const { resolve, count } = registryOf('{"a":1}', '{"b":1}');
     expect(await resolve({})).toMatchObject({
       schemaId: 7n,
@@ -77,7 +77,7 @@ describe("a subject that exists", () => {
     expect([count("getLatestSchema"), count("registerSchema"), count("getSchema")]).toEqual([1, 0, 0]);
   });
 
-  test("a pinned version is looked up, once", async () => {
+  test("looks up a pinned version only once", async () => {
     const { resolve, count } = registryOf('{"a":1}', '{"b":1}', '{"c":1}');
     expect(await resolve({ version: 2 })).toMatchObject({
       version: 2,
@@ -88,7 +88,7 @@ describe("a subject that exists", () => {
     expect([count("getLatestSchema"), count("listVersions"), count("getSchema")]).toEqual([1, 1, 0]);
   });
 
-  test("a minimum is met by the latest, or not at all", async () => {
+  test("resolves a minimum version to the latest, and rejects versions that do not exist", async () => {
     const { resolve } = registryOf('{"a":1}', '{"b":1}');
     for (const min of [1, 2]) {
       expect(await resolve({ version: { min } })).toMatchObject({
@@ -99,52 +99,52 @@ describe("a subject that exists", () => {
     expect(await rejection(resolve({ version: { min: 3 } }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
     expect(await rejection(resolve({ version: 99 }))).toMatchObject({
       code: "SCHEMA_NOT_FOUND",
-      message: expect.stringContaining("no version 99"),
+      message: expect.stringContaining("version 99 of orders not found"),
     });
   });
 
-  test("of another type is SCHEMA_MISMATCH", async () => {
+  test("rejects a different schema type with SCHEMA_MISMATCH", async () => {
     const { resolve } = registryOf('{"a":1}');
     expect(await rejection(resolve({ type: "avro" }))).toMatchObject({ code: "SCHEMA_MISMATCH" });
     expect(await rejection(resolve({ type: undefined }))).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 });
 
-describe("a schema that brings its definition", () => {
-  test("is the newest version that says the same, whatever the latest says", async () => {
+describe("a schema with a definition", () => {
+  test("resolves to the newest version with an equivalent definition", async () => {
     const { resolve, warnings } = registryOf('{"a":1,"z":1}', '{"b":1}');
     expect(await resolve({ definition: '{ "z": 1, "a": 1 }' })).toMatchObject({ version: 1 });
     expect(await resolve({ definition: '{"b":1}' })).toMatchObject({ version: 2 });
     expect(warnings()).toEqual([]);
   });
 
-  test("is not found in a version that was deleted", async () => {
+  test("does not match a deleted version", async () => {
     const { resolve, state, warnings } = registryOf('{"a":1}', '{"b":1}');
     state.deleted.add(1);
     expect(await resolve({ definition: '{"a":1}' })).toMatchObject({ version: 2 });
     expect(warnings()).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("that the subject does not have: the latest, with a warning, and no new version", async () => {
+  test("falls back to the latest version with a warning if no version matches", async () => {
     const { resolve, state, warnings } = registryOf('{"a":1}');
     expect(await resolve({ definition: '{"c":1}' })).toMatchObject({ version: 1 });
     expect(state.definitions).toEqual(['{"a":1}']);
     expect(warnings()).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("that the subject must have is SCHEMA_MISMATCH", async () => {
+  test("rejects with SCHEMA_MISMATCH if it is exact and no version matches", async () => {
     const { resolve } = registryOf('{"a":1}');
     expect(await rejection(resolve({ definition: '{"c":1}', exact: true }))).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 
-  test("is the latest all the same where that is asked for", async () => {
+  test('resolves to the latest version if version is "latest"', async () => {
     const { resolve, warnings } = registryOf('{"a":1}', '{"b":1}');
     expect(await resolve({ definition: '{"a":1}', version: "latest" })).toMatchObject({ version: 2 });
     expect(warnings()).toEqual([]);
   });
 });
 
-describe("a broker that tells definitions by their numbers to few", () => {
+describe("a broker that denies GetSchema", () => {
   const denied = () => {
     throw status(Code.PermissionDenied, "no binding grants ManageSchema on Cluster for service_account:app");
   };
@@ -155,7 +155,7 @@ describe("a broker that tells definitions by their numbers to few", () => {
   };
   const versions = ['{"a":1,"z":1}', '{"b":1}', '{"c":1}'];
 
-  test("is not asked for them: an older version, a pinned one, and a new one", async () => {
+  test("resolves older, pinned and new versions without calling GetSchema", async () => {
     const { resolve, count, warnings } = guarded(...versions);
     expect(await resolve({ definition: '{ "z": 1, "a": 1 }' })).toMatchObject({ version: 1 });
     expect(await resolve({ version: 2 })).toMatchObject({ version: 2 });
@@ -165,7 +165,7 @@ describe("a broker that tells definitions by their numbers to few", () => {
     expect([count("getSchema"), warnings()]).toEqual([0, []]);
   });
 
-  test("is believed by its fingerprints where it does not tell", async () => {
+  test("falls back to comparing fingerprints", async () => {
     const { resolve, count, warnings } = guarded(...versions);
     expect(await resolve({ definition: '{"d":1}' })).toMatchObject({ version: 3 });
     expect([count("getSchema"), warnings()]).toEqual([1, ["SCHEMA_DIFFERS"]]);
@@ -173,20 +173,18 @@ describe("a broker that tells definitions by their numbers to few", () => {
     expect(await rejection(wrong)).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 
-  test("that tells nothing of the subject is PERMISSION_DENIED, and which right it takes", async () => {
+  test("names the required permission if the subject lookup is denied too", async () => {
     const { resolve, handlers } = guarded(...versions);
     handlers["getLatestSchema"] = denied;
     expect(await rejection(resolve({}))).toMatchObject({
       code: "PERMISSION_DENIED",
-      message: expect.stringContaining(
-        "producers with a schema, and whoever works on one, want the permission ManageSchema",
-      ),
+      message: expect.stringContaining("producing with or managing a schema requires the ManageSchema permission"),
     });
   });
 });
 
 describe("a subject that does not exist", () => {
-  test("is registered with the definition, as version 1", async () => {
+  test("registers the definition as version 1", async () => {
     const { resolve, calls, state } = registryOf();
     expect(await resolve({ definition: '{"a":1}' })).toMatchObject({ schemaId: 7n, version: 1 });
     expect(state.definitions).toEqual(['{"a":1}']);
@@ -197,13 +195,13 @@ describe("a subject that does not exist", () => {
     });
   });
 
-  test("takes everything when it is JSON without a definition", async () => {
+  test("registers an empty JSON Schema if there is no definition", async () => {
     const { resolve, state } = registryOf();
     await resolve({});
     expect(state.definitions).toEqual(["{}"]);
   });
 
-  test("is SCHEMA_NOT_FOUND where nothing may be registered, or another version is asked for", async () => {
+  test("rejects with SCHEMA_NOT_FOUND if register is false or a later version is required", async () => {
     const { resolve, count } = registryOf();
     expect(await rejection(resolve({ register: false }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
     expect(count("registerSchema")).toBe(0);
@@ -213,7 +211,7 @@ describe("a subject that does not exist", () => {
     expect(await resolve({ version: { min: 1 } })).toMatchObject({ version: 1 });
   });
 
-  test("and that another one registers meanwhile, differently: that one is taken", async () => {
+  test("uses the version that another client registers concurrently", async () => {
     const { resolve, state, handlers, warnings } = registryOf();
     const latest = handlers["getLatestSchema"];
     handlers["getLatestSchema"] = () => {
@@ -226,7 +224,7 @@ describe("a subject that does not exist", () => {
     expect(warnings()).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("is registered once for however many producers ask at once", async () => {
+  test("registers only once for concurrent producers", async () => {
     const { resolve, count } = registryOf();
     const all = await Promise.all(Array.from({ length: 10 }, () => resolve({ definition: '{"a":1}' })));
     expect(new Set(all.map((one) => one?.version))).toEqual(new Set([1]));
@@ -235,14 +233,14 @@ describe("a subject that does not exist", () => {
 });
 
 describe("evolve", () => {
-  test("registers what the subject does not have, and takes what it has", async () => {
+  test("registers new definitions and reuses existing ones", async () => {
     const { resolve, state } = registryOf('{"a":1}');
     expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 2 });
     expect(await resolve({ register: "evolve", definition: '{"a":1}' })).toMatchObject({ version: 1 });
     expect(state.definitions).toHaveLength(2);
   });
 
-  test("what the subject does not allow is SCHEMA_INCOMPATIBLE", async () => {
+  test("rejects an incompatible definition with SCHEMA_INCOMPATIBLE", async () => {
     const { resolve, state } = registryOf('{"a":1}');
     state.incompatible = true;
     expect(await rejection(resolve({ register: "evolve", definition: '{"b":1}' }))).toMatchObject({
@@ -251,13 +249,13 @@ describe("evolve", () => {
     });
   });
 
-  test("registers again what another one has written over at the same moment", async () => {
+  test("registers again if a concurrent registration overwrites the version", async () => {
     const { resolve, state, handlers, count } = registryOf('{"a":1}');
     const register = handlers["registerSchema"] as Handler;
     handlers["registerSchema"] = (request, url) => {
       const answer = register(request, url);
       if (count("registerSchema") <= 2) {
-        // Theirs takes the place of ours, whatever we were told.
+        // The other client's definition overwrites this one, despite the successful response.
         state.definitions[state.definitions.length - 1] = `{"theirs":${count("registerSchema")}}`;
       }
       return answer;
@@ -266,7 +264,7 @@ describe("evolve", () => {
     expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"theirs":2}', '{"b":1}']);
   });
 
-  test("with the version that is asked for", async () => {
+  test("resolves to the requested version", async () => {
     const { resolve } = registryOf('{"a":1}');
     const evolving = { register: "evolve", definition: '{"b":1}' } as const;
     expect(await resolve({ ...evolving, version: 1 })).toMatchObject({ version: 1 });
@@ -274,7 +272,7 @@ describe("evolve", () => {
   });
 });
 
-test("who gives up is told what was in the way", async () => {
+test("rejects with the last failure when aborted during retries", async () => {
   vi.useFakeTimers();
   const { resolver, handlers } = registryOf();
   handlers["getLatestSchema"] = () => {
@@ -289,8 +287,8 @@ test("who gives up is told what was in the way", async () => {
   expect(result).toMatchObject({ state: "rejected", value: { code: "UNAVAILABLE" } });
 });
 
-describe("what the schema is exactly", () => {
-  test("counts also where the version is said", async () => {
+describe("schema matching", () => {
+  test("checks an exact definition even if a version is specified", async () => {
     const { resolve } = registryOf('{"a":1}', '{"b":1}');
     const exact = { definition: '{"a":1}', exact: true };
     expect(await resolve({ ...exact, version: 1 })).toMatchObject({ version: 1 });
@@ -299,7 +297,7 @@ describe("what the schema is exactly", () => {
     }
   });
 
-  test("its type is looked at before it is registered", async () => {
+  test("checks the schema type before registering", async () => {
     const { resolve, count } = registryOf('{"a":1}');
     const other = { type: "avro", register: "evolve", definition: '"string"' } as const;
     expect(await rejection(resolve(other))).toMatchObject({ code: "SCHEMA_MISMATCH" });
@@ -309,8 +307,8 @@ describe("what the schema is exactly", () => {
   });
 });
 
-describe("what is kept", () => {
-  test("not a version that was deleted", async () => {
+describe("caching", () => {
+  test("does not return a deleted version after the subject changes", async () => {
     const { resolve, resolver, state } = registryOf('{"a":1}', '{"b":1}');
     expect(await resolve({ version: 1 })).toMatchObject({ version: 1 });
     state.deleted.add(1);
@@ -318,7 +316,7 @@ describe("what is kept", () => {
     expect(await rejection(resolve({ version: 1 }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
   });
 
-  test("nor an answer that was asked for before the subject changed", async () => {
+  test("does not cache a response requested before the subject changed", async () => {
     const { resolve, resolver, state, handlers } = registryOf('{"a":1}');
     const latest = handlers["getLatestSchema"] as Handler;
     const slow = Promise.withResolvers<void>();
@@ -329,14 +327,14 @@ describe("what is kept", () => {
     handlers["getLatestSchema"] = latest;
     state.definitions.push('{"b":1}');
     resolver.changed("orders");
-    // Not the flight that is under way, and not what it brings.
+    // Neither joins the in-flight request nor caches its result.
     expect(await resolve({})).toMatchObject({ version: 2 });
     slow.resolve();
     expect(await before).toMatchObject({ version: 1 });
     expect(await resolve({})).toMatchObject({ version: 2 });
   });
 
-  test("the latest version for a second, or until the subject changes", async () => {
+  test("caches the latest version for one second or until the subject changes", async () => {
     vi.useFakeTimers();
     const { resolve, resolver, state, count } = registryOf('{"a":1}');
     await resolve({});
@@ -351,7 +349,7 @@ describe("what is kept", () => {
     expect(await resolve({})).toMatchObject({ version: 3 });
   });
 
-  test("a schema without a subject asks nothing", async () => {
+  test("makes no calls for a schema without a subject", async () => {
     const { resolve, calls } = registryOf();
     expect(await resolve({ subject: undefined })).toBeUndefined();
     expect(calls).toEqual([]);

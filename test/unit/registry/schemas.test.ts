@@ -29,7 +29,7 @@ function setUp(handlers: Record<string, Handler> = {}, shape: TopicShape = { kin
   return { ...fake, closing, schemas };
 }
 
-describe("wrong arguments are TypeErrors that name them, before any call", () => {
+describe("argument validation", () => {
   const wrong: [string, (schemas: Schemas) => Promise<unknown>][] = [
     ["subject", (schemas) => schemas.register("/a", { type: "string" })],
     ["type", (schemas) => schemas.register("s", { type: "text" as "string" })],
@@ -58,7 +58,7 @@ describe("wrong arguments are TypeErrors that name them, before any call", () =>
     ["topic", (schemas) => schemas.topicConfig("/default/t-part-0")],
   ];
 
-  test.each(wrong)("%s", async (name, call) => {
+  test.each(wrong)("rejects an invalid %s with a TypeError before any call", async (name, call) => {
     const { schemas, calls } = setUp();
     const error = await rejection(call(schemas));
     expect(error).toBeInstanceOf(TypeError);
@@ -67,8 +67,8 @@ describe("wrong arguments are TypeErrors that name them, before any call", () =>
   });
 });
 
-describe("a call", () => {
-  test("waits for a broker that is away, and ends in its time with the reason", async () => {
+describe("registry calls", () => {
+  test("retries an unavailable broker, then times out with the last failure as the cause", async () => {
     let failures = 0;
     const { schemas } = setUp({
       getLatestSchema: () => {
@@ -86,7 +86,7 @@ describe("a call", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("ends with the client, and is refused after", async () => {
+  test("rejects pending and new calls with CLOSED when the client closes", async () => {
     const { schemas, closing } = setUp({ listSubjects: () => new Promise(() => {}) });
     const result = watch(schemas.subjects());
     await vi.advanceTimersByTimeAsync(10);
@@ -106,7 +106,7 @@ describe("a call", () => {
     [Code.Unimplemented, "", "UNSUPPORTED"],
     [Code.PermissionDenied, "no binding grants ManageSchema on SchemaSubject(s)", "PERMISSION_DENIED"],
     [Code.InvalidArgument, "Invalid compatibility mode: x", "UNSUPPORTED"],
-  ])("%s %s is %s, at once", async (code, text, expected) => {
+  ])('maps status %s "%s" to %s without retrying', async (code, text, expected) => {
     const { schemas, count } = setUp({
       registerSchema: () => {
         throw status(code, text);
@@ -117,7 +117,7 @@ describe("a call", () => {
   });
 });
 
-/** What a registry answers of subject `s`. */
+/** The registry's response for subject `s`. */
 const latest = () => ({
   schemaId: 7n,
   version: 1,
@@ -128,8 +128,8 @@ const latest = () => ({
   schemaDefinition: new Uint8Array(),
 });
 
-describe("the seeds", () => {
-  test("one that cannot answer now is not the last word, and one that answered is asked first", async () => {
+describe("seed brokers", () => {
+  test("fails over to the next seed, and tries the last successful seed first", async () => {
     const asked: string[] = [];
     const fake = scriptedCluster({
       registerSchema: (_, url) => {
@@ -157,7 +157,7 @@ describe("the seeds", () => {
   });
 });
 
-describe("calls about a topic", () => {
+describe("topic schema calls", () => {
   const config = () => ({
     schemaSubject: "s",
     validationPolicy: "enforce",
@@ -165,7 +165,7 @@ describe("calls about a topic", () => {
     schemaId: 0n,
   });
 
-  test("go to its owner, to wherever that is by then", async () => {
+  test("follows the topic to its new owner", async () => {
     const elsewhere = status(Code.NotFound, "Topic '/default/t' not found on this broker");
     const { schemas, place, calls } = setUp({
       updateTopicValidationPolicy: (_, url) => {
@@ -187,7 +187,7 @@ describe("calls about a topic", () => {
     });
   });
 
-  test("go to each partition", async () => {
+  test("configures every partition", async () => {
     const shape = { kind: "partitioned", partitions: 3 } as const;
     const { schemas, calls } = setUp({ configureTopicSchema: () => ({}), getLatestSchema: latest }, shape);
     await schemas.configureTopic(topic, { subject: "s", policy: "warn" });
@@ -195,7 +195,7 @@ describe("calls about a topic", () => {
     expect(configured.map(({ request }) => request["topicName"])).toEqual([0, 1, 2].map((i) => `${topic}-part-${i}`));
   });
 
-  test("say at once that there is no such subject", async () => {
+  test("rejects an unknown subject before configuring the topic", async () => {
     const missing = () => {
       throw status(Code.NotFound, "Schema not found for subject: s");
     };
@@ -205,7 +205,7 @@ describe("calls about a topic", () => {
     expect(count("configureTopicSchema")).toBe(0);
   });
 
-  test("end with the first that is refused for good", async () => {
+  test("stops retrying all partitions after the first permanent failure", async () => {
     const shape = { kind: "partitioned", partitions: 3 } as const;
     const { schemas, count } = setUp(
       {
@@ -224,13 +224,13 @@ describe("calls about a topic", () => {
     expect(count("updateTopicValidationPolicy")).toBe(before);
   });
 
-  test("say that there is no such topic", async () => {
+  test("rejects an unknown topic with TOPIC_NOT_FOUND", async () => {
     const { schemas, calls } = setUp({}, { kind: "none" });
     expect(await rejection(schemas.topicConfig(topic))).toMatchObject({ code: "TOPIC_NOT_FOUND" });
     expect(calls).toEqual([]);
   });
 
-  test("find the number that brokers leave out", async () => {
+  test("looks up the schema ID that brokers omit from the topic config", async () => {
     const { schemas } = setUp({ getTopicSchemaConfig: config, getLatestSchema: latest });
     expect(await schemas.topicConfig(topic)).toEqual({
       subject: "s",
@@ -243,8 +243,8 @@ describe("calls about a topic", () => {
   });
 });
 
-describe("what was written is there to be read", () => {
-  test("register: when the broker that is asked knows the number", async () => {
+describe("read-after-write consistency", () => {
+  test("register() waits until the broker knows the schema ID", async () => {
     let seen = false;
     const { schemas, count } = setUp({
       registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: true, fingerprint: "f" }),
@@ -264,7 +264,7 @@ describe("what was written is there to be read", () => {
     expect(count("getSchema")).toBeGreaterThan(3);
   });
 
-  test("register: also for who may not ask", async () => {
+  test("register() resolves even if GetSchema is denied", async () => {
     const { schemas } = setUp({
       registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: true, fingerprint: "f" }),
       getSchema: () => {
@@ -275,7 +275,7 @@ describe("what was written is there to be read", () => {
     expect(await schemas.register("s", { type: "string" })).toMatchObject({ version: 1 });
   });
 
-  test("register of what is there already asks no more", async () => {
+  test("register() does not poll for a version that already existed", async () => {
     const { schemas, count } = setUp({
       registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: false, fingerprint: "f" }),
     });
@@ -283,7 +283,7 @@ describe("what was written is there to be read", () => {
     expect(count("getSchema")).toBe(0);
   });
 
-  test("setCompatibility: when the broker shows it, or another one has set it again", async () => {
+  test("setCompatibility() waits until the mode is visible or the call times out", async () => {
     let mode = "backward";
     const { schemas } = setUp({
       setCompatibilityMode: () => ({}),
@@ -295,16 +295,16 @@ describe("what was written is there to be read", () => {
     mode = "none";
     await vi.advanceTimersByTimeAsync(20);
     expect(first.state).toBe("resolved");
-    // The call's own time is a second here, and the patience two.
+    // The call timeout is 1 s here, which is shorter than the 2 s visibility wait.
     const never = watch(schemas.setCompatibility("s", "full"));
     await vi.advanceTimersByTimeAsync(990);
     expect(never.state).toBe("pending");
-    // It is set, whatever can be seen of it.
+    // The write succeeded, even though it never became visible.
     await vi.advanceTimersByTimeAsync(11);
     expect(never.state).toBe("resolved");
   });
 
-  test("delete: when the broker lists it no more, and at once where there was no subject", async () => {
+  test("delete() waits until the version is unlisted, but not for an unknown subject", async () => {
     let versions = [{ version: 1 }, { version: 2 }];
     const { schemas, handlers, count } = setUp({
       deleteSchemaVersion: () => ({}),

@@ -35,15 +35,15 @@ test("reads missing optional fields as null, and skips unknown ones", () => {
 });
 
 test.each([
-  ['{"id":"5"}', "id is string"],
-  ['{"price":"N/A"}', "price is string"],
-  ['{"user":{}}', "user.name is undefined"],
+  ['{"id":"5"}', /id must be .+, received string/],
+  ['{"price":"N/A"}', /price must be .+, received string/],
+  ['{"user":{}}', /user\.name must be "string", received undefined/],
 ])("rejects %s", (text, problem) => {
   expect(() => plain.decode?.(utf8(text))).toThrow(problem);
 });
 
 test.each(['{"referrer":"mail"}', '{"id":null,"price":null,"user":{"name":"Ada"}}'])(
-  'the error of "json" for %s names the encoding that reads it',
+  'suggests "plain-json" when the "json" encoding cannot decode %s',
   (text) => {
     expect(() => wrapped.decode?.(utf8(text))).toThrow('use the encoding "plain-json"');
   },

@@ -4,11 +4,11 @@ import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
 import { check, choices } from "../support/property.ts";
 import type { Random } from "../support/random.ts";
 
-// Whatever encode takes comes back equal, in each encoding: of random schemas, and random values of them.
+// Property test: any value that encode() accepts decodes to an equal value, in every encoding.
 
 interface Sample {
   schema: unknown;
-  /** Makes a value: what is sent, and what comes back. */
+  /** Generates a value to send and the value expected after decoding. */
   make(): { sent: unknown; read: unknown };
 }
 
@@ -109,7 +109,7 @@ function samples({ next: random, below, pick: one }: Random) {
     };
   }
 
-  /** Values name their branches, and come back so where avsc tells branches by their names only. */
+  /** Values may name their branch. They decode with the name if avsc can distinguish the branches only by name. */
   function union(found: Sample[]): Sample {
     const nameOf = ({ schema }: Pick<Sample, "schema">): string => {
       const {
@@ -121,7 +121,7 @@ function samples({ next: random, below, pick: one }: Random) {
     };
     const typeOf = ({ schema }: Sample) => (Object(schema) as { type?: unknown }).type;
     const [hasMap, hasRecord] = ["map", "record"].map((type) => found.some((branch) => typeOf(branch) === type));
-    // A map takes the names of branches for its own, and a record that lacks nothing takes a map.
+    // A map would treat a branch name as a key, and a record with no missing fields would match a map value.
     const branches = found.filter(
       (branch, i) =>
         !Array.isArray(branch.schema) &&
@@ -150,7 +150,7 @@ function samples({ next: random, below, pick: one }: Random) {
   return any;
 }
 
-/** A branch's value, with its name or without. */
+/** A union branch value, with or without the branch name. */
 class Branch {
   readonly name: string;
   readonly value: unknown;
@@ -164,7 +164,7 @@ class Branch {
 function isSame(read: unknown, wanted: unknown): boolean {
   if (wanted instanceof Branch) {
     const [name = "", ...more] = Object.keys(Object(read));
-    // Where avsc tells branches by their names only, they come back with them; those within a namespace are of it.
+    // If avsc can distinguish branches only by name, decoded values include the name, qualified by its namespace.
     const isNamed = name !== "" && more.length === 0 && `.${name}`.endsWith(wanted.name);
     return isSame(read, wanted.value) || (isNamed && isSame((read as Record<string, unknown>)[name], wanted.value));
   }
@@ -194,7 +194,7 @@ test("random values of random schemas round-trip in every encoding", async () =>
       for (let i = 0; i < 5; i++) {
         const { sent, read } = make();
         const encoded = encode(sent);
-        // Also as the definition of somebody else.
+        // Also decode with the definition as a separate writer schema.
         for (const found of [decode?.(encoded), ...(decodeWith ? [decodeWith(definition)(encoded)] : [])]) {
           if (!isSame(found, read)) {
             expect({ encoding, schema, found }).toEqual({ encoding, schema, sent });

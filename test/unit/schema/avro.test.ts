@@ -15,27 +15,27 @@ const users = (encoding: AvroEncoding) => avro<unknown>("users", { schema: user,
 const bob = { name: "Bob", age: null };
 
 describe("avro", () => {
-  test.each<AvroEncoding>(["datum", "container", "json"])("%s, there and back", (encoding) => {
+  test.each<AvroEncoding>(["datum", "container", "json"])("round-trips values with the %s encoding", (encoding) => {
     for (const value of [bob, { name: "漢😀", age: 41 }]) {
       const encoded = users(encoding).encode(value);
       expect(users(encoding).decode?.(encoded)).toEqual(value);
     }
   });
 
-  test("datum is Avro's binary encoding and nothing more", () => {
-    // The specification: a string is its length and UTF-8, a union its index and value; numbers are zig-zag.
+  test("datum writes Avro's binary encoding without framing", () => {
+    // Per the specification: a string is length + UTF-8, a union is index + value, and integers are zigzag-encoded.
     expect([...users("datum").encode(bob)]).toEqual([6, 0x42, 0x6f, 0x62, 0]);
     expect(users("datum").exact).toBe(true);
     expect(users("json").exact).toBe(false);
   });
 
-  test("json is Avro's JSON encoding", () => {
+  test("json writes Avro's JSON encoding", () => {
     expect(new TextDecoder().decode(users("json").encode({ name: "Ann", age: 41 }))).toBe(
       '{"name":"Ann","age":{"int":41}}',
     );
   });
 
-  test("container is a file that another reader reads", async () => {
+  test("container writes a file that avsc can read", async () => {
     const file = users("container").encode({ name: "Ann", age: 41 });
     expect([...file.subarray(0, 4)]).toEqual([0x4f, 0x62, 0x6a, 1]);
     const decoder = new avsc.streams.BlockDecoder();
@@ -55,7 +55,7 @@ describe("avro", () => {
     expect(values).toEqual([{ name: "Ann", age: 41 }]);
   });
 
-  test("a container is read by the schema that it was written with", () => {
+  test("decodes a container using its writer schema", () => {
     const record = (...names: string[]) => ({
       type: "record",
       name: "Pair",
@@ -72,7 +72,7 @@ describe("avro", () => {
     expect(decode?.(other)).toEqual({ a: "1", b: "2" });
   });
 
-  test("a container that another writer wrote is read", async () => {
+  test("decodes a container written by avsc", async () => {
     const encoder = new avsc.streams.BlockEncoder(user as avsc.Schema, { codec: "null" });
     const chunks: Buffer[] = [];
     encoder.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -83,13 +83,13 @@ describe("avro", () => {
   });
 
   test.each<[unknown, RegExp]>([
-    [{}, /name is undefined, and the schema wants "string"/],
-    [{ name: 5 }, /name is number/],
-    [{ name: "Ann", age: "old" }, /age is string/],
-    [{ name: "Ann", age: 2 ** 40 }, /age/],
-    [null, /the value is null/],
-    ["Ann", /the value is string/],
-  ])("refuses %j, and says where", (value, why) => {
+    [{}, /name must be "string", received undefined/],
+    [{ name: 5 }, /name must be "string", received number/],
+    [{ name: "Ann", age: "old" }, /age must be .+, received string/],
+    [{ name: "Ann", age: 2 ** 40 }, /: age must be /],
+    [null, /the value must be .+, received null/],
+    ["Ann", /the value must be .+, received string/],
+  ])("rejects %j and reports the path", (value, why) => {
     for (const encoding of ["datum", "container", "json"] as const) {
       expect(thrown(() => users(encoding).encode(value))).toMatchObject({
         code: "SCHEMA_REJECTED",
@@ -99,7 +99,7 @@ describe("avro", () => {
     }
   });
 
-  test("json has no NaN and no infinity: they are refused", () => {
+  test("rejects NaN and infinities in the json encoding", () => {
     const number = (encoding: AvroEncoding) => avro<number>("n", { schema: '"double"', encoding });
     for (const value of [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]) {
       expect(thrown(() => number("json").encode(value))).toMatchObject({ code: "SCHEMA_REJECTED" });
@@ -107,14 +107,14 @@ describe("avro", () => {
     }
   });
 
-  test("bytes are any Uint8Array, wherever they stand", () => {
+  test("accepts any Uint8Array for nested bytes", () => {
     const schema = { type: "record", name: "R", fields: [{ name: "parts", type: { type: "array", items: "bytes" } }] };
     const parts = avro<unknown>("r", { schema, encoding: "datum" });
     const encoded = parts.encode({ parts: [new Uint8Array([1, 2]), Buffer.from([3])] });
     expect(parts.decode?.(encoded)).toEqual({ parts: [Buffer.from([1, 2]), Buffer.from([3])] });
   });
 
-  test("a long is a bigint or a safe number, to its last digit", () => {
+  test("round-trips longs losslessly as bigints or safe integers", () => {
     for (const encoding of ["datum", "container", "json"] as const) {
       for (const schema of ['"long"', { type: "long" }, ["null", "long"]]) {
         const longs = avro<unknown>("n", { schema, encoding });
@@ -137,7 +137,7 @@ describe("avro", () => {
   });
 
   const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
-  /** In Avro's JSON encoding, which names the branches of unions. */
+  /** Encodes a value with Avro's JSON encoding, which names union branches. */
   const inJson = (schema: unknown, value: unknown) =>
     JSON.parse(new TextDecoder().decode(avro("s", { schema: JSON.stringify(schema), encoding: "json" }).encode(value)));
 
@@ -162,15 +162,15 @@ describe("avro", () => {
       { a: 1, b: 2 },
       { B: { a: 1, b: 2 } },
     ],
-  ])("of the union %j, %o is %j", (schema, value, sent) => {
+  ])("with union %j, encodes %o as %j", (schema, value, sent) => {
     expect(inJson(schema, value)).toEqual(sent);
   });
 
-  test("what fits no branch is told of the one that was meant", () => {
+  test("reports the closest branch when no union branch matches", () => {
     const schema = ["null", record("A", { name: "a", type: record("B", { name: "b", type: "int" }) })];
     const encode = (value: unknown) => avro("s", { schema, encoding: "datum" }).encode(value);
-    expect(() => encode({ a: { b: "x" } })).toThrow('a.b is string, and the schema wants "int"');
-    expect(() => encode(5)).toThrow("the value is number, and the schema wants [");
+    expect(() => encode({ a: { b: "x" } })).toThrow('a.b must be "int", received string');
+    expect(() => encode(5)).toThrow(/the value must be \[.+\], received number/);
   });
 
   const order = record(
@@ -179,7 +179,7 @@ describe("avro", () => {
     { name: "items", type: { type: "array", items: record("Item", { name: "sku", type: "string" }) }, default: [] },
   );
 
-  test("fields that the record does not have are left out with a warning to whoever hears it, or refused", () => {
+  test("omits unknown fields with a warning, or rejects them in strict mode", () => {
     const value = { id: "1", totl: 5, gone: undefined, items: [{ sku: "a" }, { sku: "b", price: 1 }] };
     const heard: string[] = [];
     const orders = avro<unknown>("orders", { schema: order, encoding: "datum" });
@@ -187,10 +187,10 @@ describe("avro", () => {
     const encoded = (told as typeof orders).encode(value);
     expect(encoded).toEqual(orders.encode({ id: "1", items: [{ sku: "a" }, { sku: "b" }] }));
     expect(heard).toEqual([
-      expect.stringMatching(/^FIELD_LEFT_OUT: schema orders: Order has no field "totl", which is left out/),
-      expect.stringMatching(/^FIELD_LEFT_OUT: schema orders: Item has no field "price"/),
+      expect.stringMatching(/^FIELD_LEFT_OUT: unknown field "totl" omitted from Order \(schema orders\)/),
+      expect.stringMatching(/^FIELD_LEFT_OUT: unknown field "price" omitted from Item \(schema orders\)/),
     ]);
-    // By itself it has nobody to tell, nor has one whose encoding failed.
+    // The original schema has no warning listener.
     orders.encode(value);
     expect(heard).toHaveLength(2);
 
@@ -198,14 +198,14 @@ describe("avro", () => {
     expect(thrown(() => strict.encode(value))).toMatchObject({
       code: "SCHEMA_REJECTED",
       outcome: "not-sent",
-      message: "the message does not fit schema orders: totl is no field of Order",
+      message: "the message does not match schema orders: totl is not a field of Order",
     });
-    expect(() => strict.encode({ ...value, totl: undefined })).toThrow("items.1.price is no field of Item");
+    expect(() => strict.encode({ ...value, totl: undefined })).toThrow("items.1.price is not a field of Item");
     expect(strict.encode({ ...value, totl: undefined, items: [] })).toBeInstanceOf(Uint8Array);
     expect(() => avro("orders", { schema: order, encoding: "datum", strict: 1 as never })).toThrow('"strict"');
   });
 
-  test("dates, decimals and UUIDs are what a program has for them, or what is sent for them", () => {
+  test("accepts dates, decimals and UUIDs as JavaScript values or as their underlying type", () => {
     const logical = (type: string | object, logicalType: string, more = {}) => ({
       ...(typeof type === "string" ? { type } : type),
       logicalType,
@@ -243,11 +243,11 @@ describe("avro", () => {
       [logical("long", "timestamp-millis"), new Date(Number.NaN)],
       [{ type: "long" }, at],
     ]) {
-      expect(() => inJson(schema, wrong)).toThrow("the schema wants");
+      expect(() => inJson(schema, wrong)).toThrow(/must be .+, received /);
     }
   });
 
-  test("decimals are exact, however a number is written", () => {
+  test("encodes decimals exactly from any numeric notation", () => {
     const money = (scale: number) => ({ type: "bytes", logicalType: "decimal", precision: 22, scale });
     const sent: [number, unknown, number[]][] = [
       [7, 0.0000005, [5]],
@@ -262,11 +262,11 @@ describe("avro", () => {
       expect([value, [...Buffer.from(inJson(money(scale), value), "latin1")]]).toEqual([value, unscaled]);
     }
     for (const wrong of ["0.5", "5e-1", "1e999999999", "", ".", "e5"]) {
-      expect(() => inJson(money(0), wrong)).toThrow("a number, with no more than 0 digits after the point");
+      expect(() => inJson(money(0), wrong)).toThrow("a number with at most 0 decimal places");
     }
   });
 
-  test("times are also read from ISO 8601, to their last digit", () => {
+  test("parses ISO 8601 dates and timestamps without losing precision", () => {
     const sent: [string, string, number][] = [
       ["date", "2026-07-01", 20_635],
       ["timestamp-millis", "1969-12-31T23:59:59.999Z", -1],
@@ -287,15 +287,15 @@ describe("avro", () => {
       ["timestamp-millis", "yesterday"],
     ] as const) {
       expect(() => inJson(typeOf(logicalType), wrong)).toThrow(
-        /is string, and the schema wants "(int|long)": a Date, "2026/,
+        /must be a Date, a string like "2026.+ \(Avro type "(int|long)"\), received string/,
       );
     }
-    // A text remains one where it may, and a Date goes where its time does.
+    // In a union, a string prefers the string branch, and a Date prefers the branch that keeps its time of day.
     expect(inJson([typeOf("date"), "string"], "2026-07-01")).toEqual({ string: "2026-07-01" });
     expect(inJson([typeOf("date"), typeOf("timestamp-millis")], new Date(5))).toEqual({ long: 5 });
   });
 
-  test("a branch that is named keeps its content", () => {
+  test("encodes the value of a named union branch", () => {
     const user = { ...record("User", { name: "age", type: "int", default: 0 }), namespace: "com.shop" };
     const named = { "com.shop.User": { age: 7 } };
     for (const value of [{ age: 7 }, { User: { age: 7 } }, named]) {
@@ -303,82 +303,82 @@ describe("avro", () => {
     }
     expect(() =>
       inJson(record("O", { name: "buyer", type: ["null", user] }), { buyer: { User: { age: "x" } } }),
-    ).toThrow("buyer.age is string");
+    ).toThrow('buyer.age must be "int", received string');
   });
 
-  test("what would be another value for consumers is refused", () => {
-    expect(() => inJson("string", "\ud800")).toThrow("the schema wants");
-    expect(() => inJson("float", 1e300)).toThrow("the schema wants");
+  test("rejects values that would decode to a different value", () => {
+    expect(() => inJson("string", "\ud800")).toThrow('must be "string", received ');
+    expect(() => inJson("float", 1e300)).toThrow('must be "float", received ');
     for (const other of ["toString", ["A"]]) {
-      expect(() => inJson({ type: "enum", name: "E", symbols: ["A"] }, other)).toThrow("the schema wants");
+      expect(() => inJson({ type: "enum", name: "E", symbols: ["A"] }, other)).toThrow(/must be .+, received /);
     }
     const numbers = record("N", { name: "n", type: { type: "array", items: "double" } });
     expect(() => inJson(numbers, { n: [1, Number.NaN] })).toThrow(
-      "n.1 is NaN, which Avro's JSON encoding does not have",
+      "n.1 is NaN, which Avro's JSON encoding cannot represent",
     );
   });
 
   test.each<[string, writer: unknown, reader: unknown, sent: unknown, read: unknown]>([
     [
-      "the same branch, before one that could have it",
+      "an exact branch is preferred over a promotable one",
       ["string", "bytes"],
       ["string", "bytes", "null"],
       Buffer.of(255),
       Buffer.of(255),
     ],
-    ["a namespace", { ...record("R"), namespace: "a" }, { ...record("R"), namespace: "b" }, {}, {}],
+    ["a changed namespace", { ...record("R"), namespace: "a" }, { ...record("R"), namespace: "b" }, {}, {}],
     [
-      "an alias",
+      "record and field aliases",
       record("R", { name: "a", type: "int" }),
       { ...record("S", { name: "b", type: "long", aliases: ["a"] }), aliases: ["R"] },
       { a: 5 },
       { b: 5 },
     ],
     [
-      "a symbol that is there",
+      "an enum symbol known to the reader",
       { type: "enum", name: "E", symbols: ["A", "B"] },
       { type: "enum", name: "E", symbols: ["B"] },
       "B",
       "B",
     ],
     [
-      "a symbol's default",
+      "an enum default",
       { type: "enum", name: "E", symbols: ["A", "B"] },
       { type: "enum", name: "E", symbols: ["B"], default: "B" },
       "A",
       "B",
     ],
-    ["a branch that is there", ["null", "string", "int"], ["null", "double"], 5, 5],
+    ["a union branch known to the reader", ["null", "string", "int"], ["null", "double"], 5, 5],
     [
-      "a default of another branch",
+      "a default that matches a later union branch",
       record("R"),
       record("R", { name: "a", type: ["null", "string"], default: "x" }),
       {},
       { a: "x" },
     ],
     [
-      "a default that is null",
+      "a null default",
       record("R"),
       record("R", { name: "a", type: ["string", "null"], default: null }),
       {},
       { a: null },
     ],
-    ["text as bytes", "string", "bytes", "é", Buffer.from("é")],
+    ["string promoted to bytes", "string", "bytes", "é", Buffer.from("é")],
     [
-      "a field of two names, and what there is no field for",
+      "one writer field read by name and by alias, and a removed field",
       record("R", { name: "a", type: "int" }, { name: "b", type: { type: "array", items: "string" } }),
       record("R", { name: "c", type: "double", aliases: ["a"] }, { name: "a", type: "long" }),
       { a: 7, b: ["x"] },
       { c: 7, a: 7 },
     ],
     [
-      "a field of the name before one that had it",
+      "a field name is preferred over an alias",
       record("R", { name: "old", type: "int" }, { name: "a", type: "int" }),
       record("R", { name: "a", type: "int", aliases: ["old"] }),
       { old: 1, a: 2 },
       { a: 2 },
     ],
-  ])("Avro's rules read what another definition wrote: %s", (_, writer, reader, sent, read) => {
+  ])("applies Avro schema resolution: %s", (_, writer, reader, sent, read) => {
     const [written, text] = [writer, reader].map((schema) => JSON.stringify(schema)) as [string, string];
     const container = avro<unknown>("s", { schema: written, encoding: "container" }).encode(sent);
     expect(avro("s", { schema: text, encoding: "container" }).decode?.(container)).toEqual(read);
@@ -393,20 +393,20 @@ describe("avro", () => {
       "A",
       'was written as "A"',
     ],
-    [record("R"), record("R", { name: "a", type: "int" }), {}, "a is not there, and has no default"],
+    [record("R"), record("R", { name: "a", type: "int" }), {}, "a is missing and has no default"],
     [record("R"), record("S"), {}, "was written as R"],
     [
       record("R", { name: "a", type: "string" }),
       record("R", { name: "a", type: ["null", "int"] }),
       { a: "x" },
-      "a was written as string",
+      'a must be ["null","int"], but was written as string',
     ],
-  ])("and refuse the rest, by its place: %j read as %j", (writer, reader, sent, why) => {
+  ])("rejects data written as %j and read as %j, and reports the path", (writer, reader, sent, why) => {
     const written = avro<unknown>("s", { schema: JSON.stringify(writer), encoding: "container" }).encode(sent);
     expect(() => avro("s", { schema: JSON.stringify(reader), encoding: "container" }).decode?.(written)).toThrow(why);
   });
 
-  test("arrays and maps may come in blocks that tell their sizes, and with any names", () => {
+  test("decodes size-prefixed array blocks and arbitrary map keys", () => {
     const items = avro("s", { schema: { type: "array", items: "int" }, encoding: "datum" });
     expect(items.decode?.(new Uint8Array([3, 4, 2, 4, 2, 6, 0]))).toEqual([1, 2, 3]);
     const map = avro<object>("s", { schema: { type: "map", values: "int" }, encoding: "datum" });
@@ -414,10 +414,10 @@ describe("avro", () => {
     expect(Object.entries(map.decode?.(map.encode(named)) ?? {})).toEqual(Object.entries(named));
   });
 
-  test("a Map is a map, and a record of a class has its getters", () => {
+  test("accepts a Map for a map, and a class instance with getters for a record", () => {
     const map = { type: "map", values: "int" };
     expect(inJson(map, new Map([["a", 1]]))).toEqual({ a: 1 });
-    expect(() => inJson(map, new Date())).toThrow("the value is object");
+    expect(() => inJson(map, new Date())).toThrow(/the value must be .+, received object/);
     class Order {
       get id(): string {
         return "7";
@@ -426,7 +426,7 @@ describe("avro", () => {
     expect(inJson(order, new Order())).toEqual({ id: "7", items: [] });
   });
 
-  test("a default may be of any branch of its union", () => {
+  test("accepts a default that matches any branch of its union", () => {
     const inner = record("I", { name: "n", type: ["int", "null"], default: null });
     const schema = record(
       "D",
@@ -448,38 +448,43 @@ describe("avro", () => {
 
   test.each<[string, schema: string, sent: unknown, read: unknown]>([
     [
-      "a default that no number of JavaScript is",
+      "a long default beyond the safe integer range",
       '{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":9223372036854775807}]}',
       {},
       { a: 2n ** 63n - 1n },
     ],
     [
-      "a default of two kinds of whole numbers",
+      "a default for a union of long and int",
       '{"type":"record","name":"R","fields":[{"name":"a","type":["long","int"],"default":1}]}',
       {},
       { a: 1 },
     ],
     [
-      "a logical type beside the type of a field",
+      "a logical type declared on the field",
       '{"type":"record","name":"R","fields":[{"name":"a","type":"bytes","logicalType":"decimal","precision":4,"scale":2}]}',
       { a: "12.50" },
       { a: Buffer.of(0x04, 0xe2) },
     ],
-    ["a logical type around a type", '{"type":{"type":"long"},"logicalType":"timestamp-millis"}', new Date(5), 5],
-    ["a type called as what all objects have", '{"type":"record","name":"constructor","fields":[]}', {}, {}],
-  ])("schemas may have %s", (_, schema, sent, read) => {
+    [
+      "a logical type on a nested type object",
+      '{"type":{"type":"long"},"logicalType":"timestamp-millis"}',
+      new Date(5),
+      5,
+    ],
+    ["a type named after an Object.prototype member", '{"type":"record","name":"constructor","fields":[]}', {}, {}],
+  ])("supports schemas with %s", (_, schema, sent, read) => {
     for (const encoding of ["datum", "container", "json"] as const) {
       const { encode, decode } = avro<unknown>("s", { schema, encoding });
       expect(decode?.(encode(sent))).toEqual(read);
     }
   });
 
-  test("a name that avsc does not allow is told", () => {
+  test("reports an enum symbol that avsc does not support", () => {
     const schema = { type: "enum", name: "E", symbols: ["A", "toString"] };
-    expect(() => avro("s", { schema, encoding: "datum" })).toThrow('the package avsc allows no symbol "toString"');
+    expect(() => avro("s", { schema, encoding: "datum" })).toThrow('avsc does not support the enum symbol "toString"');
   });
 
-  test("what avsc itself takes is sent as avsc sends it", () => {
+  test("produces the same output as avsc for values that avsc accepts", () => {
     const schema = record(
       "All",
       { name: "u", type: ["null", "int", "double"] },
@@ -503,7 +508,7 @@ describe("avro", () => {
     }
   });
 
-  test("what is no schema, or no encoding, is a TypeError", () => {
+  test("throws a TypeError for an invalid schema or encoding", () => {
     for (const schema of ["", "{", "[]", '{"type":"nothing"}', {}, 5, null]) {
       const error = thrown(() => avro("users", { schema: schema as object, encoding: "datum" }));
       expect(error).toBeInstanceOf(TypeError);
@@ -512,13 +517,13 @@ describe("avro", () => {
     expect(thrown(() => avro("users", { schema: user, encoding: "binary" as "datum" }))).toBeInstanceOf(TypeError);
   });
 
-  test("the definition is the schema, and its text as it was written", () => {
+  test("uses the schema as the definition, and keeps a string schema verbatim", () => {
     expect(JSON.parse(users("datum").definition ?? "")).toEqual(user);
     const text = `{ "type": "string" }`;
     expect(avro("s", { schema: text, encoding: "datum" }).definition).toBe(text);
   });
 
-  test("bytes that are no such message do not decode", () => {
+  test("throws when decoding malformed input", () => {
     const rubbish = new Uint8Array([0x4f, 0x62, 0x6a, 1, 2, 3]);
     for (const encoding of ["datum", "container", "json"] as const) {
       expect(() => users(encoding).decode?.(rubbish)).toThrow();

@@ -39,7 +39,7 @@ test.each([
   [new ReadableStream(), "await new Response(stream)"],
   [Promise.resolve("a"), "await it"],
   [chunks(), "await Array.fromAsync"],
-])("%o is rejected with what to await", (payload, fix) => {
+])("rejects %o with a hint on what to await", (payload, fix) => {
   expect(() => bytes().encode(payload as never)).toThrow(fix);
   expect(() => json("s").encode(payload)).toThrow(fix);
 });
@@ -60,12 +60,12 @@ test.each([
   /a/,
   new Error("a"),
   new Money(),
-])("json() rejects %o, also in a field", (value) => {
+])("json() rejects %o at the top level and in a field", (value) => {
   expect(() => json("s").encode(value)).toThrow(/^"payload" \(\w+\) would lose its content/);
   expect(() => json("s").encode({ a: [value] })).toThrow(/^"payload.a.0" \(\w+\) would lose its content/);
 });
 
-test("json() accepts objects that really are empty", () => {
+test("json() accepts empty objects and objects with toJSON()", () => {
   class Ping {}
   const payload = [{}, new Ping(), Object.create(null), { a: undefined }, { toJSON: () => ({}) }, new Date(0)];
   expect(new TextDecoder().decode(json("s").encode(payload))).toBe('[{},{},{},{},{},"1970-01-01T00:00:00.000Z"]');

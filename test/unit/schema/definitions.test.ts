@@ -15,7 +15,7 @@ describe("unwrapDefinition", () => {
       '{"Protobuf":{"raw_proto":"message A {}","message_name":"DefaultMessage","fingerprint":"sha256:1"}}',
       "message A {}",
     ],
-  ])("%s", (given, expected) => expect(answer(given)).toBe(expected));
+  ])("unwraps %s", (given, expected) => expect(answer(given)).toBe(expected));
 
   test.each([
     "",
@@ -28,24 +28,24 @@ describe("unwrapDefinition", () => {
     '"Text"',
     "[]",
     "null",
-  ])("%s is a definition itself", (given) => expect(answer(given)).toBe(given));
+  ])("returns %s unchanged", (given) => expect(answer(given)).toBe(given));
 });
 
 describe("sameDefinition", () => {
-  test("one that is nested deeper than the stack is a text like any other", () => {
+  test("compares definitions as strings if their nesting overflows the stack", () => {
     const deep = "[".repeat(200_000) + "]".repeat(200_000);
     expect(sameDefinition(deep, "{}")).toBe(false);
     expect(sameDefinition(deep, deep)).toBe(true);
   });
 
-  test("white space and the order of members do not count in JSON", () => {
+  test("ignores whitespace and property order in JSON", () => {
     expect(sameDefinition('{"a":1,"b":{"c":[1,2],"d":null}}', '{ "b": {"d": null, "c": [1, 2]}, "a": 1 }')).toBe(true);
     expect(sameDefinition('{"a":[1,2]}', '{"a":[2,1]}')).toBe(false);
     expect(sameDefinition('{"a":1}', '{"a":1,"b":1}')).toBe(false);
     expect(sameDefinition('{"__proto__":1}', "{}")).toBe(false);
   });
 
-  test("other text is the same when it is the same", () => {
+  test("compares non-JSON definitions exactly", () => {
     expect(sameDefinition("message A {}", "message A {}")).toBe(true);
     expect(sameDefinition("message A {}", "message  A {}")).toBe(false);
   });

@@ -25,7 +25,7 @@ async function prepared(options: Parameters<typeof json>[1]) {
 }
 
 describe("json without a schema", () => {
-  test("sends what JSON can say, and brings no definition", () => {
+  test("round-trips JSON values and has no definition", () => {
     const schema = json("any");
     expect(schema).toMatchObject({ subject: "any", type: "json_schema" });
     expect(schema.definition).toBeUndefined();
@@ -35,7 +35,7 @@ describe("json without a schema", () => {
     expect(textOf(schema.encode({ at: new Date(0), gone: undefined }))).toBe('{"at":"1970-01-01T00:00:00.000Z"}');
   });
 
-  test("refuses what JSON cannot say", () => {
+  test("rejects values that are not JSON-serializable", () => {
     const circular: { self?: unknown } = {};
     circular.self = circular;
     for (const value of [undefined, () => {}, Symbol("s"), 1n, { a: 1n }, circular]) {
@@ -45,14 +45,14 @@ describe("json without a schema", () => {
     }
   });
 
-  test("a message that is no JSON does not decode", () => {
+  test("throws when decoding invalid JSON or UTF-8", () => {
     expect(() => json("any").decode?.(new TextEncoder().encode("{"))).toThrow(SyntaxError);
     expect(() => json("any").decode?.(new Uint8Array([0xff]))).toThrow(TypeError);
   });
 });
 
 describe("json with a schema", () => {
-  test("lets through what fits", async () => {
+  test("encodes valid values", async () => {
     const schema = await prepared({ schema: order });
     expect(textOf(schema.encode({ id: "o-1", lines: [1, 2] }))).toBe('{"id":"o-1","lines":[1,2]}');
     expect(JSON.parse(schema.definition ?? "")).toEqual(order);
@@ -66,7 +66,7 @@ describe("json with a schema", () => {
     [{ id: "o-1", more: 1 }, /#\/more/],
     ["o-1", /Expected "object"/],
     [null, /Expected "object"/],
-  ])("refuses %j, and says where", async (value, why) => {
+  ])("rejects %j and reports the path", async (value, why) => {
     const schema = await prepared({ schema: order });
     expect(thrown(() => schema.encode(value))).toMatchObject({
       code: "SCHEMA_REJECTED",
@@ -76,7 +76,7 @@ describe("json with a schema", () => {
     });
   });
 
-  test("takes the schema's text as well, as it is", async () => {
+  test("accepts the schema as a string and keeps it verbatim", async () => {
     const text = `{ "type":  "integer" }`;
     const schema = await prepared({ schema: text });
     expect(schema.definition).toBe(text);
@@ -84,35 +84,35 @@ describe("json with a schema", () => {
     expect(() => schema.encode("1")).toThrow(/integer/);
   });
 
-  test("validates what is sent, not what it was made of", async () => {
+  test("validates the serialized JSON, not the original value", async () => {
     const schema = await prepared({ schema: { properties: { at: { type: "string", pattern: "Z$" } } } });
     expect(() => schema.encode({ at: new Date(0) })).not.toThrow();
     expect(() => schema.encode({ at: "yesterday" })).toThrow(/pattern/);
   });
 
-  test("does not send what nobody could check", () => {
+  test("throws if encode() is called before prepare()", () => {
     expect(() => json("orders", { schema: order }).encode({ id: "o-1" })).toThrow(/prepared/);
   });
 
-  test("what is no schema is a TypeError", () => {
+  test("throws a TypeError for an invalid schema", () => {
     for (const schema of ["", "{", "5", '"text"', "[]", [], 5, null]) {
       expect(thrown(() => json("orders", { schema: schema as object }))).toBeInstanceOf(TypeError);
     }
   });
 
-  test("what only looks like one is a TypeError when it is prepared", async () => {
+  test("rejects prepare() with a TypeError for a duplicate $id", async () => {
     const twice = { $id: "http://x/a", $defs: { b: { $id: "http://x/a" } } };
     expect(await rejection(prepared({ schema: twice }))).toBeInstanceOf(TypeError);
   });
 
-  test("preparing twice is no trouble", async () => {
+  test("allows prepare() to be called twice", async () => {
     const schema = await prepared({ schema: order });
     await schema.prepare?.();
     expect(() => schema.encode({ id: "o-1" })).not.toThrow();
   });
 });
 
-describe("the draft is the schema's own", () => {
+describe("draft selection by $schema", () => {
   const tuple = (draft: string | undefined, keyword: string) =>
     validatorOf(JSON.stringify({ ...(draft && { $schema: draft }), [keyword]: [{ type: "string" }] }));
 
@@ -121,27 +121,30 @@ describe("the draft is the schema's own", () => {
     "http://json-schema.org/draft-06/schema#",
     "http://json-schema.org/draft-07/schema#",
     "https://json-schema.org/draft/2019-09/schema",
-  ])("%s: items is a list of positions", (draft) => {
+  ])("%s: validates tuples with items", (draft) => {
     expect(tuple(draft, "items")([1])).toMatch(/#\/0/);
     expect(tuple(draft, "items")(["1", 1])).toBeUndefined();
   });
 
-  test.each(["https://json-schema.org/draft/2020-12/schema", undefined])("%s: prefixItems is", (draft) => {
-    expect(tuple(draft, "prefixItems")([1])).toMatch(/#\/0/);
-  });
+  test.each(["https://json-schema.org/draft/2020-12/schema", undefined])(
+    "%s: validates tuples with prefixItems",
+    (draft) => {
+      expect(tuple(draft, "prefixItems")([1])).toMatch(/#\/0/);
+    },
+  );
 
-  test("true takes everything, and false nothing", () => {
+  test("accepts any value for the schema true, and none for false", () => {
     expect(validatorOf("true")({})).toBeUndefined();
     expect(validatorOf("false")({})).toBeDefined();
   });
 
-  test("a long list of complaints is cut", () => {
+  test("truncates a long list of validation errors", () => {
     const strings = validatorOf(JSON.stringify({ items: { type: "string" } }));
     expect(strings(Array.from({ length: 100 }, (_, i) => i))?.split("; ")).toHaveLength(3);
   });
 });
 
-describe("what brokers take is taken", () => {
+describe("parity with broker validation", () => {
   const drafts = {
     4: "http://json-schema.org/draft-04/schema#",
     6: "http://json-schema.org/draft-06/schema#",
@@ -153,7 +156,7 @@ describe("what brokers take is taken", () => {
   const complaint = (draft: keyof typeof drafts, schema: object, value: unknown) =>
     validatorOf(JSON.stringify({ ...(drafts[draft] && { $schema: drafts[draft] }), ...schema }))(value);
 
-  test("a format is a rule until draft 7, as far as the draft has it, and a remark from then on", () => {
+  test("asserts the draft's formats up to draft 7, and ignores formats in later drafts", () => {
     for (const draft of [4, 6, 7] as const) {
       expect(complaint(draft, { format: "email" }, "nobody")).toMatch(/email/);
       for (const format of ["uuid", "duration", "url", "color"]) {
@@ -169,13 +172,13 @@ describe("what brokers take is taken", () => {
     }
   });
 
-  test("what is called format, and is no keyword, stays", () => {
+  test('preserves properties and constants named "format"', () => {
     expect(complaint("none", { properties: { format: { type: "string" } } }, { format: 5 })).toMatch(/#\/format/);
     expect(complaint("none", { const: { format: "email" } }, {})).toBeDefined();
     expect(complaint("none", { const: { format: "email" } }, { format: "email" })).toBeUndefined();
   });
 
-  test("keywords of later drafts are none", () => {
+  test("ignores keywords from later drafts", () => {
     expect(complaint(4, { const: 1 }, 2)).toBeUndefined();
     expect(complaint(6, { const: 1, if: false, else: false }, 1)).toBeUndefined();
     expect(complaint(7, { dependentRequired: { a: ["b"] }, unevaluatedProperties: false }, { a: 1 })).toBeUndefined();
@@ -183,7 +186,7 @@ describe("what brokers take is taken", () => {
     expect(complaint(2020, { prefixItems: [false] }, [1])).toBeDefined();
   });
 
-  test("patterns may escape what needs no escape", () => {
+  test("allows unnecessary escapes in patterns", () => {
     for (const schema of [
       { pattern: "^\\d\\-[\\w\\-\\@]$" },
       { propertyNames: {}, patternProperties: { "\\-": false } },
@@ -202,7 +205,7 @@ describe("$dynamicRef", () => {
     properties: { data: true, children: { type: "array", items: { $dynamicRef: "#node" } } },
   };
 
-  test("leads to the only anchor there is", () => {
+  test("resolves to the only dynamic anchor", () => {
     for (const [place, schema] of [
       tree,
       { $ref: "tree", $defs: { tree } },
@@ -217,7 +220,7 @@ describe("$dynamicRef", () => {
     }
   });
 
-  test("leads to the schema's own anchor, where that extends another one", () => {
+  test("resolves to the root anchor when the schema extends another one", () => {
     for (const $id of [undefined, "https://example.com/strict-tree"]) {
       const strict = { $id, $dynamicAnchor: "node", $ref: "tree", unevaluatedProperties: false, $defs: { tree } };
       const validate = validatorOf(JSON.stringify(strict));
@@ -226,55 +229,59 @@ describe("$dynamicRef", () => {
     }
   });
 
-  test("is a TypeError at once where it depends on the value", () => {
+  test("throws a TypeError up front if the target depends on the value", () => {
     const other = { $id: "other", $dynamicAnchor: "node", $ref: "tree" };
     const schema = { anyOf: [{ $ref: "tree" }, { $ref: "other" }], $defs: { tree, other } };
     const error = thrown(() => json("orders", { schema }));
     expect(error).toBeInstanceOf(TypeError);
-    expect((error as Error).message).toMatch(/^"schema" has the "\$dynamicRef" "#node", which may lead to 2 places/);
+    expect((error as Error).message).toMatch(
+      /^"schema" has an ambiguous "\$dynamicRef" "#node" with 2 possible targets/,
+    );
   });
 });
 
-test("what a schema lacks, or JavaScript cannot read, is a TypeError before a message is sent", async () => {
+test("fails with a TypeError before sending for an unresolvable $ref or an invalid pattern", async () => {
   for (const $ref of ["#/$defs/nope", "#nope", "https://example.com/other.json"]) {
     const error = (await rejection(prepared({ schema: { properties: { a: { $ref } } } }))) as Error;
     expect([error instanceof TypeError, error.message]).toEqual([
       true,
-      expect.stringContaining(`"${$ref}" leads to nothing`),
+      expect.stringContaining(`cannot resolve $ref "${$ref}"`),
     ]);
   }
   expect(thrown(() => json("orders", { schema: { pattern: "(" } }))).toBeInstanceOf(TypeError);
 });
 
-describe("what consumers get", () => {
+describe("consumer-side validation", () => {
   const schema = { type: "object", properties: { id: { type: "string" } }, required: ["id"] };
   const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
-  test("validate refuses what does not fit", async () => {
+  test("rejects invalid messages with validate: true", async () => {
     const strict = json("orders", { schema, validate: true });
     await strict.prepare?.();
     expect(strict.decode?.(bytes({ id: "a" }))).toEqual({ id: "a" });
     expect(() => strict.decode?.(bytes({ id: 5 }))).toThrow("id");
     expect(() => json("orders", { schema, validate: 1 as never })).toThrow('"validate"');
-    expect(() => json("orders", { validate: true })).toThrow('"validate" needs a "schema"');
+    expect(() => json("orders", { validate: true })).toThrow('"validate" requires "schema"');
   });
 
-  test("without it, the first message that does not fit is told, and all are given", async () => {
+  test("delivers invalid messages and warns about the first one by default", async () => {
     const plain = json("orders", { schema });
     await plain.prepare?.();
     const told: string[] = [];
     const { decode } = plain.warning?.(plain, (code, text) => told.push(`${code} ${text}`)) ?? {};
     const values = [{ id: "a" }, { id: 5 }, { nonsense: true }];
     expect(values.map((value) => decode?.(bytes(value)))).toEqual(values);
-    expect(told).toEqual([expect.stringMatching(/^MESSAGE_INVALID does not fit schema orders, .*id/)]);
+    expect(told).toEqual([
+      expect.stringMatching(/^MESSAGE_INVALID does not match schema orders but was delivered .*#\/id/),
+    ]);
   });
 });
 
-describe("a schema of another library", () => {
+describe("Standard Schema", () => {
   const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
   const order = z.object({ id: z.string(), lines: z.array(z.int()).default([]) });
 
-  test("decides what is sent, as it is given, and its JSON Schema is registered", async () => {
+  test("validates payloads, sends them untransformed and provides a JSON Schema definition", async () => {
     const schema = json("orders", { schema: order });
     await schema.prepare?.();
     expect(textOf(schema.encode({ id: "a" }))).toBe('{"id":"a"}');
@@ -288,31 +295,33 @@ describe("a schema of another library", () => {
     expect([validate({ id: "a" }), validate({ id: 5 })]).toEqual([undefined, expect.stringContaining("#/id")]);
   });
 
-  test("consumers get what it makes of a message, with validate", () => {
+  test("returns the schema's output from decode() only with validate: true", () => {
     const strict = json("orders", { schema: order, validate: true });
     expect(strict.decode?.(bytes({ id: "a" }))).toEqual({ id: "a", lines: [] });
     expect(() => strict.decode?.(bytes({ id: 5 }))).toThrow("#/id: ");
     expect(json("orders", { schema: order, validate: false }).decode?.(bytes({ id: 5 }))).toEqual({ id: 5 });
   });
 
-  test("may come with a JSON Schema, where it has none", () => {
+  test("accepts jsonSchema for a schema that cannot be converted", () => {
     const dates = z.object({ at: z.coerce.date() }).refine(() => true);
     const jsonSchema = { type: "object", properties: { at: { type: "string" } } };
     const input = () => {
       throw new Error("unsupported");
     };
     const inconvertible = { "~standard": { validate: (value: unknown) => ({ value }), jsonSchema: { input } } };
-    expect(() => json("orders", { schema: inconvertible })).toThrow(/which "jsonSchema" may give/);
+    expect(() => json("orders", { schema: inconvertible })).toThrow(/provide one as "jsonSchema"/);
     const schema = json("orders", { schema: dates, jsonSchema, validate: true });
     expect(JSON.parse(schema.definition ?? "")).toEqual(jsonSchema);
     const at = new Date(0);
     expect(schema.decode?.(schema.encode({ at }))).toEqual({ at });
     const plain = { "~standard": { validate: (value: unknown) => ({ value }) } };
     expect(json("orders", { schema: plain }).definition).toBeUndefined();
-    expect(() => json("orders", { schema: {}, jsonSchema })).toThrow('"jsonSchema" is for a "schema" of another');
+    expect(() => json("orders", { schema: {}, jsonSchema })).toThrow(
+      '"jsonSchema" requires "schema" to be a Standard Schema',
+    );
   });
 
-  test("must answer at once", () => {
+  test("rejects asynchronous schemas", () => {
     const slow = z.string().refine(async () => false);
     expect(thrown(() => json("orders", { schema: slow }).encode("a"))).toMatchObject({
       name: "TypeError",

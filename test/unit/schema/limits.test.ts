@@ -7,7 +7,7 @@ import { avro } from "../../../src/entries/avro.ts";
 import { json, type Schema } from "../../../src/entries/main.ts";
 import { failure, warningsOf, world } from "../support/world.ts";
 
-// Each of these inputs took minutes or all memory without its bound, so a regression fails by the test's time limit.
+// Without its limit, each of these inputs takes minutes or exhausts memory, so a regression times out.
 
 const utf8 = (value: unknown) => new TextEncoder().encode(typeof value === "string" ? value : JSON.stringify(value));
 const long = (value: number) => avsc.Type.forSchema("long").toBuffer(value);
@@ -93,17 +93,20 @@ describe("Avro", () => {
   const list = record("Node", { next: ["null", "Node"] });
   const listOf = (levels: number) => nested(levels, (next) => ({ next }), null);
 
-  test.each(["datum", "container", "json", "plain-json"] as const)("%s nests 500 records, and not 501", (encoding) => {
-    const schema = avro("s", { schema: list, encoding });
-    expect(JSON.stringify(schema.decode?.(schema.encode(listOf(500))))).toBe(JSON.stringify(listOf(500)));
-    expect(() => schema.encode(listOf(501))).toThrow("limit of 500 levels");
-  });
+  test.each(["datum", "container", "json", "plain-json"] as const)(
+    "%s accepts 500 nested records and rejects 501",
+    (encoding) => {
+      const schema = avro("s", { schema: list, encoding });
+      expect(JSON.stringify(schema.decode?.(schema.encode(listOf(500))))).toBe(JSON.stringify(listOf(500)));
+      expect(() => schema.encode(listOf(501))).toThrow("limit of 500 levels");
+    },
+  );
 
   test.each([
     ["datum", Buffer.alloc(100_000, 2)],
     ["json", utf8(`${'{"next":{"Node":'.repeat(600)}{"next":null}${"}}".repeat(600)}`)],
     ["plain-json", utf8(listOf(600))],
-  ] as const)("%s rejects deeper messages of others", (encoding, bytes) => {
+  ] as const)("%s rejects deeper nesting when decoding", (encoding, bytes) => {
     expect(() => avro("s", { schema: list, encoding }).decode?.(bytes)).toThrow("limit of 500 levels");
   });
 
@@ -140,7 +143,7 @@ describe("JSON", () => {
   test("validates a deep recursive union, wherever its discriminator is", async () => {
     const { encode, decode } = await validating(discriminated);
     expect(decode?.(encode(filter(40)))).toEqual(filter(40));
-    expect(() => encode(filter(40, 5))).toThrow("does not fit");
+    expect(() => encode(filter(40, 5))).toThrow("does not match");
   });
 
   test("bounds a recursive union without a discriminator", async () => {
@@ -150,7 +153,7 @@ describe("JSON", () => {
     expect(decode?.(encode(filter(5)))).toEqual(filter(5));
   });
 
-  test("bounds a recursive union of Valibot", () => {
+  test("bounds a recursive Valibot union", () => {
     const node = (op: string) => v.object({ of: v.array(schema), op: v.literal(op) });
     const schema: v.GenericSchema = v.lazy(() => v.union([node("or"), node("not"), node("and"), v.string()]));
     const { decode } = json("s", { schema });
@@ -166,7 +169,7 @@ describe("JSON", () => {
     expect(() => encode({ ids: [1, 2, 1] })).toThrow("#/ids: Duplicate items");
   });
 
-  test("a consumer that does not validate gets costly messages, and still warns of the next mismatch", async () => {
+  test("delivers costly messages to a non-validating consumer, and still warns about the next mismatch", async () => {
     const { broker, danube } = await world();
     await broker.createTopic("/default/t");
     const schema = json("s", { schema: undiscriminated });
@@ -187,7 +190,7 @@ describe("JSON", () => {
   test.each([
     ["JSON Schema", { items: { $ref: "#" } }, 100],
     ["Zod", zodList, 500],
-  ])("%s: too deep a message is SCHEMA_REJECTED, and names the limit", async (_, definition, levels) => {
+  ])("%s: rejects excessive nesting with SCHEMA_REJECTED and names the limit", async (_, definition, levels) => {
     const { broker, danube } = await world();
     const options = { topic: "/default/t", schema: json("s", { schema: definition, validate: true }) };
     const subscription = await danube.subscribe({ ...options, subscription: "s", create: { dispatch: "reliable" } });

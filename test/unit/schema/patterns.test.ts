@@ -3,7 +3,7 @@ import { readable } from "../../../src/schema/json/patterns.ts";
 
 const fits = (pattern: string, text: string) => new RegExp(readable(pattern), "u").test(text);
 
-// As Danube 0.15.1 was seen to judge them.
+// The results observed from Danube 0.15.1.
 // biome-ignore format: a table
 const judged: [pattern: string, good: string[], bad: string[]][] = [
   ["^a.b$", ["a\rb", "a\u2028b", "a😀b"], ["a\nb"]],
@@ -21,14 +21,14 @@ const judged: [pattern: string, good: string[], bad: string[]][] = [
   ["(?u)^a$", ["a"], ["A"]],
 ];
 
-test.each(judged)("%s", (pattern, good, bad) => {
+test.each(judged)("matches %s like the broker", (pattern, good, bad) => {
   expect([good.map((text) => fits(pattern, text)), bad.map((text) => fits(pattern, text))]).toEqual([
     good.map(() => true),
     bad.map(() => false),
   ]);
 });
 
-test("flags for the whole pattern, where the engine has them", () => {
+test("supports inline flags if the engine has pattern modifiers", () => {
   const flagged = "(?i:a)";
   const isThere = (() => {
     try {
@@ -50,6 +50,6 @@ test("flags for the whole pattern, where the engine has them", () => {
   }
 });
 
-test.each(["(", "[", "a++", "^[a[bc]]$", "[a-z&&[^b]]"])("%s is a TypeError", (pattern) => {
-  expect(() => readable(pattern)).toThrow(/"schema" has a pattern that JavaScript cannot read/);
+test.each(["(", "[", "a++", "^[a[bc]]$", "[a-z&&[^b]]"])("throws a TypeError for the pattern %s", (pattern) => {
+  expect(() => readable(pattern)).toThrow(/"schema" has a pattern that JavaScript does not support/);
 });

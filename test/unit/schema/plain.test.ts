@@ -9,23 +9,23 @@ const typeError = (work: () => unknown) => {
   return (error as Error).message;
 };
 
-describe("what is registered", () => {
+describe("registration", () => {
   test.each<[Schema<never, unknown>, string]>([
     [bytes("s"), "bytes"],
     [text("s"), "string"],
     [int64("s"), "number"],
     [double("s"), "number"],
-  ])("%#: %s", (schema, type) => {
+  ])("sets the subject and type but no definition (case %#): %s", (schema, type) => {
     expect(schema).toMatchObject({ subject: "s", type });
     expect(schema.definition).toBeUndefined();
   });
 
-  test("bytes() alone and no schema at all are not", () => {
+  test("has no subject for bytes() without arguments or for the default schema", () => {
     expect(bytes().subject).toBeUndefined();
     expect(anything.subject).toBeUndefined();
   });
 
-  test("options are kept, and wrong ones named", () => {
+  test("keeps valid options and names invalid ones in the error", () => {
     expect(text("s", { version: { min: 2 }, register: "evolve" })).toMatchObject({
       version: { min: 2 },
       register: "evolve",
@@ -48,7 +48,7 @@ describe("what is registered", () => {
     }
   });
 
-  test("subjects that brokers lose are refused", () => {
+  test("rejects subjects that brokers cannot store", () => {
     for (const subject of ["", "/default/orders", "a/", "/", "\ud800", 5, null]) {
       expect(typeError(() => text(subject as string))).toContain('"subject"');
     }
@@ -59,7 +59,7 @@ describe("what is registered", () => {
 });
 
 describe("bytes", () => {
-  test("are taken as they are, also as a view or a Buffer, and given as a copy", () => {
+  test("encodes views and Buffers unchanged, and decodes to a copy", () => {
     for (const schema of [bytes("s"), anything]) {
       for (const given of [new Uint8Array([1, 2, 3, 4]).subarray(1, 3), Buffer.from([1, 2, 3, 4]).subarray(1, 3)]) {
         const encoded = schema.encode(given);
@@ -71,7 +71,7 @@ describe("bytes", () => {
     }
   });
 
-  test("are nothing else", () => {
+  test("rejects non-binary payloads", () => {
     const others = [null, undefined, 1, {}, [1], new Blob([])];
     for (const wrong of others) {
       expect(typeError(() => bytes("s").encode(wrong as never))).toContain('"payload"');
@@ -82,7 +82,7 @@ describe("bytes", () => {
 });
 
 describe("text", () => {
-  test("is UTF-8, there and back", () => {
+  test("round-trips strings as UTF-8", () => {
     for (const schema of [text("s"), anything]) {
       expect([...schema.encode("é😀")]).toEqual([0xc3, 0xa9, 0xf0, 0x9f, 0x98, 0x80]);
       expect(schema.encode("")).toHaveLength(0);
@@ -104,13 +104,13 @@ describe("int64", () => {
     [2n ** 63n - 1n, [127, 255, 255, 255, 255, 255, 255, 255]],
     [-(2n ** 63n), [128, 0, 0, 0, 0, 0, 0, 0]],
     [Number.MAX_SAFE_INTEGER, [0, 31, 255, 255, 255, 255, 255, 255]],
-  ])("%s is 8 bytes, the highest first", (value, expected) => {
+  ])("encodes %s as 8 big-endian bytes", (value, expected) => {
     const encoded = int64("s").encode(value);
     expect([...encoded]).toEqual(expected);
     expect(int64("s").decode?.(encoded)).toBe(BigInt(value));
   });
 
-  test("what does not fit is refused", () => {
+  test("rejects values that are not 64-bit integers", () => {
     for (const wrong of [2n ** 63n, -(2n ** 63n) - 1n, 0.5, Number.NaN, 2 ** 53, "1", null, undefined, {}]) {
       expect(typeError(() => int64("s").encode(wrong as never))).toContain('"payload"');
     }
@@ -119,10 +119,10 @@ describe("int64", () => {
 });
 
 describe("double", () => {
-  test("is 8 bytes of IEEE 754, the highest first", () => {
+  test("round-trips numbers as big-endian IEEE 754 doubles", () => {
     expect([...double("s").encode(1)]).toEqual([0x3f, 0xf0, 0, 0, 0, 0, 0, 0]);
     for (const value of [0, -0, 0.1, Number.MAX_VALUE, Number.NEGATIVE_INFINITY, Number.NaN]) {
-      // Within a larger buffer, as messages come.
+      // Received payloads are views into a larger buffer.
       const padded = new Uint8Array(20);
       padded.set(double("s").encode(value), 5);
       expect(double("s").decode?.(padded.subarray(5, 13))).toBe(value);

@@ -79,11 +79,23 @@ const arrived = (value: unknown) => users.decode?.(users.encode(value as never))
 const street = (name: string) => expect.objectContaining({ street: name });
 
 test.each<[what: string, sent: object, arrives: object]>([
-  ["a member of a oneof by its own name", { email: "a" }, { contact: { case: "email", value: "a" } }],
-  ["a message of one", { office: { street: "x" } }, { contact: { case: "office", value: street("x") } }],
-  ["the usual form", { contact: { case: "email", value: "a" } }, { contact: { case: "email", value: "a" } }],
-  ["none of a oneof", { contact: { case: undefined } }, { contact: { case: undefined } }],
-  ["an empty message of one", { contact: { case: "office" } }, { contact: { case: "office", value: street("") } }],
+  ["a oneof member set by its field name", { email: "a" }, { contact: { case: "email", value: "a" } }],
+  [
+    "a oneof message set by its field name",
+    { office: { street: "x" } },
+    { contact: { case: "office", value: street("x") } },
+  ],
+  [
+    "a oneof set as { case, value }",
+    { contact: { case: "email", value: "a" } },
+    { contact: { case: "email", value: "a" } },
+  ],
+  ["an unset oneof", { contact: { case: undefined } }, { contact: { case: undefined } }],
+  [
+    "a oneof message case without a value",
+    { contact: { case: "office" } },
+    { contact: { case: "office", value: street("") } },
+  ],
   ["an array of bytes", { data: [1, 255] }, { data: Uint8Array.of(1, 255) }],
   ["a Map", { places: new Map([["a", { street: "x" }]]) }, { places: { a: street("x") } }],
   ["a list of messages", { homes: [{ street: "x" }, {}] }, { homes: [street("x"), street("")] }],
@@ -91,30 +103,33 @@ test.each<[what: string, sent: object, arrives: object]>([
   ["a Struct", { more: { a: [1, { b: null }] } }, { more: { a: [1, { b: null }] } }],
   ["a Duration", { span: { seconds: 5n } }, { span: expect.objectContaining({ seconds: 5n }) }],
   [
-    "what is undefined or null",
+    "undefined and null fields",
     { address: null, email: undefined, other: undefined },
     { contact: { case: undefined } },
   ],
-])("%s arrives", (_, sent, arrives) => {
+])("round-trips %s", (_, sent, arrives) => {
   expect(arrived(sent)).toMatchObject(arrives);
 });
 
-test("a Date arrives as a Timestamp, wherever it stands", () => {
+test("encodes a Date as a Timestamp in singular and repeated fields", () => {
   const date = new Date("1969-07-20T20:17:40.123Z");
   const { since, seen } = arrived({ since: date, seen: [date] }) as unknown as { since: Timestamp; seen: Timestamp[] };
   expect([since, ...seen].map(timestampDate)).toEqual([date, date]);
 });
 
 test.each<[sent: object, why: string]>([
-  [{ address: { streeet: "x" } }, '"payload.address" has "streeet", which is no field of shop.Address'],
-  [{ homes: [{}, { parent: { streeet: "x" } }] }, '"payload.homes.1.parent" has "streeet"'],
-  [{ places: { a: { streeet: "x" } } }, '"payload.places.a" has "streeet"'],
-  [{ contact: { case: "office", value: { streeet: "x" } } }, '"payload.contact.value" has "streeet"'],
-  [{ contact: { case: "mail", value: "a" } }, '"payload.contact" must have a case, which is one of email, office'],
-  [{ contact: "a" }, '"payload.contact" must have a case'],
-  [{ contact: { email: "a" } }, '"payload.contact" must have a case'],
-  [{ contact: { case: "email" } }, '"payload.contact" has the case email, and no value'],
-  [{ email: "a", office: {} }, '"payload" has both email and office'],
+  [{ address: { streeet: "x" } }, '"payload.address" has unknown field "streeet" for shop.Address'],
+  [{ homes: [{}, { parent: { streeet: "x" } }] }, '"payload.homes.1.parent" has unknown field "streeet"'],
+  [{ places: { a: { streeet: "x" } } }, '"payload.places.a" has unknown field "streeet"'],
+  [{ contact: { case: "office", value: { streeet: "x" } } }, '"payload.contact.value" has unknown field "streeet"'],
+  [
+    { contact: { case: "mail", value: "a" } },
+    '"payload.contact" must be { case, value }, where case is one of email, office',
+  ],
+  [{ contact: "a" }, '"payload.contact" must be { case, value }'],
+  [{ contact: { email: "a" } }, '"payload.contact" must be { case, value }'],
+  [{ contact: { case: "email" } }, '"payload.contact" is missing a value for case email'],
+  [{ email: "a", office: {} }, '"payload" must not set both email and office'],
   [{ since: new Date(Number.NaN) }, '"payload.since" is an invalid Date'],
   [{ since: "2026-07-01" }, '"payload.since" must be a Date, a google.protobuf.Timestamp'],
   [{ since: create(DurationSchema) }, '"payload.since" must be'],
@@ -123,8 +138,8 @@ test.each<[sent: object, why: string]>([
   [{ homes: new Set([{}]) }, '"payload.homes" must be an array'],
   [{ tags: "abc" }, '"payload.tags" must be an array'],
   [{ places: [{}] }, '"payload.places" must be an object'],
-  [{ more: { at: new Date() } }, '"payload.more.at" must be JSON'],
-  [{ more: { id: [5n] } }, '"payload.more.id.0" must be JSON, and is bigint'],
+  [{ more: { at: new Date() } }, '"payload.more.at" must be a JSON value'],
+  [{ more: { id: [5n] } }, '"payload.more.id.0" must be a JSON value, received bigint'],
   [{ data: [1, 300] }, '"payload.data" must be bytes'],
   [{ active: "false" }, '"payload.active" must be bool'],
   [{ data: "abc" }, '"payload.data" must be bytes'],
@@ -133,11 +148,11 @@ test.each<[sent: object, why: string]>([
   [{ count: 1.5 }, "shop.User.count"],
   [{ total: 2n ** 63n }, "shop.User.total"],
   [{ rate: 1e300 }, "shop.User.rate"],
-])("%o is refused", (sent, why) => {
+])("rejects %o", (sent, why) => {
   expect(() => arrived(sent)).toThrow(why);
 });
 
-test("random values arrive equal", async () => {
+test("round-trips random values", async () => {
   const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }) => fc.record(model, { noNullPrototype: true });
   const address = (depth: number): fc.Arbitrary<object> =>
     depth === 0

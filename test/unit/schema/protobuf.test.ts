@@ -7,7 +7,7 @@ import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
 import { thrown } from "../support/outcomes.ts";
 
 describe("protobuf", () => {
-  test("takes a message or its fields, and gives a message back", () => {
+  test("encodes a message or a plain object, and decodes to a message", () => {
     const schema = protobuf("times", TimestampSchema);
     expect(schema).toMatchObject({ subject: "times", type: "protobuf" });
     const message = create(TimestampSchema, { seconds: 5n });
@@ -17,7 +17,7 @@ describe("protobuf", () => {
     expect(schema.decode?.(encoded)).toEqual(message);
   });
 
-  test("registers the source that is given, or the descriptors", () => {
+  test("uses the given source as the definition, or else the descriptors", () => {
     expect(protobuf("s", TimestampSchema, { source: 'syntax = "proto3";' }).definition).toBe('syntax = "proto3";');
     const definition = protobuf("s", StreamMessageSchema).definition ?? "";
     const { file } = fromBinary(FileDescriptorSetSchema, base64Decode(definition));
@@ -25,7 +25,7 @@ describe("protobuf", () => {
     expect(file[0]?.messageType.map(({ name }) => name)).toContain("StreamMessage");
   });
 
-  test("what is no such message is refused, and not sent as an empty one", () => {
+  test("rejects values of the wrong type instead of sending an empty message", () => {
     const schema = protobuf("times", TimestampSchema);
     const others = [
       undefined,
@@ -47,7 +47,7 @@ describe("protobuf", () => {
     expect(schema.encode(Object.assign(Object.create(null), { nanos: 5 }))).toHaveLength(2);
   });
 
-  test("what does not fit, or is no message type, is refused", () => {
+  test("rejects invalid field values, descriptors and sources", () => {
     expect(() => protobuf("s", TimestampSchema).encode({ seconds: "five" as never })).toThrow();
     for (const descriptor of [undefined, null, {}, "Timestamp"]) {
       expect(thrown(() => protobuf("s", descriptor as never))).toBeInstanceOf(TypeError);

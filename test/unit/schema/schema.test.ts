@@ -5,11 +5,11 @@ import { refusingPort } from "../../refusing-port.ts";
 
 const encode = () => new Uint8Array(0);
 
-// Nobody is asked.
+// No call is ever made to this address.
 const brokers = `http://127.0.0.1:${await refusingPort()}`;
 const topic = "/default/t";
 
-describe("a schema that says something wrong is a TypeError, before any call", () => {
+describe("custom schema validation", () => {
   test.each<[string, object]>([
     ["subject", { subject: "/a" }],
     ["subject", { subject: "" }],
@@ -24,7 +24,7 @@ describe("a schema that says something wrong is a TypeError, before any call", (
     ["schema.beforeRegistry.decode", { beforeRegistry: { type: "Int64", encode, decode: 1 } }],
     ["schema.decode", { decode: "utf-8" }],
     ["schema.prepare", { prepare: true }],
-  ])("%s: %o", async (name, wrong) => {
+  ])("rejects an invalid %s with a TypeError before any call: %o", async (name, wrong) => {
     const schema = { subject: "s", encode, ...wrong };
     const complaint = expect.objectContaining({
       constructor: TypeError,

@@ -30,7 +30,7 @@ const protos = {
 const [right, wrong] = [{ total: { unit: "EUR" } }, { total: { unit: "USD" } }];
 
 test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
-  "the command registers %s of several files",
+  "the CLI registers a multi-file %s schema",
   { timeout: 60_000 },
   async (type, files) => {
     const { broker } = await world();
@@ -58,13 +58,13 @@ test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
   },
 );
 
-test("the library takes references", async () => {
+test("json() and avro() accept references", async () => {
   for (const schema of [
     json("s", { schema: jsons["order.json"], references: jsons }),
     avro("s", { schema: avros["order.avsc"], references: Object.values(avros), encoding: "datum" }),
   ]) {
     await schema.prepare?.();
     expect(schema.decode?.(schema.encode(right))).toMatchObject(right);
-    expect(() => schema.encode(wrong)).toThrow("does not fit");
+    expect(() => schema.encode(wrong)).toThrow("does not match");
   }
 });

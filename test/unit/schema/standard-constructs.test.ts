@@ -17,8 +17,8 @@ test.each<[string, () => StandardSchema, unknown, unknown]>([
   ["z.coerce.date", zod(z.coerce.date()), at, at],
   ["z.date", zod(z.array(z.date().nullable())), [at, null, at], [at, null, at]],
   ["z.date in a union", zod(z.union([z.number(), z.object({ at: z.date() })])), { at }, { at }],
-  ["z.coerce.bigint of a string", zod(z.coerce.bigint()), "1299", 1299n],
-  ["z.coerce.bigint of a bigint", zod(z.coerce.bigint().min(1n)), big, big],
+  ["z.coerce.bigint with a string", zod(z.coerce.bigint()), "1299", 1299n],
+  ["z.coerce.bigint with a bigint", zod(z.coerce.bigint().min(1n)), big, big],
   ["z.bigint", zod(z.bigint()), big, big],
   ["z.coerce.number", zod(z.coerce.number()), 5, 5],
   ["z.custom", zod(z.custom((value) => value === "a")), "a", "a"],
@@ -72,7 +72,7 @@ test.each<[string, () => StandardSchema, unknown, unknown]>([
   ["ArkType's string.trim", arktype("string.trim"), " a", "a"],
   ["ArkType's narrow", arktype(type("string").narrow((text) => text !== "")), "a", "a"],
   ["ArkType's default", arktype("number = 5"), undefined, 5],
-])("%s works as written", (_, create, sent, received) => {
+])("supports %s", (_, create, sent, received) => {
   const schema = schemaOf(create);
   const bytes = schema.encode({ field: sent });
   expect([schema.decode?.(bytes), schema.decode?.(bytes)]).toEqual([{ field: received }, { field: received }]);
@@ -90,7 +90,7 @@ describe("a generated default", () => {
     ["Valibot, random", valibot(v.optional(v.string(), uuid))],
     ["Valibot, ISO 8601", valibot(v.optional(v.string(), () => new Date().toISOString()))],
     ["ArkType, random", arktype(type("string").default(uuid))],
-  ])("%s: is the same at each attempt, and is not registered", (_, create) => {
+  ])("%s: is stable across redeliveries and is not registered", (_, create) => {
     const schema = schemaOf(create);
     const bytes = schema.encode({});
     const first = schema.decode?.(bytes);
@@ -116,7 +116,7 @@ describe("a generated default", () => {
     expect(schema.decode?.(schema.encode({}))).toEqual({ field: expect.stringMatching(/^id-[\da-f]{8}-/) });
   });
 
-  test("does not make a definition differ from one that was registered with it", () => {
+  test("is ignored when comparing with a registered definition", () => {
     const withDefault = z.object({ field: z.string().default(uuid) });
     const registered = JSON.stringify(z.toJSONSchema(withDefault, { io: "input" }));
     expect(schemaOf(() => withDefault).isSame?.(registered)).toBe(true);
@@ -127,7 +127,7 @@ test.each<[string, () => StandardSchema]>([
   ["Zod", zod(z.object({ tags: z.array(z.string()) }).default({ tags: [] }))],
   ["Valibot", valibot(v.optional(v.any(), { tags: [] }))],
   ["ArkType", arktype(type({ tags: "string[]" }).default(() => ({ tags: [] })))],
-])("%s: a constant default is registered, is not sent, and survives a handler that changes it", (_, create) => {
+])("%s: a constant default is registered, is not sent, and cannot be mutated by a handler", (_, create) => {
   const schema = schemaOf(create);
   const bytes = schema.encode({});
   expect([bytes, schema.definition]).toEqual([utf8({}), expect.stringContaining('"default":{"tags":[]}')]);
@@ -159,7 +159,7 @@ test.each<[string, () => StandardSchema]>([
   expect(() => schema.decode?.(utf8({ field: "12,99" }))).toThrow(expect.objectContaining(expected));
 });
 
-test("an asynchronous refinement that only a message reaches is still reported as that", () => {
+test("reports an asynchronous refinement that is first reached during encode()", () => {
   const schema = schemaOf(zod(z.string().refine(() => Promise.resolve(true))));
   expect(() => schema.encode({ field: "a" })).toThrow("must not be asynchronous");
 });

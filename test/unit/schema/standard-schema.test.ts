@@ -18,7 +18,7 @@ const schemas = {
   arktype: json("orders", { schema: type({ total: type("number").pipe(cents) }) }),
 };
 
-test.each(Object.entries(schemas))("%s: both sides refuse, and a transform is applied once", async (_, schema) => {
+test.each(Object.entries(schemas))("%s: validates on both sides and applies a transform once", async (_, schema) => {
   const { danube, broker } = await world();
   const orders = await danube.subscribe({ ...billing, schema, deadLetter: () => {} });
   const { request } = await danube.createRequester({ topic, schema, replySchema: schema });
@@ -35,7 +35,7 @@ test.each(Object.entries(schemas))("%s: both sides refuse, and a transform is ap
   });
 });
 
-test("a schema of TypeBox is a JSON Schema", async () => {
+test("accepts a TypeBox schema as a JSON Schema", async () => {
   const Order = Type.Object({ total: Type.Number() });
   const schema = json<Type.Static<typeof Order>>("orders", { schema: Order, validate: true });
   await schema.prepare?.();
@@ -44,7 +44,7 @@ test("a schema of TypeBox is a JSON Schema", async () => {
   expect(() => schema.decode?.(new TextEncoder().encode("{}"))).toThrow("total");
 });
 
-test("asynchronous schemas are refused when they are given, and no others", () => {
+test("rejects asynchronous schemas on creation and accepts synchronous ones", () => {
   for (const schema of [
     z.object({ ids: z.array(z.string().refine(async () => true)) }),
     z.string().transform(async () => 1),
@@ -55,7 +55,7 @@ test("asynchronous schemas are refused when they are given, and no others", () =
   expect(() => json("orders", { schema: z.preprocess((text: string) => text.trim(), z.string()) })).not.toThrow();
 });
 
-test("other words for the same schema register nothing, and another meaning does", async () => {
+test("registers a new version only if the schema differs semantically", async () => {
   const { danube } = await world();
   const properties = {
     title: { anyOf: [{ type: "null" }, { type: "string" }] },
@@ -97,8 +97,8 @@ test("treats the result of z.toJSONSchema() as a JSON Schema", async () => {
 });
 
 test.each([
-  ["options", z.toJSONSchema(z.object({ at: z.date() }), { unrepresentable: "any" })],
-  ["the method", z.object({ id: z.string() }).toJSONSchema()],
+  ["with options", z.toJSONSchema(z.object({ at: z.date() }), { unrepresentable: "any" })],
+  ["from the toJSONSchema() method", z.object({ id: z.string() }).toJSONSchema()],
   ["draft 7", z.toJSONSchema(z.array(z.number()), { target: "draft-7" })],
   ["no keywords", z.toJSONSchema(z.any(), { target: "openapi-3.0" })],
 ])("registers a JSON Schema from Zod unchanged: %s", (_, definition) => {

@@ -9,7 +9,7 @@ async function brokersAt(url: string | undefined, token?: string) {
   return (await admin.brokers.list()).map(({ url, adminUrl }) => [url, adminUrl]);
 }
 
-test.each(["0.17", "0.19"] as const)("%s is administered where clients connect", async (generation) => {
+test.each(["0.17", "0.19"] as const)("%s serves the admin API on the client port", async (generation) => {
   await using broker = await startBroker({ generation, tokens: ["t"], brokers: 2 });
   expect(broker.adminUrl).toBe(broker.urls[0]);
   const all = broker.urls.map((url) => [url, url]);
@@ -20,7 +20,7 @@ test.each(["0.17", "0.19"] as const)("%s is administered where clients connect",
 });
 
 test.each<BrokerOptions>([{}, { generation: "0.7" }, { generation: "0.17", adminPort: 0 }])(
-  "%o has a port of its own for that",
+  "serves the admin API on a separate port with %o",
   async (options) => {
     await using broker = await startBroker(options);
     expect(broker.urls).not.toContain(broker.adminUrl);

@@ -26,11 +26,11 @@ const messageForEnum = `${prost}ProducerRequest.dispatch_strategy: invalid wire 
 const schemaForReference = `${prost}SchemaReference.version_ref: ProducerRequest.schema_ref: invalid wire type: LengthDelimited (expected Varint)`;
 const referenceForSchema = `${prost}Schema.schema_data: ProducerRequest.schema: invalid wire type: Varint (expected LengthDelimited)`;
 const needsSchema = "Unable to create a topic without specifying the Schema";
-/** None that there is. */
+/** An undefined enum value. */
 const strange = 9 as DispatchStrategy;
 
 describe("0.4", () => {
-  test("keeps what the topic was created with", async () => {
+  test("stores the topic's creation settings", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     expect(await failure(calls.create04(form04))).toEqual([Code.Unavailable, created, ErrorType.SERVICE_NOT_READY]);
@@ -45,7 +45,7 @@ describe("0.4", () => {
     ]);
   });
 
-  test("makes a reliable topic without options a non-reliable one, in silence", async () => {
+  test("silently creates a non-reliable topic if reliable options are missing", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     const dispatchStrategy = { strategy: DispatchStrategy.Reliable };
@@ -54,7 +54,7 @@ describe("0.4", () => {
     expect(broker.topics()[0]).not.toHaveProperty("retention");
   });
 
-  test("compares nothing with a topic that exists", async () => {
+  test("does not compare the request with an existing topic's settings", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     await settle(() => calls.create04(form04));
@@ -68,7 +68,7 @@ describe("0.4", () => {
     expect(broker.topics()).toMatchObject([{ dispatch: "reliable", schema: { name: "s" } }]);
   });
 
-  test("wants a schema and a dispatch for a new topic", async () => {
+  test("requires a schema and a dispatch strategy for a new topic", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { create04 } = world.calls;
     const { InvalidArgument } = Code;
@@ -82,7 +82,7 @@ describe("0.4", () => {
     expect(await failure(create04({ ...who, schema }))).toEqual([InvalidArgument, missing, 0]);
     const request = { ...who, schema, dispatchStrategy: { strategy: strange } };
     expect(await failure(create04(request))).toEqual([InvalidArgument, unknown, 0]);
-    // Without a trailer.
+    // This error has no trailer.
     expect(await failure(create04({ ...form04, topicName: "/none/t" }))).toEqual([
       Code.Unavailable,
       "Unable to find the namespace none, the topic can be created only for an exisiting namespace",
@@ -90,7 +90,7 @@ describe("0.4", () => {
     expect(world.broker.topics()).toEqual([]);
   });
 
-  test("cannot decode the requests of later ones", async () => {
+  test("cannot decode requests in later protocol versions", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { create05, create06 } = world.calls;
     expect(await failure(create05(form05))).toEqual([Code.Internal, enumForMessage]);
@@ -98,11 +98,11 @@ describe("0.4", () => {
     expect(await failure(create06(form06))).toEqual([Code.Internal, enumForMessage]);
     const pinned = { subject: "s", versionRef: { case: "pinnedVersion" as const, value: 1 } };
     expect(await failure(create06({ ...form06, schemaRef: pinned }))).toEqual([Code.Internal, referenceForSchema]);
-    // Without what differs, it is what it looks like.
+    // Without the fields that differ, the request decodes as a 0.4 request.
     expect(await failure(create06(who))).toEqual([Code.InvalidArgument, needsSchema, ErrorType.UNKNOWN_ERROR]);
   });
 
-  test("says in words of its own that a topic is elsewhere", async () => {
+  test("uses a version-specific message for a topic served by another broker", async () => {
     await using world = await startOld({ generation: "0.4", brokers: 2 });
     const { callsWith, settle, broker } = world;
     await failure(callsWith({ at: 0 }).create04(form04));
@@ -115,7 +115,7 @@ describe("0.4", () => {
     ]);
   });
 
-  test("has plain topics beside partitions", async () => {
+  test("allows a non-partitioned topic alongside partitions of the same name", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     await settle(() => calls.create04({ ...form04, topicName: "/default/t-part-0" }));
@@ -125,7 +125,7 @@ describe("0.4", () => {
 });
 
 describe("0.5", () => {
-  test("keeps the schema and compares the dispatch", async () => {
+  test("stores the schema and rejects a dispatch strategy mismatch", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { calls, settle, broker } = world;
     const data = new TextEncoder().encode('{"type":"object"}');
@@ -143,7 +143,7 @@ describe("0.5", () => {
     ]);
   });
 
-  test("wants a schema for a new topic, and a dispatch that it knows", async () => {
+  test("requires a schema and a known dispatch strategy for a new topic", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { create05 } = world.calls;
     expect(await failure(create05({ ...who, dispatchStrategy: 1 }))).toEqual([Code.InvalidArgument, needsSchema, 0]);
@@ -155,7 +155,7 @@ describe("0.5", () => {
     ]);
   });
 
-  test("cannot decode all the requests of others", async () => {
+  test("rejects requests in other protocol versions", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { create04, create06 } = world.calls;
     expect(await failure(create04(form04))).toEqual([Code.Internal, messageForEnum]);
@@ -164,7 +164,7 @@ describe("0.5", () => {
     expect(await failure(create06(form06))).toEqual([Code.InvalidArgument, needsSchema, ErrorType.UNKNOWN_ERROR]);
   });
 
-  test("takes a reference to the latest version for a schema of bytes", async () => {
+  test("decodes a latest-version schema reference as a bytes schema", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { calls, settle, broker } = world;
     const schemaRef = { subject: "orders", versionRef: { case: "useLatest" as const, value: true } };
@@ -172,7 +172,7 @@ describe("0.5", () => {
     expect(broker.topics()).toMatchObject([{ schema: { name: "orders", type: "bytes", definition: "" } }]);
   });
 
-  test("does not get over a type that it does not know", async () => {
+  test("resets the call for an unknown schema type", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { create06 } = world.calls;
     const minimum = { subject: "s", versionRef: { case: "minVersion" as const, value: 7 } };
@@ -183,7 +183,7 @@ describe("0.5", () => {
 });
 
 describe.each(["0.6", "0.7", "0.15", "0.19"] as const)("%s", (generation) => {
-  test("takes a reference into the registry", async () => {
+  test("accepts a schema registry reference", async () => {
     await using world = await startOld({ generation });
     const { calls, settle, broker } = world;
     await calls.registry.registerSchema({ subject: "s", schemaType: "string" });
@@ -192,7 +192,7 @@ describe.each(["0.6", "0.7", "0.15", "0.19"] as const)("%s", (generation) => {
     expect(broker.topics()[0]).not.toHaveProperty("schema");
   });
 
-  test("cannot decode the requests of older ones", async () => {
+  test("cannot decode requests in earlier protocol versions", async () => {
     await using world = await startOld({ generation });
     const { create04, create05 } = world.calls;
     expect(await failure(create04(form04))).toEqual([Code.Internal, messageForEnum]);
@@ -202,7 +202,7 @@ describe.each(["0.6", "0.7", "0.15", "0.19"] as const)("%s", (generation) => {
   });
 });
 
-test("0.6 is the first to want no schema, 0.7 to compare the shape", async () => {
+test("0.6 no longer requires a schema, and 0.7 checks the partition layout", async () => {
   await using six = await startOld({ generation: "0.6" });
   await six.settle(() => six.calls.create06({ ...form06, topicName: "/default/t-part-0" }));
   await six.settle(() => six.calls.create06(form06));
@@ -212,7 +212,7 @@ test("0.6 is the first to want no schema, 0.7 to compare the shape", async () =>
   expect(code).toBe(Code.AlreadyExists);
 });
 
-test("0.17 is the first to accept a producer that asks for non-reliable on a reliable topic", async () => {
+test("0.17 or later accepts a non-reliable producer on a reliable topic", async () => {
   const mismatch = "Producer requested dispatch strategy does not match topic strategy";
   for (const generation of ["0.15", "0.17", "0.19"] as const) {
     await using world = await startOld({ generation });

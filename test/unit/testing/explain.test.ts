@@ -5,7 +5,7 @@ import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-test("ExplainConsumerStall tells whether a subscription has a consumer, and what waits for one", async () => {
+test("ExplainConsumerStall reports a subscription's consumers and backlog", async () => {
   await using broker = await startBroker({ generation: "0.17" });
   const topic = "/default/orders";
   await broker.createTopic(topic);
@@ -28,7 +28,7 @@ test("ExplainConsumerStall tells whether a subscription has a consumer, and what
   await expect.poll(explain).toMatchObject(left);
 });
 
-test("brokers before 0.17 do not have it", async () => {
+test("ExplainConsumerStall is unimplemented before 0.17", async () => {
   await using broker = await startBroker();
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await expect(admin.explainConsumerStall({ topic: "/default/a", subscription: "s" })).rejects.toThrow("unimplemented");

@@ -5,7 +5,7 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../s
 
 const topic = "/default/orders";
 
-/** A consumer that acknowledges nothing, of a subscription with this policy; and a message for it. */
+/** Sets the failure policy, subscribes a consumer that never acknowledges, and publishes one message. */
 async function start(
   policy: Partial<FailurePolicy>,
   options: BrokerOptions = {},
@@ -27,13 +27,13 @@ async function start(
   return { broker, admin };
 }
 
-test("a message that is dropped holds up nothing", async () => {
+test("the drop policy settles a poison message", async () => {
   const policy = { ackTimeoutMs: 20, maxRedeliveryCount: 1, baseRedeliveryDelayMs: 0, poisonPolicy: "drop" } as const;
   const { broker } = await start(policy, { redeliveryMs: 600 });
   await broker.acknowledged(topic, "s");
 });
 
-test("a message waits while its dead-letter topic is not reliable; one that is missing is created", async () => {
+test("holds a message while its dead-letter topic is non-reliable, and creates a missing one", async () => {
   const letters = "/default/letters";
   const policy = {
     ackTimeoutMs: 20,

@@ -8,20 +8,20 @@ import { SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";
 
-/** An embedded broker of some generation, and the calls of all generations. */
+/** An embedded broker that emulates one Danube version, with clients for all protocol versions. */
 export interface OldWorld extends AsyncDisposable {
   readonly broker: EmbeddedBroker;
   readonly calls: Calls;
-  /** The same calls, with a token or at another broker. */
+  /** Returns clients that use a token or connect to another broker. */
   callsWith(options: { token?: string; at?: number }): Calls;
-  /** Creates a producer however often it takes until the topic is served. */
+  /** Retries creating a producer until the topic is served. */
   settle(create: () => Promise<Created>): Promise<bigint>;
 }
 
 type Created = { producerId: bigint; producerName: string };
 
 interface Calls {
-  /** CreateProducer in the three forms. */
+  /** CreateProducer in each of the three request formats. */
   create04(request: MessageInitShape<typeof v04.ProducerRequestSchema>): Promise<Created>;
   create05(request: MessageInitShape<typeof v05.ProducerRequestSchema>): Promise<Created>;
   create06(request: MessageInitShape<typeof current.ProducerRequestSchema>): Promise<Created>;
@@ -85,7 +85,7 @@ function callsOf(transport: Transport): Calls {
   };
 }
 
-/** What a call fails with: code, text, and what the trailer of old brokers says. */
+/** Returns the status code and message of a failed call, and the error type from the trailer of old brokers. */
 export async function failure(call: Promise<unknown>): Promise<[code: number, text: string, kind?: number]> {
   try {
     await call;
@@ -97,7 +97,7 @@ export async function failure(call: Promise<unknown>): Promise<[code: number, te
     }
     const { errorType, errorMessage } = decodeBinaryHeader(trailer, v04.ErrorMessageSchema);
     if (errorMessage !== rawMessage) {
-      throw new Error(`the trailer says ${errorMessage}, the status ${rawMessage}`);
+      throw new Error(`trailer message "${errorMessage}" differs from status message "${rawMessage}"`);
     }
     return [code, rawMessage, errorType];
   }

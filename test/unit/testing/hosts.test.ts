@@ -8,20 +8,20 @@ describe("the embedded broker's host", () => {
     [{ host: "localhost" }, "localhost", "localhost", "localhost"],
     [{ host: "::1" }, "::1", "[::1]", "[::1]"],
     [{ host: "[::1]" }, "::1", "[::1]", "[::1]"],
-    // To listen on, and not to dial.
+    // Wildcard addresses are for listening, not for connecting.
     [{ host: "0.0.0.0" }, "0.0.0.0", "127.0.0.1", "127.0.0.1"],
     [{ host: "::" }, "::", "[::1]", "[::1]"],
     [{ host: "::", advertisedHost: "broker.example" }, "::", "[::1]", "broker.example"],
     [{ advertisedHost: "::1" }, "127.0.0.1", "127.0.0.1", "[::1]"],
     [{ advertisedHost: "[2001:db8::1]" }, "127.0.0.1", "127.0.0.1", "[2001:db8::1]"],
-    // As real ones do, who are told to.
+    // Real brokers also advertise a wildcard address if configured to.
     [{ advertisedHost: "0.0.0.0" }, "127.0.0.1", "127.0.0.1", "0.0.0.0"],
-  ])("%j", (options, host, urlHost, advertisedHost) => {
+  ])("resolves the listen, URL and advertised hosts for %j", (options, host, urlHost, advertisedHost) => {
     expect(resolveBrokerOptions(options)).toMatchObject({ host, urlHost, advertisedHost });
   });
 
   test.each(["", "localhost:6650", "http://localhost", "a/b", "two words", "6650", "user@host", "::1%lo", 6650])(
-    "is not %j",
+    "rejects the invalid host %j",
     (host) => {
       for (const name of ["host", "advertisedHost"]) {
         const error = thrown(() => resolveBrokerOptions({ [name]: host }));
@@ -32,7 +32,7 @@ describe("the embedded broker's host", () => {
   );
 });
 
-test("connectUrl without a scheme gets http, as from brokers", () => {
+test("defaults the connectUrl scheme to http, like real brokers", () => {
   expect(resolveBrokerOptions({ connectUrl: "danube.example:443" }).connectUrl).toBe("http://danube.example:443");
   expect(resolveBrokerOptions({ connectUrl: "https://danube.example" }).connectUrl).toBe("https://danube.example");
   expect(resolveBrokerOptions({}).connectUrl).toBeUndefined();

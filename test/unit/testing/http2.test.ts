@@ -19,7 +19,7 @@ async function serve(handler: RequestHandler): Promise<number> {
   return server.port();
 }
 
-/** A client of node:http2. */
+/** Connects a node:http2 client to a new server. */
 async function client(handler: RequestHandler, settings = {}) {
   const session = connect(`http://127.0.0.1:${await serve(handler)}`, { settings });
   session.on("error", () => {});
@@ -33,7 +33,7 @@ async function client(handler: RequestHandler, settings = {}) {
   return { session, request };
 }
 
-/** Bytes of which no two parts are alike. */
+/** Returns bytes in a pattern that reveals reordered chunks. */
 function bytes(length: number): Uint8Array {
   const all = new Uint8Array(length);
   for (let i = 0; i < length; i++) {
@@ -42,7 +42,7 @@ function bytes(length: number): Uint8Array {
   return all;
 }
 
-test("a body that is larger than all windows comes as a whole, and goes back", async () => {
+test("echoes a body larger than all flow-control windows", async () => {
   const { request } = await client((exchange) => {
     exchange.respond(ok);
     exchange.write(exchange.body);
@@ -55,7 +55,7 @@ test("a body that is larger than all windows comes as a whole, and goes back", a
   expect((await trailers)[0]).toMatchObject({ "x-length": "3000000", "x-path": path });
 });
 
-test("requests at the same time get their own answers, whatever their order is", async () => {
+test("matches out-of-order responses to concurrent requests", async () => {
   const waiting: (() => void)[] = [];
   const { request } = await client((exchange) => {
     waiting.push(() => {
@@ -77,7 +77,7 @@ test("requests at the same time get their own answers, whatever their order is",
   expect(await Promise.all(answers)).toEqual(answers.map((_, i) => `${i} body ${i}`));
 });
 
-test("a client that does not read holds up its own stream only", async () => {
+test("applies backpressure only to the stream that the client does not read", async () => {
   const taken: boolean[] = [];
   const onSent = vi.fn();
   const { request } = await client(
@@ -103,7 +103,7 @@ test("a client that does not read holds up its own stream only", async () => {
   await vi.waitFor(() => expect([length, onSent.mock.calls.length]).toEqual([70_000, 1]));
 });
 
-test("the handler is told when the client resets the stream, and when it goes", async () => {
+test("notifies the handler when the client resets the stream or disconnects", async () => {
   const gone: string[] = [];
   const { session, request } = await client((exchange) => {
     exchange.respond(ok);
@@ -117,7 +117,7 @@ test("the handler is told when the client resets the stream, and when it goes", 
   await vi.waitFor(() => expect(gone).toEqual(["first true", "second true"]));
 });
 
-test("a reset ends the stream, and cut() the connection", async () => {
+test("reset() closes the stream, and cut() closes the connection", async () => {
   const { session, request } = await client((exchange) =>
     headerOf(exchange, "x-cut") ? exchange.cut() : exchange.reset(),
   );
@@ -128,7 +128,7 @@ test("a reset ends the stream, and cut() the connection", async () => {
   await once(session, "close");
 });
 
-/** What a server answers to some bytes, until it ends the connection. */
+/** Sends raw bytes and returns everything that the server writes until it closes the connection. */
 async function answerTo(port: number, text: string): Promise<Buffer> {
   const socket = connectTcp(port, "127.0.0.1");
   socket.write(Buffer.from(text, "latin1"));
@@ -139,17 +139,17 @@ const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const settings = "\0\0\0\x04\0\0\0\0\0";
 
 test.each([
-  { what: "a stream with an even number", frame: "\0\0\x04\x08\0\0\0\0\x02\0\0\0\x01", code: 1 },
-  { what: "HEADERS that are no HPACK", frame: "\0\0\x01\x01\x05\0\0\0\x01\xff", code: 9 },
-  { what: "a frame beyond the limit", frame: "\x01\0\0\0\0\0\0\0\x01", code: 6 },
-])("$what: GOAWAY, and the end", async ({ frame, code }) => {
+  { what: "an even stream ID", frame: "\0\0\x04\x08\0\0\0\0\x02\0\0\0\x01", code: 1 },
+  { what: "invalid HPACK in HEADERS", frame: "\0\0\x01\x01\x05\0\0\0\x01\xff", code: 9 },
+  { what: "an oversized frame", frame: "\x01\0\0\0\0\0\0\0\x01", code: 6 },
+])("sends GOAWAY and closes the connection on $what", async ({ frame, code }) => {
   const port = await serve(() => {});
   const answer = await answerTo(port, preface + settings + frame);
   const goaway = answer.subarray(-17);
   expect([goaway[3], goaway.readUint32BE(13)]).toEqual([7, code]);
 });
 
-test("fields beyond the limit end their request, and no other", async () => {
+test("resets only the request whose headers exceed the limit", async () => {
   const paths: string[] = [];
   const port = await serve((exchange) => paths.push(exchange.path));
   const encoder = createEncoder({ maxTableSize: 0 });
@@ -166,12 +166,12 @@ test("fields beyond the limit end their request, and no other", async () => {
   expect(paths).toEqual(["/short"]);
 });
 
-test("what is no HTTP/2 ends the connection", async () => {
+test("closes the connection on non-HTTP/2 data", async () => {
   const port = await serve(() => {});
   expect((await answerTo(port, "GET / HTTP/1.1\r\nhost: x\r\n\r\n")).toString("latin1")).not.toContain("HTTP/1");
 });
 
-test("answers do not wait for process.nextTick where a test has replaced it", async () => {
+test("schedules responses even if process.nextTick is faked", async () => {
   const { nextTick } = process;
   const done = new Promise<void>((resolve) => {
     process.nextTick = () => {};

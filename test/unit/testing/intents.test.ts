@@ -19,7 +19,7 @@ async function start(intent: NewTopicOptions["intent"], options: BrokerOptions =
   return { broker, consumer, [Symbol.asyncDispose]: () => broker.close() };
 }
 
-/** Refuses each delivery of the first message, so often. */
+/** Publishes a message and nacks it `times` times. */
 async function refuse(broker: EmbeddedBroker, consumer: Subscriber, times: number) {
   const stream = consumer.receive();
   await broker.publish(topic, "poison", { attributes: { a: "1" }, key: "k" });
@@ -34,7 +34,7 @@ test.concurrent.each([
   ["event_stream", 4, 1],
   ["task_queue", 6, 2],
 ] as const)(
-  "%s: what fails goes to the dead letters, which the broker creates",
+  "%s: moves a failing message to an automatically created dead-letter topic",
   async (intent, deliveries, brokers) => {
     await using world = await start(intent, { brokers });
     const { broker, consumer } = world;
@@ -63,7 +63,7 @@ test.concurrent.each([
   },
 );
 
-test.concurrent("a dead letter tells why the message failed last", async () => {
+test.concurrent("records the last failure reason on a dead letter", async () => {
   await using world = await start("event_stream", { redeliveryMs: 2_000 });
   const { broker, consumer } = world;
   const stream = consumer.receive();
@@ -89,7 +89,7 @@ test.concurrent("a dead letter tells why the message failed last", async () => {
   ]);
 });
 
-test.concurrent("without automatic topics, a message waits for the topic of the dead letters", async () => {
+test.concurrent("holds a message until its dead-letter topic exists if autoCreateTopics is off", async () => {
   await using world = await start("event_stream", { autoCreateTopics: false });
   const { broker, consumer } = world;
   await refuse(broker, consumer, 4);
@@ -98,10 +98,10 @@ test.concurrent("without automatic topics, a message waits for the topic of the 
   await broker.acknowledged(topic, "s");
 });
 
-test.concurrent("nor does a message get lost whose dead letters cannot have their topic", async () => {
+test.concurrent("holds a message while its dead-letter topic cannot be created", async () => {
   await using world = await start("event_stream");
   const { broker, consumer } = world;
-  // Brokers take it for a partition of the other.
+  // Brokers mistake this topic for a partition of the dead-letter topic.
   await broker.createTopic(`${letters}-old`);
   await refuse(broker, consumer, 4);
   await expect(broker.acknowledged(topic, "s", 100)).rejects.toMatchObject({ code: "TIMEOUT" });
@@ -111,7 +111,7 @@ test.concurrent("nor does a message get lost whose dead letters cannot have thei
   expect(broker.messages(letters)).toMatchObject([{ text: "poison" }]);
 });
 
-test.concurrent("audit_log: the subscription stops at a message that fails, after eleven deliveries", async () => {
+test.concurrent("audit_log: stops the subscription after eleven deliveries of a failing message", async () => {
   await using world = await start("audit_log");
   const { broker, consumer } = world;
   const stream = await refuse(broker, consumer, 11);
@@ -120,7 +120,7 @@ test.concurrent("audit_log: the subscription stops at a message that fails, afte
   expect(stream.texts()).toEqual(Array(11).fill("poison"));
 });
 
-test("an administrator names the intent", async () => {
+test("applies the intent passed to the admin API", async () => {
   await using broker = await startBroker({ generation: "0.17" });
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await admin.createTopic({ name: "/default/live", intent: "realtime" });
@@ -155,14 +155,16 @@ test("an administrator names the intent", async () => {
   ]);
 });
 
-test("brokers before 0.17 know no intents", async () => {
+test("does not support intents before 0.17", async () => {
   await using broker = await startBroker();
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await admin.createTopic({ name: topic, intent: "task_queue" });
   expect(broker.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
-  await expect(broker.createTopic("/default/a", { intent: "task_queue" })).rejects.toThrow(/"intent" is for brokers/);
+  await expect(broker.createTopic("/default/a", { intent: "task_queue" })).rejects.toThrow(
+    /"intent" requires Danube 0\.17 or later/,
+  );
   await using newer = await startBroker({ generation: "0.17" });
   const both = newer.createTopic("/default/a", { intent: "task_queue", dispatch: "reliable" });
-  await expect(both).rejects.toThrow(/give one/);
+  await expect(both).rejects.toThrow(/specify only one/);
   await expect(newer.createTopic("/default/a", { intent: "fast" as "realtime" })).rejects.toThrow(/must be one of/);
 });

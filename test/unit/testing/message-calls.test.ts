@@ -16,7 +16,7 @@ afterAll(async () => {
   await broker.close();
 });
 
-/** The headers of the answer to a call with this body. */
+/** Sends a call with this body and returns the response headers. */
 async function answerTo(path: string, body: number[], fields = {}): Promise<IncomingHttpHeaders> {
   const common = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
   const stream = session.request({ ...common, ...fields });
@@ -29,21 +29,21 @@ async function answerTo(path: string, body: number[], fields = {}): Promise<Inco
 const refusals = [
   { what: "no message", body: [], status: "13", message: "Missing request message." },
   {
-    what: "a message that is compressed",
+    what: "a compressed message",
     body: [1, 0, 0, 0, 1, 0],
     fields: { "grpc-encoding": "gzip" },
     status: "12",
     message: "Content is compressed with `gzip` which isn't supported",
   },
-  { what: "half a message", body: [0, 0, 0, 0, 9, 8], status: "13", message: "Unexpected EOF decoding stream." },
+  { what: "a truncated message", body: [0, 0, 0, 0, 9, 8], status: "13", message: "Unexpected EOF decoding stream." },
   {
-    what: "a message beyond the limit",
+    what: "an oversized message",
     body: [0, 0, 64, 0, 1],
     status: "11",
     message: "Error, decoded message length too large: found 4194305 bytes, the limit is: 4194304 bytes",
   },
   {
-    what: "what is no message",
+    what: "a malformed message",
     body: [0, 0, 0, 0, 2, 0x1a, 9],
     status: "13",
     message: expect.stringContaining("failed to decode Protobuf message: "),
@@ -56,7 +56,7 @@ const paths = [
 ];
 
 test.each(paths.flatMap((path) => refusals.map((refusal) => ({ path, ...refusal }))))(
-  "$path with $what",
+  "rejects $path with $what",
   async ({ path, body, fields, status, message }) => {
     const answer = await answerTo(path, body, fields);
     const words = decodeURIComponent(String(answer["grpc-message"]));
@@ -64,7 +64,7 @@ test.each(paths.flatMap((path) => refusals.map((refusal) => ({ path, ...refusal 
   },
 );
 
-test.each(paths)("%s by gRPC-Web", async (path) => {
+test.each(paths)("rejects %s over gRPC-Web", async (path) => {
   const answer = await answerTo(path, [0, 0, 0, 0, 0], { "content-type": "application/grpc-web+proto" });
   expect(answer[":status"]).toBe(415);
 });

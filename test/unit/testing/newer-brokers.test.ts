@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { TopicLookupResponse_LookupType as LookupType } from "../../../gen/danube/danube_api_pb.ts";
 import { failure, startOld } from "./generations.ts";
 
-// What came after 0.15, in plain calls. Leases and streams are in consumers/.
+// Behavior added after 0.15, tested with plain gRPC calls. Leases and streams are tested in consumers/.
 
-test("topic names with dots and more parts, and of one part", async () => {
+test("accepts dotted, multi-segment and single-segment topic names", async () => {
   await using world = await startOld({ generation: "0.17", namespaces: ["iot"] });
   const { create06: create, discovery, producers, consumers } = world.calls;
   const names = [
@@ -35,7 +35,7 @@ test("topic names with dots and more parts, and of one part", async () => {
 test.each([
   ["0.15", "Unable to publish the message: the producer with id ID is not attached to topic name: /default/b"],
   ["0.17", "The producer with id ID is not authorized for topic /default/b"],
-] as const)("%s refuses the producer of another topic", async (generation, text) => {
+] as const)("%s rejects a send from another topic's producer", async (generation, text) => {
   await using world = await startOld({ generation });
   const { create06: create, producers } = world.calls;
   const { producerId } = await create({ producerName: "p", topicName: "/default/a" });
@@ -47,17 +47,20 @@ test.each([
 test.each([
   ["0.15", [Code.PermissionDenied, "no binding"]],
   ["0.17", [Code.NotFound, "The consumer with the id 7 does not exist"]],
-] as const)("%s: the stream of an unknown consumer, without the right to it", async (generation, expected) => {
-  await using world = await startOld({ generation });
-  const { create06: create, consumers } = world.calls;
-  await create({ producerName: "p", topicName: "/default/a" });
-  const { consumerId } = await consumers.subscribe({ topicName: "/default/a", subscription: "s", consumerName: "c" });
-  const receive = async (id: bigint) => {
-    for await (const _ of consumers.receiveMessages({ consumerId: id })) {
-      // There is none.
-    }
-  };
-  world.broker.fault({ rpc: "ReceiveMessages", code: Code.PermissionDenied, message: "no binding", times: 2 });
-  expect(await failure(receive(7n))).toEqual(expected);
-  expect(await failure(receive(consumerId))).toEqual([Code.PermissionDenied, "no binding"]);
-});
+] as const)(
+  "%s: orders the permission check and the consumer lookup in ReceiveMessages",
+  async (generation, expected) => {
+    await using world = await startOld({ generation });
+    const { create06: create, consumers } = world.calls;
+    await create({ producerName: "p", topicName: "/default/a" });
+    const { consumerId } = await consumers.subscribe({ topicName: "/default/a", subscription: "s", consumerName: "c" });
+    const receive = async (id: bigint) => {
+      for await (const _ of consumers.receiveMessages({ consumerId: id })) {
+        // No message is delivered.
+      }
+    };
+    world.broker.fault({ rpc: "ReceiveMessages", code: Code.PermissionDenied, message: "no binding", times: 2 });
+    expect(await failure(receive(7n))).toEqual(expected);
+    expect(await failure(receive(consumerId))).toEqual([Code.PermissionDenied, "no binding"]);
+  },
+);

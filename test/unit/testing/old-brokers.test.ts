@@ -14,7 +14,7 @@ const topicName = "/default/t";
 const schema = { name: "s", typeSchema: Schema_TypeSchema.JSON, schemaData: new TextEncoder().encode("{}") };
 const reliableOptions = { segmentSize: 20n, retentionPeriod: 60n };
 
-/** A producer of the topic, in the generation's form. */
+/** Creates a producer using the request format of the given broker version. */
 function produce({ calls, settle }: OldWorld, generation: BrokerGeneration, topic = topicName): Promise<bigint> {
   const who = { producerName: "p", topicName: topic };
   return settle(() => {
@@ -27,17 +27,17 @@ function produce({ calls, settle }: OldWorld, generation: BrokerGeneration, topi
   });
 }
 
-test("wrong options are named", async () => {
+test("names the invalid option in errors", async () => {
   await expect(startBroker({ generation: "0.8" as "0.7" })).rejects.toThrow(/"generation" must be one of "0.4", "0.5"/);
   await expect(startBroker({ generation: "0.4", mode: "standalone" })).rejects.toThrow(/"mode" must be "cluster"/);
   const connectUrl = "http://danube.example:6650";
   await expect(startBroker({ generation: "0.7", proxy: true })).rejects.toThrow(/"proxy"/);
   await expect(startBroker({ generation: "0.7", connectUrl })).rejects.toThrow(/"connectUrl"/);
-  await expect(startBroker({ proxy: true, connectUrl })).rejects.toThrow(/give one/);
+  await expect(startBroker({ proxy: true, connectUrl })).rejects.toThrow(/cannot be combined with "connectUrl"/);
   await expect(startBroker({ apiKeys: ["k"] })).rejects.toThrow(TypeError);
 });
 
-test.each(["0.4", "0.5", "0.6"] as const)("%s tells the kind of a failure in a trailer", async (generation) => {
+test.each(["0.4", "0.5", "0.6"] as const)("%s reports the error type in a trailer", async (generation) => {
   await using world = await startOld({ generation, autoCreateTopics: false });
   const { discovery, health, consumers, create06, create05, create04, producers } = world.calls;
   const unknown = [Code.InvalidArgument, `Unable to find the requested topic: ${topicName}`, ErrorType.TOPIC_NOT_FOUND];
@@ -56,7 +56,7 @@ test.each(["0.4", "0.5", "0.6"] as const)("%s tells the kind of a failure in a t
     "Invalid client type",
     0,
   ]);
-  // Not all of them do.
+  // Some errors have no trailer.
   const msgId = { producerId: 9n, topicName, brokerAddr: "" };
   expect(await failure(producers.sendMessage({ msgId }))).toEqual([
     Code.NotFound,
@@ -64,14 +64,14 @@ test.each(["0.4", "0.5", "0.6"] as const)("%s tells the kind of a failure in a t
   ]);
 });
 
-test.each(["0.7", "0.15"] as const)("%s has statuses only", async (generation) => {
+test.each(["0.7", "0.15"] as const)("%s reports errors without a trailer", async (generation) => {
   await using world = await startOld({ generation });
   const { discovery } = world.calls;
   const unknown = [Code.NotFound, `Unable to find the requested topic: ${topicName}`];
   expect(await failure(discovery.topicLookup({ topic: topicName }))).toEqual(unknown);
 });
 
-test.each(["0.4", "0.5", "0.6", "0.7"] as const)("%s gives its own address without a scheme", async (generation) => {
+test.each(["0.4", "0.5", "0.6", "0.7"] as const)("%s advertises itself without a URL scheme", async (generation) => {
   await using world = await startOld({ generation, brokers: 2, advertisedHost: "broker.internal" });
   const { broker, callsWith } = world;
   await produce(world, generation).catch(() => {});
@@ -86,7 +86,7 @@ test.each(["0.4", "0.5", "0.6", "0.7"] as const)("%s gives its own address witho
   expect(await lookup(1 - owner)).toEqual([Redirect, `http://broker.internal:${port}`, "", false]);
 });
 
-test.each(["0.4", "0.5"] as const)("%s tells a topic's schema", async (generation) => {
+test.each(["0.4", "0.5"] as const)("%s returns a topic's schema from GetSchema", async (generation) => {
   await using world = await startOld({ generation });
   const { oldDiscovery } = world.calls;
   await produce(world, generation, "/default/t-part-0");
@@ -103,7 +103,7 @@ test.each(["0.4", "0.5"] as const)("%s tells a topic's schema", async (generatio
 
 const absent = [Code.Unimplemented, ""] as const;
 
-test("calls that are not there", async () => {
+test("returns Unimplemented for calls that the emulated version lacks", async () => {
   await using four = await startOld({ generation: "0.4" });
   expect(await failure(four.calls.registry.listVersions({ subject: "s" }))).toEqual(absent);
   expect(await failure(four.calls.consumers.nack({}))).toEqual(absent);
@@ -121,7 +121,7 @@ test("calls that are not there", async () => {
   expect(await newest.calls.registry.listSubjects({})).toMatchObject({ subjects: [] });
 });
 
-test.each(["0.4", "0.7"] as const)("%s gives tokens for API keys", async (generation) => {
+test.each(["0.4", "0.7"] as const)("%s exchanges API keys for tokens", async (generation) => {
   await using world = await startOld({ generation, brokers: 2, apiKeys: ["key"], tokens: ["fixed"] });
   const { calls, callsWith } = world;
   const lookup = (token: string, at: number) =>
@@ -141,11 +141,11 @@ test.each(["0.4", "0.7"] as const)("%s gives tokens for API keys", async (genera
     }
   }
   expect(world.broker.calls("Authenticate")).toBe(2);
-  // Where later ones want "Bearer", these take all of it for the token.
+  // These versions treat the whole header as the token, including the "Bearer" prefix that later ones require.
   expect(await lookup(`Bearer ${token}`, 0)).toEqual([Code.Unauthenticated, "Invalid token"]);
 });
 
-test("a broker without keys lets everybody in, and knows no key", async () => {
+test("allows all clients and rejects every API key if no keys are configured", async () => {
   await using world = await startOld({ generation: "0.5" });
   const invalid = [Code.InvalidArgument, "Invalid API key", ErrorType.UNKNOWN_ERROR];
   expect(await failure(world.calls.auth.authenticate({ apiKey: "key" }))).toEqual(invalid);
@@ -157,7 +157,7 @@ test.each([
   ["0.5", undefined],
   ["0.7", undefined],
   ["0.15", "k"],
-] as const)("%s passes on what it knows of a message", async (generation, key) => {
+] as const)("%s forwards only the message fields that it supports", async (generation, key) => {
   await using world = await startOld({ generation });
   const { producers, consumers } = world.calls;
   const producerId = await produce(world, generation);
@@ -186,18 +186,21 @@ test.each([
   ["0.4", undefined, undefined],
   ["0.5", undefined, undefined],
   ["0.6", 1n, 1],
-] as const)("%s and schemas of messages", async (generation, schemaId, schemaVersion) => {
-  await using world = await startOld({ generation });
-  const { producers, registry } = world.calls;
-  if (generation === "0.6") {
-    expect(await registry.registerSchema({ subject: "s", schemaType: "string" })).toMatchObject({ schemaId: 1n });
-  }
-  const msgId = { producerId: await produce(world, generation), topicName };
-  await producers.sendMessage({ msgId, schemaId: 1n, schemaVersion: 1 });
-  expect(world.broker.messages(topicName)).toMatchObject([{ schemaId, schemaVersion }]);
-});
+] as const)(
+  "%s stores a message's schema ID and version only if it has a registry",
+  async (generation, schemaId, schemaVersion) => {
+    await using world = await startOld({ generation });
+    const { producers, registry } = world.calls;
+    if (generation === "0.6") {
+      expect(await registry.registerSchema({ subject: "s", schemaType: "string" })).toMatchObject({ schemaId: 1n });
+    }
+    const msgId = { producerId: await produce(world, generation), topicName };
+    await producers.sendMessage({ msgId, schemaId: 1n, schemaVersion: 1 });
+    expect(world.broker.messages(topicName)).toMatchObject([{ schemaId, schemaVersion }]);
+  },
+);
 
-test("older brokers are a cluster, also one of them", async () => {
+test("runs older versions in cluster mode, even with a single broker", async () => {
   await using world = await startOld({ generation: "0.7" });
   const create = world.calls.create06({ producerName: "p", topicName });
   expect((await failure(create))[1]).toMatch(/metadata was created/);

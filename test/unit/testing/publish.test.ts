@@ -21,15 +21,17 @@ test("publish() needs no producer, and acknowledged() waits for the subscription
   reader.close();
 });
 
-test("acknowledged() tells what is missing", async () => {
+test("acknowledged() reports a missing topic, a missing subscription and unacknowledged messages", async () => {
   await using broker = await startBroker();
   expect(await rejection(broker.acknowledged(topic, "billing"))).toEqual(
-    new RangeError("there is no topic /default/orders; createTopic() makes one"),
+    new RangeError("topic /default/orders not found; create it with createTopic()"),
   );
   await broker.createTopic(topic);
   const none = await rejection(broker.acknowledged(topic, "billing", 10));
   expect(none).toMatchObject({ code: "TIMEOUT" });
-  expect((none as DanubeError).message).toContain("/default/orders has no subscription billing; there is none");
+  expect((none as DanubeError).message).toContain(
+    "subscription billing not found on /default/orders (existing subscriptions: none)",
+  );
 
   const reader = await openReader({ brokers: broker.urls }, topic);
   await broker.publish(topic, "order 0");
@@ -41,13 +43,13 @@ test("acknowledged() tells what is missing", async () => {
   }
   const missing = (await rejection(broker.acknowledged(topic, "reader", 10))) as DanubeError;
   expect(missing.message).toContain(
-    '7 messages of /default/orders are not acknowledged by reader: 1 "order 1", 2 "order 2", 3 "order 3", 4 "order 4", 5 "order 5", …',
+    'subscription reader has 7 unacknowledged message(s) on /default/orders: 1 "order 1", 2 "order 2", 3 "order 3", 4 "order 4", 5 "order 5", …',
   );
   await broker.createTopic("/default/news", { dispatch: "non-reliable" });
   expect(await rejection(broker.acknowledged("/default/news", "reader"))).toBeInstanceOf(RangeError);
 });
 
-test("keys go to the partitions that the client sends them to", async () => {
+test("publish() routes keys to the same partitions as the client", async () => {
   await using broker = await startBroker({ brokers: 2 });
   await broker.createTopic(topic, { partitions: 11 });
   expect(broker.topics()).toHaveLength(11);
@@ -62,7 +64,7 @@ test("keys go to the partitions that the client sends them to", async () => {
   expect(counts).toEqual(Array(11).fill(2));
 });
 
-test("after the owner's death publish() waits for the next one", async () => {
+test("publish() waits for the next owner after the owner is killed", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 100 });
   await broker.createTopic(topic);
   const owner = broker.topics()[0]?.owner ?? 0;
@@ -71,12 +73,10 @@ test("after the owner's death publish() waits for the next one", async () => {
   expect(broker.messages(topic)).toMatchObject([{ text: "late", broker: 1 - owner }]);
 });
 
-test("wrong arguments are named", async () => {
+test("createTopic() and publish() reject invalid arguments", async () => {
   await using broker = await startBroker();
   await broker.createTopic(topic);
-  expect(await rejection(broker.createTopic(topic))).toEqual(
-    new RangeError("there is a topic /default/orders already"),
-  );
+  expect(await rejection(broker.createTopic(topic))).toEqual(new RangeError("topic /default/orders already exists"));
   expect(await rejection(broker.publish(topic, { a: 1 } as unknown as string))).toBeInstanceOf(TypeError);
   expect(await rejection(broker.publish(topic, "x", { keys: "a" } as object))).toBeInstanceOf(TypeError);
   expect(await rejection(broker.createTopic("/default/t", { dispatch: "no" as "reliable" }))).toBeInstanceOf(TypeError);

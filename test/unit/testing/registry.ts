@@ -5,15 +5,15 @@ import { SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/testing/types.ts";
 
-/** An embedded broker and what is asked of it. */
+/** An embedded broker with schema registry clients and helpers. */
 export interface World extends AsyncDisposable {
   readonly broker: EmbeddedBroker;
   readonly registry: Client<typeof SchemaRegistry>;
-  /** The registry at one broker of several. */
+  /** Returns the registry client for broker `i`. */
   registryAt(i: number): Client<typeof SchemaRegistry>;
   register(subject: string, type: string, definition?: unknown): Promise<{ schemaId: bigint; version: number }>;
   compatible(subject: string, type: string, definition: unknown, mode?: string): Promise<string[]>;
-  /** CreateProducer; gives what sends with it. */
+  /** Calls CreateProducer and returns a function that sends with that producer. */
   produce(topic: string, options?: ProduceOptions): Promise<Send>;
 }
 
@@ -43,7 +43,7 @@ export async function startWorld(options: BrokerOptions = {}): Promise<World> {
       const mode = compatibilityMode === undefined ? {} : { compatibilityMode };
       const { isCompatible, errors } = await registry.checkCompatibility({ ...request, ...mode });
       if (isCompatible !== (errors.length === 0)) {
-        throw new Error(`compatible: ${isCompatible}, with the errors ${errors}`);
+        throw new Error(`isCompatible is ${isCompatible}, which contradicts the errors: ${errors}`);
       }
       return errors;
     },
@@ -68,7 +68,7 @@ export async function startWorld(options: BrokerOptions = {}): Promise<World> {
   };
 }
 
-/** Texts and bytes as they are, all else as JSON. */
+/** Passes bytes through, and encodes strings as UTF-8 and other values as JSON. */
 function encoded(value: unknown): Uint8Array<ArrayBuffer> {
   if (value instanceof Uint8Array) {
     return new Uint8Array(value);
@@ -76,7 +76,7 @@ function encoded(value: unknown): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(typeof value === "string" ? value : JSON.stringify(value));
 }
 
-/** The code and the text of what a call fails with. */
+/** Returns the status code and message of a failed call. */
 export async function failure(call: Promise<unknown>): Promise<[code: number, text: string]> {
   try {
     await call;

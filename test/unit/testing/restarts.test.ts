@@ -3,7 +3,7 @@ import { connect, type Danube } from "../../../src/entries/main.ts";
 import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-/** Creates the topic with a message that the subscription "s" has yet to get. Gives the topic's owner. */
+/** Creates the topic with one message that subscription "s" has not consumed. Returns the topic's owner. */
 async function publishUnread(broker: EmbeddedBroker, danube: Danube, topic: string): Promise<number> {
   await broker.createTopic(topic);
   const before = await danube.subscribe({ topic, subscription: "s" });
@@ -12,7 +12,7 @@ async function publishUnread(broker: EmbeddedBroker, danube: Danube, topic: stri
   return broker.topics()[0]?.owner as number;
 }
 
-test("a topic that is unloaded while its owner is started again keeps its messages", async () => {
+test("keeps the messages of a topic that is unloaded while its owner restarts", async () => {
   await using broker = await startBroker({ brokers: 2 });
   await using danube = connect({ brokers: broker.urls, onEvent() {} });
   const topic = "/default/meanwhile";
@@ -29,7 +29,7 @@ test("a topic that is unloaded while its owner is started again keeps its messag
   expect(after.status().handled).toBe(1);
 });
 
-test("a call that was under way at a broker that is killed does not take the topic's messages with it", async () => {
+test("keeps a topic's messages when its owner is killed with a call in flight", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 500 });
   await using danube = connect({ brokers: broker.urls, onEvent() {} });
   const topic = "/default/under-way";
@@ -50,18 +50,21 @@ test("a call that was under way at a broker that is killed does not take the top
 test.each([
   ["0.17", []],
   ["0.19", [0]],
-] as const)("%s: who serves the topics of a standalone broker after a restart", async (generation, servedBy) => {
-  await using broker = await startBroker({ generation });
-  await using danube = connect({ brokers: broker.urls, onEvent() {} });
-  const topic = "/default/standalone";
-  await publishUnread(broker, danube, topic);
-  await broker.restart(0);
-  expect(broker.topics()).toMatchObject([{ topic, servedBy }]);
-  if (servedBy.length > 0) {
-    const after = await danube.subscribe({ topic, subscription: "s" });
-    for await (const { text } of after.messages({ limit: 1, forMs: 5_000 })) {
-      expect(text()).toBe("here");
+] as const)(
+  "%s: a standalone broker reloads topics after a restart only in 0.19 or later",
+  async (generation, servedBy) => {
+    await using broker = await startBroker({ generation });
+    await using danube = connect({ brokers: broker.urls, onEvent() {} });
+    const topic = "/default/standalone";
+    await publishUnread(broker, danube, topic);
+    await broker.restart(0);
+    expect(broker.topics()).toMatchObject([{ topic, servedBy }]);
+    if (servedBy.length > 0) {
+      const after = await danube.subscribe({ topic, subscription: "s" });
+      for await (const { text } of after.messages({ limit: 1, forMs: 5_000 })) {
+        expect(text()).toBe("here");
+      }
+      expect(after.status().handled).toBe(1);
     }
-    expect(after.status().handled).toBe(1);
-  }
-});
+  },
+);

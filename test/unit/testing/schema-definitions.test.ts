@@ -2,7 +2,7 @@ import { Code } from "@connectrpc/connect";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { failure, record, startWorld, type World } from "./registry.ts";
 
-// Expected values are what a real Danube 0.15.1 answered to the same calls.
+// Expected values are the responses of a real Danube 0.15.1 to the same calls.
 
 let world: World;
 
@@ -24,7 +24,7 @@ test.each([
   ["int", "number", "number", "Number"],
   ["float", "number", "number", "Number"],
   ["Double", "number", "number", "Number"],
-])("%s has no definition of its own", async (type, schemaType, fingerprint, definition) => {
+])("ignores the definition for type %s", async (type, schemaType, fingerprint, definition) => {
   const subject = `type-${type}`;
   expect(await world.register(subject, type, "whatever")).toMatchObject({
     version: 1,
@@ -34,7 +34,7 @@ test.each([
   expect(await latest(subject)).toMatchObject({ schemaType, fingerprint, definition, compatibilityMode: "backward" });
 });
 
-test("json: the text as it was registered", async () => {
+test("json: returns the definition exactly as registered", async () => {
   const raw_schema = '{ "type": "object", "properties": { "name": {"type": "string"} }, "required": ["name"] }';
   await world.register("json", "json", raw_schema);
   const { definition, ...rest } = await latest("json");
@@ -57,12 +57,12 @@ test.each([
     "c51908e4777af3ceebaf938733c90e19df009b61f5e751d78ee871f14caba286",
   ],
   ["protobuf", 'syntax = "proto3"; message A {}', "b8d7704624de4983405141642055ceacc96e2dd44d2f3f9fef0a9595674c45d9"],
-])("the real broker's fingerprint of %s %o", async (type, definition, hash) => {
+])("matches the real broker's fingerprint for %s %o", async (type, definition, hash) => {
   const registered = await world.register(`hash-${hash}`, type, definition);
   expect(registered).toMatchObject({ fingerprint: `sha256:${hash}` });
 });
 
-test("avro: the fingerprint is of the text but for its formatting, and each field of it counts", async () => {
+test("avro: the fingerprint ignores formatting but covers every attribute", async () => {
   const schema = record([{ name: "a", type: "int" }]);
   const { fingerprint } = (await world.register("layout", "avro", schema)) as unknown as { fingerprint: string };
   expect(fingerprint).toMatch(/^sha256:[0-9a-f]{64}$/);
@@ -76,7 +76,7 @@ test("avro: the fingerprint is of the text but for its formatting, and each fiel
   expect(told).toMatchObject({ version: 2, isNewVersion: true });
 });
 
-test("avro and protobuf", async () => {
+test("wraps Avro and Protobuf definitions like the real broker", async () => {
   const avro = await world.register("avro", "avro", record([{ name: "a", type: "int" }]));
   const raw_schema = '{"type":"record","name":"User","fields":[{"name":"a","type":"int"}]}';
   const { fingerprint } = avro as unknown as { fingerprint: string };
@@ -95,12 +95,12 @@ test("avro and protobuf", async () => {
 test.each([
   ["jsonschema", "{}"],
   ["", "{}"],
-])("refuses the type %j", async (type, definition) => {
+])("rejects the schema type %j", async (type, definition) => {
   const why = `Failed to register schema: Unknown schema type: ${type}`;
   expect(await failure(world.register("refused", type, definition))).toEqual([Code.Internal, why]);
 });
 
-// What follows is in the words of JSON.parse, avsc, and so on, which are others on a real broker.
+// Only the prefix is compared. The rest comes from JSON.parse, avsc and others, and differs on a real broker.
 test.each([
   ["json", "", "Invalid JSON in schema"],
   ["json", '{"a":\n 1,}', "Invalid JSON in schema"],
@@ -145,7 +145,7 @@ test.each([
   ["avro", { type: "enum", name: "E", symbols: ["A", "A"] }, "Invalid Avro schema"],
   ["avro", { type: "fixed", name: "F" }, "Invalid Avro schema"],
   ["avro", { type: "array" }, "Invalid Avro schema"],
-])("refuses %s %o", async (type, definition, why) => {
+])("rejects the %s definition %o", async (type, definition, why) => {
   const [code, words] = await failure(world.register("refused", type, definition));
   const beginning = `Failed to register schema: ${why}`;
   expect([code, words.slice(0, beginning.length)]).toEqual([Code.Internal, beginning]);
@@ -153,37 +153,34 @@ test.each([
 
 test.each([
   [
-    "exclusive limits of draft 4",
+    "draft 4 exclusive limits",
     { $schema: "http://json-schema.org/draft-04/schema#", maximum: 1, exclusiveMaximum: true },
   ],
-  [
-    "items by position, of draft 7",
-    { $schema: "http://json-schema.org/draft-07/schema#", items: [{ type: "string" }] },
-  ],
+  ["draft 7 tuple items", { $schema: "http://json-schema.org/draft-07/schema#", items: [{ type: "string" }] }],
   ["draft 6", { $schema: "http://json-schema.org/draft-06/schema#" }],
   ["2019-09", { $schema: "https://json-schema.org/draft/2019-09/schema", properties: { format: { type: "string" } } }],
   ["references", { $ref: "#/$defs/a~1b", $defs: { "a/b": { items: { $ref: "#" } } } }],
-  ["what is no keyword, and is called as functions are", { constructor: 5, toString: "x" }],
-])("takes %s", async (what, definition) => {
+  ["unknown keywords named after Object.prototype members", { constructor: 5, toString: "x" }],
+])("accepts a JSON Schema with %s", async (what, definition) => {
   await world.register(`takes ${what}`, "json", definition);
 });
 
 test.each([
-  ["the default of a later type of the union", record([{ name: "a", type: ["int", "null"], default: null }])],
-  ["a type within a type", { type: { type: "array", items: { type: "string" } } }],
+  ["a default that matches a later union branch", record([{ name: "a", type: ["int", "null"], default: null }])],
+  ["a nested type object", { type: { type: "array", items: { type: "string" } } }],
   [
-    "a type by its name, as an object",
+    "a named type reference in object form",
     record([
       { name: "a", type: { type: "enum", name: "E", symbols: ["A"] } },
       { name: "b", type: { type: "E" } },
     ]),
   ],
-])("takes %s in Avro", async (what, definition) => {
+])("accepts %s in Avro", async (what, definition) => {
   await world.register(`takes ${what}`, "avro", definition);
 });
 
-// The real one resets the call.
-test("avsc refuses a name that cannot be one", async () => {
+// A real broker resets the call instead.
+test("rejects an invalid Avro name", async () => {
   const definition = { type: "record", name: "a-b", fields: [] };
   const [code, words] = await failure(world.register("avsc", "avro", definition));
   expect([code, words]).toEqual([
@@ -195,17 +192,17 @@ test("avsc refuses a name that cannot be one", async () => {
 test.each([
   ["avsc", "avro", '"string"'],
   ["@cfworker/json-schema", "json", '{"type":"object"}'],
-])("says that %s is needed", async (name, type, definition) => {
+])("reports the missing package %s", async (name, type, definition) => {
   vi.resetModules();
   vi.doMock(name, () => {
     throw new Error("not installed");
   });
   try {
     const { parseSchema } = await import("../../../src/testing/schema/definitions.ts");
-    // What json() registers without a schema.
+    // This is the definition that json() registers without a schema.
     await parseSchema("json", new TextEncoder().encode("{}"));
     const parsing = parseSchema(type, new TextEncoder().encode(definition));
-    await expect(parsing).rejects.toThrow(`the embedded broker needs the package ${name} for this`);
+    await expect(parsing).rejects.toThrow(`the embedded broker requires the package ${name} for this schema`);
   } finally {
     vi.doUnmock(name);
   }

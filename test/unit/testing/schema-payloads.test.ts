@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openReader } from "../../../src/entries/testing.ts";
 import { failure, integer, object, record, type Send, startWorld, text, type World } from "./registry.ts";
 
-// What is refused, and what the refusals begin with, is as a real Danube 0.15.1 answered to the same payloads; the rest of
-// their words is JSON.parse's, avsc's and @cfworker/json-schema's.
+// The rejected payloads and the error prefixes match a real Danube 0.15.1. The rest of each error message comes from
+// JSON.parse, avsc or @cfworker/json-schema.
 
 let world: World;
 let count = 0;
@@ -20,11 +20,11 @@ interface Checked {
   topic: string;
   schemaId: bigint;
   send(payload: string | Uint8Array, version?: number): Promise<unknown>;
-  /** What the payload is refused with, without what all refusals begin with. */
+  /** Returns the error message for a rejected payload, without the common prefix. */
   refusal(payload: string | Uint8Array, version?: number): Promise<string>;
 }
 
-/** A topic that checks payloads. */
+/** Creates a topic with payload validation enabled. */
 async function checked(type: string, definition: unknown, validationPolicy = "enforce"): Promise<Checked> {
   const [topic, subject] = [`/default/topic-${count}`, `subject-${count++}`];
   const { schemaId } = await world.register(subject, type, definition);
@@ -45,12 +45,12 @@ async function checked(type: string, definition: unknown, validationPolicy = "en
   };
 }
 
-test("bytes take anything", async () => {
+test("bytes: accepts any payload", async () => {
   const { send } = await checked("bytes", "");
   await send(new Uint8Array([0xff, 0]));
 });
 
-test("strings are UTF-8", async () => {
+test("string: requires valid UTF-8", async () => {
   const { send, refusal } = await checked("string", "");
   await send("żółw");
   for (const bytes of [
@@ -62,7 +62,7 @@ test("strings are UTF-8", async () => {
   }
 });
 
-test("numbers have 4 or 8 bytes", async () => {
+test("number: requires 4 or 8 bytes", async () => {
   const { send, refusal } = await checked("number", "");
   await send(new Uint8Array(4));
   await send(new Uint8Array(8));
@@ -71,7 +71,7 @@ test("numbers have 4 or 8 bytes", async () => {
   expect(await refusal("12345")).toBe(`${why}5`);
 });
 
-test("all messages of a subject are checked against the version of the first", async () => {
+test("validates all messages of a subject against the first message's version", async () => {
   const { send, refusal } = await checked("json", object({ name: text }, ["name"]));
   const why = /^Schema version not found: subject-\d+\/9 - Schema version 9 not found for subject: subject-\d+$/;
   expect(await refusal('{"name":"x"}', 9)).toMatch(why);
@@ -102,10 +102,13 @@ describe("json", () => {
     ["name"],
   );
 
-  test.each(['{"name":"x"}', ' {"name":"x","age":1.0,"email":"formats are remarks"} '])("takes %s", async (payload) => {
-    const { send } = await checked("json", rules);
-    await send(payload);
-  });
+  test.each(['{"name":"x"}', ' {"name":"x","age":1.0,"email":"formats are remarks"} '])(
+    "accepts %s",
+    async (payload) => {
+      const { send } = await checked("json", rules);
+      await send(payload);
+    },
+  );
 
   test.each<[payload: string | Uint8Array, where?: string]>([
     [""],
@@ -126,13 +129,13 @@ describe("json", () => {
     ['{"name":"x","not":"y"}', "#/not"],
     ['{"name":"x","strict":{"z":1,"y":2}}', "#/strict/z"],
     ['{"age":"x"}', "#"],
-  ])("refuses %s", async (payload, where) => {
+  ])("rejects %s", async (payload, where) => {
     const { refusal } = await checked("json", rules);
     const what = where === undefined ? "Invalid JSON data: " : `JSON Schema validation failed: ${where}: `;
     expect(await refusal(payload)).toContain(`Payload validation failed: ${what}`);
   });
 
-  test("formats count in older drafts", async () => {
+  test("asserts formats in older drafts", async () => {
     const $schema = "http://json-schema.org/draft-07/schema#";
     const { send, refusal } = await checked("json", { $schema, format: "email" });
     await send('"a@b.c"');
@@ -157,21 +160,21 @@ describe("avro", () => {
     return Buffer.concat([Buffer.from("Obj\x01", "latin1"), header, Buffer.alloc(16, 7), ...block]);
   }
 
-  test("object container files", async () => {
+  test("accepts object container files", async () => {
     const { send } = await checked("avro", reader);
     await send(file(writer, datum));
     await send(file(writer, deflateRawSync(datum), { codec: "deflate" }));
     const whole = { type: "record", name: "User", fields: reader["fields"] };
-    // A long beyond what a JavaScript number holds.
+    // A long beyond the safe integer range.
     const big = Buffer.from([2, 0x78, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1]);
     await send(file(whole, big));
-    // The name of the record that was written does not matter.
+    // The writer's record name is ignored.
     await send(file({ ...writer, name: "Other" }, datum));
-    // Of several records the first one counts.
+    // Only the first of several records is validated.
     await send(file(writer, Buffer.concat([datum, Buffer.from([0xff])]), { count: 2 }));
   });
 
-  test("a type that became another, where the value fits", async () => {
+  test("accepts a different writer type if the value is valid against the schema", async () => {
     const { send, refusal } = await checked("avro", record([{ name: "a", type: "string" }]));
     const wider = record([{ name: "a", type: ["null", "string"] }]);
     await send(file(wider, Buffer.concat([Buffer.from([2]), datum])));
@@ -181,19 +184,19 @@ describe("avro", () => {
     await numbers.send(file(record([{ name: "a", type: "int" }]), long(3)));
   });
 
-  test("a union that avsc finds ambiguous", async () => {
+  test("accepts a union that avsc finds ambiguous", async () => {
     const numbers = record([{ name: "a", type: ["int", "long", "null"] }]);
     const { send } = await checked("avro", numbers);
     await send(file(numbers, Buffer.from([2, 6])));
   });
 
-  test("a record within itself", async () => {
+  test("accepts a recursive record", async () => {
     const node = record([{ name: "next", type: ["null", "User"], default: null }]);
     const { send } = await checked("avro", node);
     await send(file(node, Buffer.from([2, 2, 0])));
   });
 
-  test("nothing else", async () => {
+  test("rejects payloads that are not valid, matching containers", async () => {
     const { refusal } = await checked("avro", reader);
     for (const payload of ['{"a":"x"}', datum, ""]) {
       expect(await refusal(payload)).toBe("Payload validation failed: Avro validation failed: wrong magic in header");
@@ -215,7 +218,7 @@ describe("avro", () => {
   });
 });
 
-test("protobuf panics: the call is reset, and the connection stays", async () => {
+test("protobuf: emulates the broker's panic by resetting the call but not the connection", async () => {
   const { send } = await checked("protobuf", "message A {}");
   const reset = [Code.Canceled, "http/2 stream closed with error code CANCEL (0x8)"];
   expect(await failure(send("x"))).toEqual(reset);
@@ -223,7 +226,7 @@ test("protobuf panics: the call is reset, and the connection stays", async () =>
   await world.register("afterwards", "string");
 });
 
-test("a reader gets the id and the version", async () => {
+test("delivers the schema ID and version to readers", async () => {
   const { topic, send, schemaId } = await checked("string", "");
   const reader = await openReader({ brokers: world.broker.urls }, topic);
   await send("hello", 1);

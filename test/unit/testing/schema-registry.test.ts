@@ -2,7 +2,7 @@ import { Code } from "@connectrpc/connect";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { failure, integer, object, startWorld, text, type World } from "./registry.ts";
 
-// Expected values are what a real Danube 0.15.1 answered to the same calls.
+// Expected values are the responses of a real Danube 0.15.1 to the same calls.
 
 let world: World;
 
@@ -14,7 +14,7 @@ afterAll(() => world[Symbol.asyncDispose]());
 const user = object({ name: text }, ["name"]);
 
 describe("versions", () => {
-  test("the id is the subject's; the same schema is the same version", async () => {
+  test("assigns one ID per subject and reuses the version of an identical schema", async () => {
     const first = await world.register("versions", "json", user);
     expect(first).toMatchObject({ version: 1, isNewVersion: true });
     const { schemaId } = first;
@@ -37,7 +37,7 @@ describe("versions", () => {
     ]);
   });
 
-  test("tells who registered it, when, and why", async () => {
+  test("returns the description, creator, tags and creation time", async () => {
     const notes = { description: "of users", createdBy: "me", tags: ["a", "b"] };
     await world.registry.registerSchema({ subject: "notes", schemaType: "string", ...notes });
     const found = await world.registry.getLatestSchema({ subject: "notes" });
@@ -45,7 +45,7 @@ describe("versions", () => {
     expect(Math.abs(Number(found.createdAt) - Date.now() / 1_000)).toBeLessThan(60);
   });
 
-  test("what is not there", async () => {
+  test("rejects unknown subjects, IDs, versions and compatibility modes", async () => {
     const { registry } = world;
     const nothing = failure(registry.getLatestSchema({ subject: "nothing" }));
     expect(await nothing).toEqual([Code.NotFound, "Schema not found for subject: nothing"]);
@@ -76,12 +76,12 @@ describe("versions", () => {
     ]);
   });
 
-  test("a deleted version is gone by its number, and still there as the latest", async () => {
+  test("hides a deleted version from lookups by number but still returns it as the latest", async () => {
     const { registry } = world;
     const { schemaId } = await world.register("deleted", "json", user);
     const deleted = { success: true, message: "Deleted version 1 for subject deleted" };
     expect(await registry.deleteSchemaVersion({ subject: "deleted", version: 1 })).toMatchObject(deleted);
-    // Also when there is nothing to delete.
+    // Deleting succeeds even if the version does not exist.
     expect(await registry.deleteSchemaVersion({ subject: "deleted", version: 1 })).toMatchObject(deleted);
     expect(await failure(registry.getSchema({ schemaId, version: 1 }))).toEqual([
       Code.NotFound,
@@ -96,7 +96,7 @@ describe("versions", () => {
     expect((await registry.listVersions({ subject: "deleted" })).versions).toMatchObject([{ version: 2 }]);
   });
 
-  test("the list of subjects", async () => {
+  test("lists subjects", async () => {
     await using other = await startWorld();
     await other.registry.registerSchema({
       subject: "b",
@@ -121,13 +121,13 @@ describe("versions", () => {
     ]);
   });
 
-  test("a slash at the beginning of a name makes no difference here", async () => {
+  test("ignores a leading slash in a subject name", async () => {
     const { schemaId } = await world.register("/slashed", "string");
     expect(await world.register("slashed", "string")).toMatchObject({ schemaId, isNewVersion: false });
   });
 });
 
-test("faults and counts by the names of the calls", async () => {
+test("injects faults and counts calls by RPC name", async () => {
   await using other = await startWorld();
   other.broker.fault({ rpc: "RegisterSchema", code: Code.Unavailable, message: "not now" });
   expect(await failure(other.register("s", "string"))).toEqual([Code.Unavailable, "not now"]);

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { failure, integer, object, startWorld, text, type World } from "./registry.ts";
 
-// The scenarios of the broker's own tests (topic_schema_config.rs, schema_version_selection.rs), and answers of a real
+// Scenarios from the broker's tests (topic_schema_config.rs, schema_version_selection.rs), with the responses of a real
 // Danube 0.15.1.
 
 const topic = "/default/orders";
@@ -27,18 +27,18 @@ async function prepared(): Promise<World> {
 }
 
 describe("the first producer", () => {
-  test("assigns its subject, except where it creates the topic", async () => {
+  test("assigns its subject to the topic, unless it creates the topic", async () => {
     await using world = await startWorld();
     await world.register("a", "string");
     await world.produce(topic, { subject: "a" });
     expect(await configOf(world)).toMatchObject({ schemaSubject: "", validationPolicy: "warn", schemaId: 0n });
     await world.produce(topic, { subject: "a", name: "second" });
-    // The id is 0 in the real one too.
+    // A real broker also returns ID 0.
     expect(await configOf(world)).toMatchObject({ schemaSubject: "a", enablePayloadValidation: false, schemaId: 0n });
     await world.produce(topic, { subject: "a", name: "third" });
   });
 
-  test("another subject is refused, a producer without one is not", async () => {
+  test("locks out producers with another subject, but not those without one", async () => {
     await using world = await prepared();
     await world.produce(topic, { subject: "a" });
     expect(await failure(world.produce(topic, { subject: "b" }))).toEqual([
@@ -48,12 +48,12 @@ describe("the first producer", () => {
     await world.produce(topic, { name: "without" });
   });
 
-  test("a subject that is not registered", async () => {
+  test("is rejected if its subject is not registered", async () => {
     await using world = await prepared();
     const why = (subject: string) =>
       `Failed to assign schema '${subject}' to topic '/default/orders': Schema subject '${subject}' not found in registry. Please register schema first.. Ensure schema is registered first.`;
     expect(await failure(world.produce(topic, { subject: "c" }))).toEqual([Code.FailedPrecondition, why("c")]);
-    // Registered, but topics do not find a name that begins with a slash.
+    // The subject is registered, but topics cannot find a name that starts with a slash.
     await world.register("/slashed", "string");
     expect(await failure(world.produce(topic, { subject: "/slashed" }))).toEqual([
       Code.FailedPrecondition,
@@ -61,13 +61,13 @@ describe("the first producer", () => {
     ]);
   });
 
-  test("its dispatch is looked at before its subject", async () => {
+  test("has its dispatch strategy checked before its subject", async () => {
     await using world = await prepared();
     const [, why] = await failure(world.produce(topic, { subject: "c", reliable: true }));
     expect(why).toBe("Producer requested dispatch strategy does not match topic strategy");
   });
 
-  test("several versions go under one subject", async () => {
+  test("allows other producers to use different versions of the subject", async () => {
     await using world = await prepared();
     const { schemaId } = await world.register("a", "json", object({ a: text, more: text }));
     const one = await world.produce(topic, { subject: "a", name: "one" });
@@ -81,8 +81,8 @@ describe("the first producer", () => {
   });
 });
 
-describe("settings", () => {
-  test("are told in words", async () => {
+describe("topic schema settings", () => {
+  test("confirms and returns updated settings", async () => {
     await using world = await prepared();
     expect(await configure(world, "a", "Enforce", true)).toMatchObject({
       success: true,
@@ -100,12 +100,12 @@ describe("settings", () => {
       message: "Validation policy updated to 'None', payload validation disabled",
     });
     expect(await configOf(world)).toMatchObject({ schemaSubject: "a", validationPolicy: "none" });
-    // The administrator may change it.
+    // The admin call may change the subject.
     await configure(world, "b");
     expect(await configOf(world)).toMatchObject({ schemaSubject: "b" });
   });
 
-  test("what is wrong with them", async () => {
+  test("rejects invalid policies, unknown subjects and unknown topics", async () => {
     await using world = await prepared();
     expect(await failure(configure(world, "a", "strict"))).toEqual([
       Code.InvalidArgument,
@@ -127,7 +127,7 @@ describe("settings", () => {
     expect(await failure(world.registry.getTopicSchemaConfig(elsewhere))).toEqual(notHere);
   });
 
-  test("a policy without a subject holds although it is refused", async () => {
+  test("applies a policy without a subject even though the call fails", async () => {
     await using world = await prepared();
     const update = world.registry.updateTopicValidationPolicy({ topicName: topic, validationPolicy: "enforce" });
     expect(await failure(update)).toEqual([
@@ -143,8 +143,8 @@ describe("settings", () => {
   });
 });
 
-describe("policies", () => {
-  test("enforce", async () => {
+describe("validation policies", () => {
+  test("enforce rejects missing, unknown and mismatched schema IDs", async () => {
     await using world = await prepared();
     const { schemaId: a } = await world.register("a", "json", object({ a: text }));
     const { schemaId: b } = await world.register("b", "json", object({ b: integer }));
@@ -161,12 +161,12 @@ describe("policies", () => {
       refused(`Schema subject mismatch for topic /default/orders: ${mismatch}`),
     );
     expect(world.broker.messages(topic)).toHaveLength(1);
-    // What was seen once is known by its id, and refused when the topic's subject changes.
+    // A cached schema ID is rejected after the topic's subject changes.
     await configure(world, "b");
     expect((await failure(send("x", a, 1)))[1]).toContain(`message schema_id=${a} belongs to subject 'a'`);
   });
 
-  test("warn accepts all but unknown ids, and payloads that do not fit", async () => {
+  test("warn rejects only unknown schema IDs and invalid payloads", async () => {
     await using world = await prepared();
     const { schemaId: b } = await world.register("b", "json", object({ b: integer }));
     const { schemaId: words } = await world.register("words", "string");
@@ -182,14 +182,14 @@ describe("policies", () => {
     );
   });
 
-  test("none accepts everything", async () => {
+  test("none accepts every message", async () => {
     await using world = await prepared();
     await configure(world, "a", "none", true);
     const send = await world.produce(topic);
     await send("{", 99n);
   });
 
-  test("the schema is looked at before the producer", async () => {
+  test("validates the schema before checking the producer", async () => {
     await using world = await prepared();
     await world.produce("/default/other");
     await configure(world, "a");
@@ -201,7 +201,7 @@ describe("policies", () => {
   });
 });
 
-test("the settings stay when their topic is deleted, for the next one of its name", async () => {
+test("keeps schema settings when a topic is deleted and recreated", async () => {
   await using world = await prepared();
   await configure(world, "a");
   await using admin = connectAdmin(world.broker.adminUrl);
@@ -220,7 +220,7 @@ describe("in a cluster", () => {
     return { world, owner: () => world.broker.topics()[0]?.owner as number };
   }
 
-  test("the schemas are everywhere, a topic's settings at its owner, who takes the second producer's subject", async () => {
+  test("shares schemas between brokers but keeps topic settings only on the owner", async () => {
     const { world, owner } = await cluster();
     await using _ = world;
     for (const i of [0, 1]) {
@@ -234,7 +234,7 @@ describe("in a cluster", () => {
     ]);
   });
 
-  test("what a producer assigned goes when the topic moves", async () => {
+  test("loses a producer-assigned subject when the topic moves", async () => {
     const { world, owner } = await cluster();
     await using _ = world;
     await world.produce(topic, { subject: "a", reliable: true, at: owner() });
@@ -243,7 +243,7 @@ describe("in a cluster", () => {
     expect(await configOf(world, owner())).toMatchObject({ schemaSubject: "", validationPolicy: "warn" });
   });
 
-  test("what was configured comes back after a move and after a kill", async () => {
+  test("restores configured settings after a move and after a kill", async () => {
     const { world, owner } = await cluster();
     await using _ = world;
     await world.produce(topic, { reliable: true, at: owner() });

@@ -5,14 +5,14 @@ import { settled, watch } from "../support/outcomes.ts";
 
 const options = { host: "127.0.0.1", tls: undefined, handler() {} };
 
-/** Somebody else on a port. Gives a function that lets it go. */
+/** Occupies a port and returns a function that releases it. */
 async function occupy(port: number): Promise<() => void> {
   const other = createServer();
   await new Promise<void>((resolve) => void other.listen(port, "127.0.0.1", resolve));
   return () => void other.close();
 }
 
-test("a server that starts again waits until its port is free", async () => {
+test("waits for its port to become free on restart", async () => {
   const server = createHttp2Server({ ...options, port: 0 });
   await server.start();
   const port = server.port();
@@ -28,7 +28,7 @@ test("a server that starts again waits until its port is free", async () => {
   await server.stop();
 });
 
-test("one that is stopped while it waits does not listen afterwards", async () => {
+test("does not listen if stopped while waiting for its port", async () => {
   const server = createHttp2Server({ ...options, port: 0 });
   await server.start();
   const port = server.port();
@@ -42,7 +42,7 @@ test("one that is stopped while it waits does not listen afterwards", async () =
   (await occupy(port))();
 });
 
-test("a server gets a port that systems give to nobody else while it is stopped", async () => {
+test("picks a port below the ephemeral range", async () => {
   const server = createHttp2Server({ ...options, port: 0 });
   await server.start();
   expect(server.port()).toBeGreaterThanOrEqual(20_000);
@@ -50,7 +50,7 @@ test("a server gets a port that systems give to nobody else while it is stopped"
   await server.stop();
 });
 
-test("one that never had its port is told at once that it is taken", async () => {
+test("fails immediately on first start if the port is in use", async () => {
   const first = createHttp2Server({ ...options, port: 0 });
   await first.start();
   const second = createHttp2Server({ ...options, port: first.port() });

@@ -14,7 +14,7 @@ test.each([
   expect(message.payload).toEqual(payload === undefined ? new Uint8Array() : payload);
 });
 
-test("uses the bytes as the payload, and gives each message its own ID", () => {
+test("uses the bytes as the payload and assigns each message a unique ID", () => {
   const message = createTestMessage({ bytes: new TextEncoder().encode('{"a":1}') });
   expectTypeOf(message).toExtend<Message>();
   expect([message.payload, message.json()]).toEqual([message.bytes, { a: 1 }]);
@@ -39,7 +39,7 @@ test("records replies, checkpoints, and the first of ack() and nack()", async ()
   expect(context.checkpoints).toEqual([{ step: 1 }]);
 });
 
-test("keeps the members that it is given", () => {
+test("keeps overridden properties", () => {
   const ack = vi.fn();
   const signal = AbortSignal.abort();
   const message = createTestMessage({ ack, key: "k", attempt: 3, text: () => "custom" });

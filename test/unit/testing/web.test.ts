@@ -28,7 +28,7 @@ test.each([
   ["a cluster", { brokers: 3 }],
   ["a cluster of 0.15", { brokers: 3, generation: "0.15" }],
   ["a cluster behind a proxy", { brokers: 3, proxy: true }],
-])("a web client publishes to and consumes partitions of %s", async (_, options) => {
+])("a web client publishes and consumes a partitioned topic on %s", async (_, options) => {
   const { broker, danube } = await start(options);
   await broker.createTopic(topic, { partitions: 3 });
   const orders = await danube.subscribe(billing);
@@ -61,7 +61,7 @@ test("a web client recovers when the topic's owner is killed", async () => {
   expect(await take(orders, 1)).toEqual(["after"]);
 });
 
-test("the broker's errors reach the client, also those of a stream", async () => {
+test("forwards broker errors to the client, including stream errors", async () => {
   const { broker, danube, url } = await start({ tokens: ["right"] }, { token: "right" });
   await using stranger = connectWeb({ brokers: url, token: "wrong" });
   await expect(stranger.createProducer({ topic })).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
@@ -84,7 +84,7 @@ test("a send whose response is dropped is retried", async () => {
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(["twice", "twice"]);
 });
 
-test("the messages of a consumer that disconnects go to the next one", async () => {
+test("redelivers a disconnected consumer's messages to the next consumer", async () => {
   const { broker, danube } = await start();
   await broker.createTopic(topic);
   const first = await danube.subscribe({ ...billing, name: "first" });
@@ -125,13 +125,13 @@ describe("CORS", () => {
     ["http://localhost.example.com", false],
     ["http://127.0.0.1.example.com", false],
     ["null", false],
-  ])("by default, %s is allowed: %s", async (origin, expected) => {
+  ])("default for origin %s: allowed is %s", async (origin, expected) => {
     const { broker } = await start();
     expect(await allows(broker, origin)).toBe(expected);
     expect(broker.calls("TopicLookup")).toBe(expected ? 1 : 0);
   });
 
-  test("named origins replace the local ones", async () => {
+  test("configured origins replace the default local origins", async () => {
     const { broker } = await start({ web: { origins: ["https://App.example.com:443/"] } });
     expect(await allows(broker, "https://app.example.com")).toBe(true);
     expect(await allows(broker, "http://localhost:5173")).toBe(false);
@@ -147,12 +147,12 @@ test.each([
   [{ web: { origins: ["https://*.example.com"] } }, /must contain origins/],
   [{ web: { origins: ["localhost:5173"] } }, /must contain origins/],
   [{ web: { origins: ["https://example.com/app"] } }, /must contain origins/],
-  [{ web: true, generation: "0.6" }, /"web" is for brokers from/],
-])("%j is rejected", async (options, message) => {
+  [{ web: true, generation: "0.6" }, /"web" requires Danube 0\.7\.3 or later/],
+])("rejects the options %j", async (options, message) => {
   await expect(startBroker(options as BrokerOptions)).rejects.toThrow(message);
 });
 
-test("without the option there is no web URL", async () => {
+test("has no webUrl unless the web option is set", async () => {
   await using broker = await startBroker();
   expect(broker.webUrl).toBeUndefined();
 });

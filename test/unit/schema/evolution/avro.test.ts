@@ -10,57 +10,67 @@ const decimal = (precision: number, scale: number) => ({ type: "bytes", logicalT
 const choice = (symbols: string[], more: object = {}) => ({ type: "enum", name: "E", symbols, ...more });
 
 test.each<[string, unknown, unknown, string[]]>([
-  ["the same", a("long"), a("long"), []],
+  ["identical schemas", a("long"), a("long"), []],
   ["a wider type", a("double"), a("long"), []],
-  ["a narrower one", a("int"), a("long"), ["a: written as long, read as int"]],
-  ["a new field", a("long"), record("R"), ["a: not written, and without a default"]],
-  ["one that has a default", a("long", { default: 1 }), record("R"), []],
-  ["one that may be null, and has none", a(["null", "long"]), record("R"), ["a: not written, and without a default"]],
-  ["the default of another branch", a(["null", "long"], { default: 1 }), record("R"), []],
-  ["a field under a new name", record("R", { name: "b", aliases: ["a"], type: "long" }), a("long"), []],
+  ["a narrower type", a("int"), a("long"), ["a: written as long, read as int"]],
+  ["a new field", a("long"), record("R"), ["a: missing from the writer schema and has no default"]],
+  ["a new field with a default", a("long", { default: 1 }), record("R"), []],
   [
-    "inside records",
+    "a new nullable field without a default",
+    a(["null", "long"]),
+    record("R"),
+    ["a: missing from the writer schema and has no default"],
+  ],
+  ["a default that matches a later union branch", a(["null", "long"], { default: 1 }), record("R"), []],
+  ["a renamed field with an alias", record("R", { name: "b", aliases: ["a"], type: "long" }), a("long"), []],
+  [
+    "a new field in a nested record",
     a(record("I", { name: "b", type: "int" })),
     a(record("I")),
-    ["a.b: not written, and without a default"],
+    ["a.b: missing from the writer schema and has no default"],
   ],
-  ["records of other names", a(record("I")), a(record("J")), ["a: written as record J, read as record I"]],
-  ["another namespace", { ...a("long"), namespace: "x" }, a("long"), []],
+  ["a renamed record", a(record("I")), a(record("J")), ["a: written as record J, read as record I"]],
+  ["a changed namespace", { ...a("long"), namespace: "x" }, a("long"), []],
   [
-    "arrays and maps",
+    "a changed type inside arrays and maps",
     a({ type: "array", items: { type: "map", values: "int" } }),
     a({ type: "array", items: { type: "map", values: "string" } }),
     ["a[].*: written as string, read as int"],
   ],
-  ["null as well", a(["null", "string"]), a("string"), []],
-  ["null no longer", a("string"), a(["null", "string"]), ["a: written as null, read as string"]],
+  ["a field that becomes nullable", a(["null", "string"]), a("string"), []],
+  ["a field that is no longer nullable", a("string"), a(["null", "string"]), ["a: written as null, read as string"]],
   [
-    "inside of what may be null",
+    "a new field in a nullable record",
     a(["null", record("I", { name: "b", type: "int" })]),
     a(["null", record("I")]),
-    ["a.b: not written, and without a default"],
+    ["a.b: missing from the writer schema and has no default"],
   ],
-  ["fewer symbols", a(choice(["A"])), a(choice(["A", "B"])), ["a: may be B, which the reader does not know"]],
-  ["fewer, and a default", a(choice(["A"], { default: "A" })), a(choice(["A", "B"])), []],
   [
-    "another unit of time",
+    "a removed enum symbol",
+    a(choice(["A"])),
+    a(choice(["A", "B"])),
+    ["a: written with enum symbols unknown to the reader: B"],
+  ],
+  ["a removed enum symbol with a default", a(choice(["A"], { default: "A" })), a(choice(["A", "B"])), []],
+  [
+    "a changed time unit",
     a({ type: "long", logicalType: "timestamp-micros" }),
     a({ type: "long", logicalType: "timestamp-millis" }),
     ["a: written as timestamp-millis, read as timestamp-micros"],
   ],
-  ["more digits", a(decimal(12, 2)), a(decimal(10, 2)), []],
+  ["a higher decimal precision", a(decimal(12, 2)), a(decimal(10, 2)), []],
   [
-    "more decimals",
+    "a higher decimal scale",
     a(decimal(12, 4)),
     a(decimal(10, 2)),
-    ["a: written as decimal of scale 2, read as decimal of scale 4"],
+    ["a: written as decimal with scale 2, read as decimal with scale 4"],
   ],
-  ["records that contain themselves", list("int"), list("string"), ["value: written as string, read as int"]],
-])("%s", (_, reader, writer, expected) => {
+  ["recursive records", list("int"), list("string"), ["value: written as string, read as int"]],
+])("checks compatibility of %s", (_, reader, writer, expected) => {
   expect(faults(reader, writer)).toEqual(expected);
 });
 
-describe("avsc reads exactly what has no faults", () => {
+describe("compatibility check", () => {
   const types = [
     "null",
     "boolean",
@@ -74,7 +84,7 @@ describe("avsc reads exactly what has no faults", () => {
     ["string", "long"],
   ];
   const all = types.flatMap((reader) => types.map((writer) => [reader, writer] as const));
-  test.each(all)("%j of %j", (reader, writer) => {
+  test.each(all)("agrees with avsc on reading as %j data written as %j", (reader, writer) => {
     const read = () =>
       avsc.Type.forSchema(reader as avsc.Schema).createResolver(avsc.Type.forSchema(writer as avsc.Schema));
     if (faults(reader, writer).length === 0) {

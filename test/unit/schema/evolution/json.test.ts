@@ -11,44 +11,57 @@ const node = (value: object) => ({
 });
 
 test.each<[string, unknown, unknown, string[]]>([
-  ["the same", object({ a: text }), object({ a: text }), []],
-  ["a new property that may be missing", object({ a: text, b: text }), object({ a: text }), []],
-  ["a property that is gone", object({}), object({ a: text }), []],
+  ["identical schemas", object({ a: text }), object({ a: text }), []],
+  ["a new optional property", object({ a: text, b: text }), object({ a: text }), []],
+  ["a removed property", object({}), object({ a: text }), []],
   ["a wider type", object({ a: { type: "number" } }), object({ a: { type: "integer" } }), []],
   [
-    "a narrower one",
+    "a narrower type",
     object({ a: { type: "integer" } }),
     object({ a: { type: "number" } }),
     ["a: written as number, read as integer"],
   ],
   [
-    "inside objects",
+    "a changed type in a nested object",
     object({ a: object({ b: text }) }),
     object({ a: object({ b: { type: "boolean" } }) }),
     ["a.b: written as boolean, read as string"],
   ],
-  ["inside arrays", { type: "array", items: text }, { type: "array" }, ["[]: written as anything, read as string"]],
+  [
+    "a restricted array item type",
+    { type: "array", items: text },
+    { type: "array" },
+    ["[]: written as anything, read as string"],
+  ],
   [
     "a new required property",
     object({ a: text }, { required: ["a"] }),
     object({}),
-    ["a: may be missing, and is required"],
+    ["a: required by the reader, but may be missing"],
   ],
   [
-    "no other properties",
+    "newly forbidden additional properties",
     object({ a: text }, { additionalProperties: false }),
     object({ a: text, b: text }),
-    ["b: written, and refused", "may have other properties than those listed, and is refused with them"],
+    [
+      "b: allowed by the writer, but rejected by the reader",
+      "the writer allows additional properties, but the reader rejects them",
+    ],
   ],
   [
-    "the values of a map",
+    "a changed additionalProperties type",
     { additionalProperties: text },
     { additionalProperties: { type: "null" } },
     ["*: written as null, read as string"],
   ],
-  ["fewer values", { enum: ["a"] }, { enum: ["a", "b"] }, ['may be "b", which is refused']],
-  ["more values", { enum: ["a", "b"] }, { const: "a" }, []],
-  ["values where there were any", { enum: ["a", "b"] }, text, ['may be anything, and must be "a" or "b"']],
+  ["a removed enum value", { enum: ["a"] }, { enum: ["a", "b"] }, ['the writer allows "b", but the reader rejects it']],
+  ["an added enum value", { enum: ["a", "b"] }, { const: "a" }, []],
+  [
+    "a new enum constraint",
+    { enum: ["a", "b"] },
+    text,
+    ['the writer allows any value, but the reader requires "a" or "b"'],
+  ],
   [
     "stricter limits",
     { minimum: 5, maxLength: 3, minLength: 0 },
@@ -57,35 +70,45 @@ test.each<[string, unknown, unknown, string[]]>([
   ],
   ["looser limits", { minimum: 0, maximum: 10 }, { exclusiveMinimum: 0, maximum: 9 }, []],
   [
-    "another pattern",
+    "a changed pattern",
     { pattern: "a" },
     { pattern: "b" },
-    ['read with a "pattern" that it may not have been written with'],
+    ['the reader has a "pattern" constraint that the writer may not satisfy'],
   ],
-  ["null as well", { type: ["string", "null"] }, text, []],
-  ["null no longer", text, { type: ["string", "null"] }, ["written as string or null, read as string"]],
-  ["null as well, in other words", { anyOf: [{ type: "null" }, text] }, { type: ["string", "null"] }, []],
+  ["a type that becomes nullable", { type: ["string", "null"] }, text, []],
   [
-    "the form that was meant",
+    "a type that is no longer nullable",
+    text,
+    { type: ["string", "null"] },
+    ["written as string or null, read as string"],
+  ],
+  ["anyOf and an equivalent type array", { anyOf: [{ type: "null" }, text] }, { type: ["string", "null"] }, []],
+  [
+    "a changed type in the closest anyOf branch",
     { anyOf: [{ type: "null" }, object({ a: text })] },
     object({ a: { type: "null" } }),
     ["a: written as null, read as string"],
   ],
-  ["a form that is gone", { oneOf: [text] }, { oneOf: [text, { type: "null" }] }, ["written as null, read as string"]],
   [
-    "parts of one",
+    "a removed oneOf branch",
+    { oneOf: [text] },
+    { oneOf: [text, { type: "null" }] },
+    ["written as null, read as string"],
+  ],
+  [
+    "a required property added by allOf",
     { allOf: [object({ a: text }), { required: ["a"] }] },
     object({ a: text }),
-    ["a: may be missing, and is required"],
+    ["a: required by the reader, but may be missing"],
   ],
-  ["schemas that contain themselves", node({ type: "null" }), node(text), ["value: written as string, read as null"]],
-  ["what is anywhere else", { $ref: "https://example.com/a" }, text, []],
-  ["nothing at all", false, true, ["written as anything, and refused"]],
-])("%s", (_, reader, writer, expected) => {
+  ["recursive schemas", node({ type: "null" }), node(text), ["value: written as string, read as null"]],
+  ["an external $ref", { $ref: "https://example.com/a" }, text, []],
+  ["the false schema", false, true, ["written as anything, but rejected by the reader"]],
+])("checks compatibility of %s", (_, reader, writer, expected) => {
   expect(faults(reader, writer)).toEqual(expected);
 });
 
-test("choices of choices do not take for ever", () => {
+test("compares many combined anyOf schemas without exponential blowup", () => {
   const choice = { anyOf: Array.from({ length: 10 }, (_, i) => ({ const: i })) };
   const schema = { allOf: Array.from({ length: 30 }, () => choice) };
   expect(faults(schema, schema)).toEqual([]);
@@ -96,7 +119,7 @@ const [integer, number] = [{ type: "integer" }, { type: "number" }];
 const behind = ($ref: string, name: object) =>
   [integer, number].map((one) => ({ $id: "https://shop.example/a", $ref, $defs: { x: { ...name, ...one } } }));
 
-/** Pairs of which the second allows all that the first does, and more. */
+/** Pairs in which the second schema accepts a strict superset of the first. */
 const widened: object[][] = [
   behind("#x", { $anchor: "x" }),
   behind("b", { $id: "b" }),
@@ -134,12 +157,12 @@ const widened: object[][] = [
   ],
 ];
 
-test.each(widened)("%j may become %j, and not the other way round", (narrow, wide) => {
+test.each(widened)("allows widening %j to %j, but not the reverse", (narrow, wide) => {
   expect([faults(wide, narrow), faults(narrow, narrow), faults(wide, wide)]).toEqual([[], [], []]);
   expect(faults(narrow, wide)).not.toEqual([]);
 });
 
-test("where nothing is told of two schemas, the validator finds no value that only the writer takes", async () => {
+test("reports a problem whenever the validator finds a value that only the writer accepts", async () => {
   const plain = [null, true, 1, 2.5, 4, 5, 10, "", "a", "abc"];
   const values = [...plain, [], {}, ...plain.flatMap((a) => [[a], ["a", a], { a }, { a, b: 2 }, { ab: a }])];
   const all = await Promise.all(

@@ -10,7 +10,7 @@ useBroker();
 
 const topic = "/default/orders";
 
-/** A subscription whose cursor was stored at 50, and that has acknowledged 53 messages when its broker is killed. */
+/** Kills a broker whose subscription has acknowledged 53 messages, with its cursor last stored at 50. */
 async function killedAt53(options: BrokerOptions) {
   const broker = await startBroker({ generation: "0.19", ...options });
   const subscribe = () => subscriber({ topic, over: connection(broker.urls[0]) });
@@ -31,13 +31,13 @@ async function killedAt53(options: BrokerOptions) {
 test.each([
   [[], ["next"]],
   [["cursor-is-stored-late"], ["50", "51", "52", "next"]],
-] as const)("with the faults %j, a kill is followed by %j", async (faults, expected) => {
+] as const)("with faults %j, delivers %j after a kill", async (faults, expected) => {
   await using world = await killedAt53({ faults });
   await world.broker.publish(topic, "next");
   await eventually(world.stream.texts, [...expected]);
 });
 
-test("a cursor beyond a new log skips the messages before it", async () => {
+test("skips messages if the stored cursor is beyond the end of a new log", async () => {
   await using world = await killedAt53({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
   for (const text of numbered(52)) {
     await world.broker.publish(topic, text);
@@ -45,7 +45,7 @@ test("a cursor beyond a new log skips the messages before it", async () => {
   await eventually(world.stream.texts, ["50", "51"]);
 });
 
-test("a cursor beyond a new log blocks the topic on 0.15.1", async () => {
+test("blocks the topic on 0.15.1 if the stored cursor is beyond the end of a new log", async () => {
   await using world = await killedAt53({ generation: "0.15", mode: "cluster", faults: "0.15.1" });
   await world.stream.accepted;
   let acknowledged = 0;
@@ -58,7 +58,7 @@ test("a cursor beyond a new log blocks the topic on 0.15.1", async () => {
 test.each([
   [0, 40],
   [3, 32],
-])("a new subscription of a topic with %i messages answers %i of 40 Nacks", async (count, expected) => {
+])("a new subscription on a topic with %i messages responds to %i of 40 nacks", async (count, expected) => {
   const { topic, send } = await publisher();
   await send(...numbered(count));
   const over = connection();
@@ -73,7 +73,7 @@ test.each([
 test.each([
   ["0.17", 10],
   ["0.19", 0],
-] as const)("the backlog of %s after ten acknowledged messages is %i", async (generation, backlog) => {
+] as const)("after ten acknowledged messages, %s reports a backlog of %i", async (generation, backlog) => {
   await using broker = await startBroker({ generation });
   await using danube = connect(broker.urls);
   await using admin = connectAdmin(broker.adminUrl);
@@ -92,10 +92,10 @@ test.each([
 test.each([
   [[], "customer"],
   [["replay-drops-key-and-schema"], undefined],
-] as const)("with the faults %j, a replayed dead letter has the key %s", async (faults, key) => {
+] as const)("with faults %j, a replayed dead letter has the key %s", async (faults, key) => {
   await using broker = await startBroker({ generation: "0.17", faults });
   await using admin = connectAdmin(broker.adminUrl);
-  // Without the permission to peek, the client leaves all letters to ReplayDlq.
+  // Without permission to peek, the client replays all dead letters via ReplayDlq.
   broker.fault({ rpc: "PeekMessages", ...denied });
   await Promise.all([topic, "/default/dead"].map((name) => broker.createTopic(name)));
   await broker.publish("/default/dead", "order", { key: "customer" });

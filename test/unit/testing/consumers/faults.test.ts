@@ -11,19 +11,19 @@ import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerFault, BrokerOptions, EmbeddedBroker } from "../../../../src/testing/types.ts";
 import { connection, eventually, numbered, type Stream, type Subscriber, sleep, subscriber } from "./world.ts";
 
-// Each fault by its name and among all that its version of Danube has, and what a broker does without it. The other tests here ask
-// real brokers for some of them, too.
+// Tests each emulated broker bug disabled, alone, and with all other bugs of its Danube version. The other tests in
+// this directory can also check some of them against real brokers.
 
 const topic = "/default/orders";
 
 interface World {
   broker: EmbeddedBroker;
   owner(): number;
-  /** Publishes one after the other. */
+  /** Publishes the messages sequentially. */
   publish(...texts: string[]): Promise<void>;
   /** Subscribes at the topic's owner, as soon as it is served. */
   subscribe(options?: { type: Type; name: string }): Promise<Subscriber>;
-  /** Gives the topic to the other broker. */
+  /** Moves the topic to the other broker. */
   move(): Promise<void>;
 }
 
@@ -32,21 +32,21 @@ interface Trial {
   /** Default: 0.15.1. */
   version?: "0.17";
   options?: BrokerOptions;
-  /** What consumers get of the same messages with the fault, and without it. */
+  /** The expected result with the fault and without it. */
   with: string[];
   without: string[];
-  /** Gives what they got, when all that is expected has come, and nothing after it. */
+  /** Returns the result once everything expected has arrived and nothing more has followed. */
   run(world: World, expected: string[]): Promise<string[]>;
 }
 
-/** All that a stream brings: so many messages, and what comes within a second after them. */
+/** Waits for `count` messages and one more second, then returns everything that the stream delivered. */
 async function textsOf(stream: Stream, count: number): Promise<string[]> {
   await stream.count(count);
   await sleep(1_000);
   return stream.texts();
 }
 
-/** Publishes 300 while the consumer is away. */
+/** Publishes 300 messages while the consumer is disconnected. */
 async function fallBehind({ subscribe, publish }: World, expected: string[]): Promise<string[]> {
   const consumer = await subscribe();
   const first = consumer.receive();
@@ -84,7 +84,7 @@ const trials: Trial[] = [
   },
   {
     fault: "sixth-delivery-stops-subscription",
-    // The delays between deliveries double.
+    // The redelivery delay doubles each time.
     options: { redeliveryMs: 1_500 },
     with: Array(6).fill("refused"),
     without: [...Array(8).fill("refused"), "next"],
@@ -226,13 +226,13 @@ async function attempt({ run, options }: Trial, expected: string[], faults?: Bro
   }
 }
 
-test.concurrent.each(trials)("$fault", async (trial) => {
+test.concurrent.each(trials)("emulates $fault", async (trial) => {
   await attempt(trial, trial.without);
   await attempt(trial, trial.with, [trial.fault]);
   await attempt(trial, trial.with, trial.version ?? "0.15.1");
 });
 
-test("unread-stream-blocks-subscription", async () => {
+test("emulates unread-stream-blocks-subscription", async () => {
   for (const [faults, expected] of [
     [[], numbered(30)],
     [["unread-stream-blocks-subscription"], expect.toSatisfy(({ length }) => length > 0 && length < 15)],
@@ -250,7 +250,7 @@ test("unread-stream-blocks-subscription", async () => {
     const stream = (await subscriber({ topic, type, name: "reads", over: connection(broker.urls[0]) })).receive();
     await stream.accepted;
     const texts = numbered(60).map((text) => text.padEnd(20_000));
-    // No producer waits for it.
+    // The unread stream does not block producers.
     for (const text of texts) {
       await broker.publish(topic, text);
     }
@@ -260,7 +260,7 @@ test("unread-stream-blocks-subscription", async () => {
   }
 });
 
-test("each version has those that are not mended there", () => {
+test("each version preset includes only the faults that the version has not fixed", () => {
   const mended = (version: "0.17" | "0.19") => {
     const left = resolveFaults(version, "0.19");
     return [...resolveFaults("0.15.1", "0.19")].filter((fault) => !left.has(fault));
@@ -282,10 +282,10 @@ test("each version has those that are not mended there", () => {
   }
 });
 
-test("faults that do not exist are refused", async () => {
+test("rejects unknown faults", async () => {
   const wrong = (faults: unknown) => startBroker({ faults } as BrokerOptions);
   await expect(wrong(["idle"])).rejects.toThrow('"faults" must be one of "unread-stream-blocks-topic", ');
   await expect(wrong("0.15")).rejects.toThrow(
-    '"faults" must be one of "0.15.1", "0.17", "0.19", or a list of names, not "0.15"',
+    '"faults" must be one of "0.15.1", "0.17", "0.19" or an array of fault names; received "0.15"',
   );
 });

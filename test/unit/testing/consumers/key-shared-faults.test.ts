@@ -4,7 +4,7 @@ import { brokerMs, publisher, sleep, subscriber, useBroker } from "./world.ts";
 
 useBroker({ times: 10, faults: ["key-shared-name-expires", "key-shared-loses-messages"] });
 
-/** A consumer has had the message "open", and has been away for 5 s. */
+/** Delivers the message "open" to a consumer, which then stays disconnected for 5 s. */
 async function afterOneHasGone() {
   const { topic, sendOne } = await publisher();
   const join = async (name: string) => (await subscriber({ topic, name, type: Type.KeyShared })).receive();
@@ -16,7 +16,7 @@ async function afterOneHasGone() {
   return { join, sendOne };
 }
 
-test("key-shared-loses-messages: the next consumer does not get the open message", async () => {
+test("key-shared-loses-messages: the next consumer does not receive the unacknowledged message", async () => {
   const { join, sendOne } = await afterOneHasGone();
   const next = await join("next");
   await sendOne("new", { key: "b" });
@@ -25,7 +25,7 @@ test("key-shared-loses-messages: the next consumer does not get the open message
   expect(next.texts()).toEqual(["new"]);
 });
 
-test("key-shared-name-expires: the same name gets nothing more", async () => {
+test("key-shared-name-expires: a consumer that rejoins under the same name receives nothing", async () => {
   const { join, sendOne } = await afterOneHasGone();
   const again = await join("first");
   await sendOne("new", { key: "b" });

@@ -7,7 +7,7 @@ import { connection, failure, sleep, subscriber } from "./world.ts";
 const topic = "/default/orders";
 const redeliveryMs = 300;
 
-/** A consumer that has one message, and may ask for more time for it. */
+/** A consumer with one unacknowledged message whose ack deadline it can extend. */
 async function start(
   type: Type = Type.Exclusive,
   generation: BrokerGeneration = "0.17",
@@ -44,13 +44,13 @@ test.concurrent.each([
   ["shared", Type.Shared],
   ["failover", Type.Failover],
   ["key-shared", Type.KeyShared],
-] as const)("%s: extensions add up, and the message comes again when they are over", async (_, type) => {
+] as const)("%s: extensions accumulate, and the message is redelivered after they expire", async (_, type) => {
   await using world = await start(type);
   for (let i = 0; i < 2; i++) {
     const before = Date.now();
     const { requestId, success, newDeadlineMs } = await world.extend(400);
     expect({ requestId, success }).toEqual({ requestId: 7n, success: true });
-    // From now on, whatever the message had.
+    // The reported deadline is relative to now, regardless of the previous deadline.
     expect(Number(newDeadlineMs)).toBeGreaterThanOrEqual(before + 400);
     expect(Number(newDeadlineMs)).toBeLessThanOrEqual(Date.now() + 400);
   }
@@ -58,13 +58,13 @@ test.concurrent.each([
   expect(performance.now() - world.publishedAt).toBeGreaterThanOrEqual(redeliveryMs + 800);
 });
 
-test.concurrent("a message that is not open gets no more time", async () => {
+test.concurrent("does not extend the deadline of an acknowledged message", async () => {
   await using world = await start();
   await world.consumer.ack(world.message);
   expect(await world.extend(400)).toMatchObject({ requestId: 7n, success: false, newDeadlineMs: 0n });
 });
 
-test.concurrent("redelivery-waits-for-publish: nor is an extension answered before", async () => {
+test.concurrent("redelivery-waits-for-publish: ExtendVisibility blocks until the next publish", async () => {
   await using world = await start(Type.Exclusive, "0.17", ["redelivery-waits-for-publish"]);
   await world.broker.publish(topic, "newest");
   await world.consumer.ack(...(await world.stream.count(2)).slice(1));
@@ -77,7 +77,7 @@ test.concurrent("redelivery-waits-for-publish: nor is an extension answered befo
   expect(answered).toBe(true);
 });
 
-test.concurrent("an unknown subscription", async () => {
+test.concurrent("rejects ExtendVisibility for an unknown subscription", async () => {
   await using world = await start();
   const msgId = { topicName: topic, topicOffset: 0n };
   expect(await failure(world.over.consumers.extendVisibility({ msgId, subscriptionName: "t" }))).toBe(
@@ -89,7 +89,7 @@ test.concurrent.each([
   ["0.15", "Unimplemented: ", /^Canceled/],
   ["0.17", "InvalidArgument: missing msg_id", /^InvalidArgument: missing msg_id$/],
   ["0.19", "InvalidArgument: missing msg_id", /^InvalidArgument: missing msg_id$/],
-] as const)("%s: calls without a message's id", async (generation, extending, acknowledging) => {
+] as const)("%s: rejects calls without a message ID", async (generation, extending, acknowledging) => {
   await using world = await start(Type.Exclusive, generation);
   const { consumers } = world.over;
   expect(await failure(consumers.extendVisibility({ subscriptionName: "s" }))).toBe(extending);

@@ -9,7 +9,7 @@ const types = [
   ["shared", Type.Shared],
 ] as const;
 
-test.concurrent.each(types)("%s: the newest message is acknowledged before an older one", async (_, type) => {
+test.concurrent.each(types)("%s: delays redelivery until the next publish if the newest is acked", async (_, type) => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic, type });
   const stream = consumer.receive();
@@ -24,7 +24,7 @@ test.concurrent.each(types)("%s: the newest message is acknowledged before an ol
   expect(stream.texts().slice(2).sort()).toEqual(["0", "2"]);
 });
 
-test.concurrent("a subscription that falls behind gets the newest 256 messages", async () => {
+test.concurrent("delivers only the newest 256 messages to a lagging subscription", async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();

@@ -37,7 +37,7 @@ async function publishThree(broker: EmbeddedBroker): Promise<void> {
   }
 }
 
-test("a topic that moves: its consumers are unknown, and the new owner delivers what is open", async () => {
+test("drops consumers when a topic moves, and redelivers unacknowledged messages from the new owner", async () => {
   await using world = await cluster();
   const { broker, owner, subscribe } = world;
   const first = await subscribe();
@@ -55,7 +55,7 @@ test("a topic that moves: its consumers are unknown, and the new owner delivers 
   expect(rest.messages.map(({ msgId }) => msgId?.topicOffset)).toEqual([1n, 2n]);
 });
 
-test("an owner that is killed: the stream breaks, and the next one delivers what is open", async () => {
+test("fails the stream when the owner is killed, and redelivers from the next owner", async () => {
   await using world = await cluster();
   const { broker, owner, subscribe } = world;
   const first = await subscribe();
@@ -71,7 +71,7 @@ test("an owner that is killed: the stream breaks, and the next one delivers what
   expect(rest.texts()).toEqual(["0", "1", "2"]);
 });
 
-test("faults of the calls of consumers", async () => {
+test("injects faults into consumer calls", async () => {
   await using world = await cluster({ brokers: 1 });
   const { broker, subscribe } = world;
   const message = "no binding grants Consume on Cluster for service_account:x";

@@ -4,7 +4,7 @@ import type { BrokerGeneration } from "../../../../src/entries/testing.ts";
 import { startBroker } from "../../../../src/entries/testing.ts";
 import { connection, eventually, sleep, subscriber } from "./world.ts";
 
-// When a consumer is there, by generation.
+// When each emulated broker version considers a consumer connected.
 
 const topic = "/default/orders";
 
@@ -25,7 +25,7 @@ const types = [
   ["shared", Type.Shared],
 ] as const;
 
-test.concurrent.each(types)("%s: from 0.17 on each new stream brings what is open", async (_, type) => {
+test.concurrent.each(types)("%s: 0.17 or later redelivers unacked messages on each new stream", async (_, type) => {
   for (const [generation, texts] of [
     ["0.15", []],
     ["0.17", ["0", "1"]],
@@ -47,7 +47,7 @@ test.concurrent.each(types)("%s: from 0.17 on each new stream brings what is ope
 test.concurrent.each([
   ["0.15", ["early", "late"], "CLOSE"],
   ["0.17", ["late"], "OK"],
-] as const)("%s: a consumer that has only subscribed, and one that is gone", async (generation, got, health) => {
+] as const)("%s: handles a consumer before its stream opens and after it ends", async (generation, got, health) => {
   await using world = await start(generation, "non-reliable");
   const consumer = await world.subscribe();
   await world.broker.publish(topic, "early");

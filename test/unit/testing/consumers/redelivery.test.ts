@@ -2,12 +2,12 @@ import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
 import { brokerMs, eventually, numbered, publisher, realUrl, sleep, subscriber, useBroker } from "./world.ts";
 
-// Of a real broker this takes four minutes.
+// Against a real broker, these tests take four minutes.
 useBroker({ times: 50 });
 
 const timeout = { timeout: 300_000 };
 
-test.concurrent("a message that is not acknowledged comes again, six times in all", timeout, async () => {
+test.concurrent("delivers an unacknowledged message six times in total", timeout, async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();
@@ -15,7 +15,7 @@ test.concurrent("a message that is not acknowledged comes again, six times in al
   await send("0", "1");
   const [, second] = await stream.count(2);
   await consumer.ack(...(second ? [second] : []));
-  // Brokers look twice a second, and only while something is new.
+  // Brokers check twice a second, and only while there are new messages.
   const arrivals: number[] = [];
   for (let deliveries = 2; deliveries <= 6; deliveries++) {
     await send(`new ${deliveries}`);
@@ -31,7 +31,7 @@ test.concurrent("a message that is not acknowledged comes again, six times in al
   const count = stream.messages.length;
   await send(...numbered(3));
   await sleep(brokerMs(5_000));
-  // The subscription stands still.
+  // The subscription has stalled.
   expect(stream.messages).toHaveLength(count);
   const again = (await subscriber({ topic })).receive();
   await sleep(brokerMs(5_000));
@@ -41,7 +41,7 @@ test.concurrent("a message that is not acknowledged comes again, six times in al
 test.concurrent.each([
   ["exclusive", Type.Exclusive],
   ["shared", Type.Shared],
-] as const)("%s: a refused message comes again after a delay that doubles", timeout, async (_, type) => {
+] as const)("%s: redelivers a nacked message with exponential backoff", timeout, async (_, type) => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic, type });
   const stream = consumer.receive();
@@ -58,7 +58,7 @@ test.concurrent.each([
   expect(stream.texts()).toEqual(Array(6).fill("0"));
 });
 
-test.concurrent("a longer delay can be asked for, and what waits for it keeps its place", async () => {
+test.concurrent("honors a longer nack delay and keeps delayed messages in the unacked window", async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();

@@ -10,7 +10,7 @@ import { brokerUrl, connection, eventually, failure, newTopicName, publisher, su
 
 useBroker();
 
-test.concurrent("Subscribe to a topic that does not exist", async () => {
+test.concurrent("rejects Subscribe for an unknown or invalid topic", async () => {
   const topic = newTopicName();
   expect(await failure(subscriber({ topic }))).toBe(`NotFound: Unable to find the topic: ${topic}`);
   expect(await failure(subscriber({ topic: "no name" }))).toBe(
@@ -18,11 +18,11 @@ test.concurrent("Subscribe to a topic that does not exist", async () => {
   );
 });
 
-test.concurrent("a second consumer of an exclusive subscription", async () => {
+test.concurrent("rejects a second consumer on an exclusive subscription", async () => {
   const { topic } = await publisher();
   const first = await subscriber({ topic, name: "first" });
   const refused = `PermissionDenied: Not able to subscribe to the topic ${topic} due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers`;
-  // The subscription is what its first consumer made it.
+  // The first consumer determines the subscription type.
   for (const type of [Type.Exclusive, Type.Shared, Type.KeyShared]) {
     expect(await failure(subscriber({ topic, name: "second", type }))).toBe(refused);
   }
@@ -33,19 +33,19 @@ test.concurrent("a second consumer of an exclusive subscription", async () => {
   expect(await failure(subscriber({ topic, name: "second" }))).toBe(refused);
 });
 
-test.concurrent("an unknown consumer", async () => {
+test.concurrent("rejects ReceiveMessages for an unknown consumer", async () => {
   const { consumers, health } = connection();
   const receiving = async () => {
     for await (const message of consumers.receiveMessages({ consumerId: 7n })) {
-      throw new Error(`it gets ${message.requestId}`);
+      throw new Error(`unexpected message ${message.requestId}`);
     }
   };
   expect(await failure(receiving())).toBe("NotFound: The consumer with the id 7 does not exist");
   expect(await health.healthCheck({ client: 1, id: 7n })).toMatchObject({ status: 1 });
 });
 
-// Clients take a stream for open when its headers are there.
-test.concurrent("a stream that is refused ends with its headers", async () => {
+// Clients consider a stream open once its headers arrive.
+test.concurrent("rejects a stream with a trailers-only response", async () => {
   const session = connect(brokerUrl());
   const headers = { ":method": "POST", ":path": "/danube.ConsumerService/ReceiveMessages" };
   const call = session.request({ ...headers, "content-type": "application/grpc", te: "trailers" });
@@ -57,7 +57,7 @@ test.concurrent("a stream that is refused ends with its headers", async () => {
   expect(flags & constants.NGHTTP2_FLAG_END_STREAM).toBe(constants.NGHTTP2_FLAG_END_STREAM);
 });
 
-test.concurrent("acknowledgements that belong to nothing", async () => {
+test.concurrent("rejects acks for unknown topics and subscriptions, and ignores unknown offsets", async () => {
   const { topic, send } = await publisher();
   const { consumers } = connection();
   const nowhere = newTopicName();
@@ -81,7 +81,7 @@ test.concurrent("acknowledgements that belong to nothing", async () => {
   const stream = consumer.receive();
   await send("0");
   const messages = await stream.count(1);
-  // An offset that nobody has: answered, and ignored.
+  // An unknown offset is accepted and ignored.
   await consumers.ack({ subscriptionName: "s", ...ofTopic(topic) });
   await consumers.nack({ subscriptionName: "s", ...ofTopic(topic) });
   await consumer.ack(...messages, ...messages);
@@ -89,7 +89,7 @@ test.concurrent("acknowledgements that belong to nothing", async () => {
   await stream.count(2);
 });
 
-test.concurrent("an acknowledgement without an id resets the call, and not the connection", async () => {
+test.concurrent("resets the stream but not the connection for an ack without a message ID", async () => {
   const { topic } = await publisher();
   await subscriber({ topic });
   const { consumers, health } = connection();

@@ -10,7 +10,7 @@ const types = [
   ["failover", Type.Failover],
 ] as const;
 
-test.concurrent("a subscription begins with what is published after Subscribe", async () => {
+test.concurrent("starts a subscription with the first message published after Subscribe", async () => {
   const { topic, send } = await publisher();
   await send("before");
   const consumer = await subscriber({ topic });
@@ -20,7 +20,7 @@ test.concurrent("a subscription begins with what is published after Subscribe", 
   expect(stream.texts()).toEqual(["0", "1"]);
 });
 
-test.concurrent("a stream is accepted before there is a message", async () => {
+test.concurrent("accepts a stream before any message is available", async () => {
   const { topic } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();
@@ -30,7 +30,7 @@ test.concurrent("a stream is accepted before there is a message", async () => {
   expect(await stream.ended).toMatch(/^Canceled/);
 });
 
-test.concurrent("messages come as they were published, with their offset and without the subscription", async () => {
+test.concurrent("delivers messages as published, with an offset and no subscription name", async () => {
   const { topic, producerId, sendOne } = await publisher();
   const consumer = await subscriber({ topic });
   await sendOne("a", { key: "k", attributes: { a: "1" } });
@@ -47,7 +47,7 @@ test.concurrent("messages come as they were published, with their offset and wit
   expect(second?.routingKey).toBeUndefined();
 });
 
-test.concurrent.each(types)("%s: ten messages are open at a time", async (_, type) => {
+test.concurrent.each(types)("%s: allows ten unacknowledged messages at a time", async (_, type) => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic, type });
   const stream = consumer.receive();
@@ -61,7 +61,7 @@ test.concurrent.each(types)("%s: ten messages are open at a time", async (_, typ
   expect(stream.texts()).toEqual(numbered(13));
 });
 
-test.concurrent.each(types)("%s: the same name again has the same id, and ends the first stream", async (_, type) => {
+test.concurrent.each(types)("%s: resubscribing by name keeps the ID and ends the old stream", async (_, type) => {
   const { topic, send } = await publisher();
   const first = await subscriber({ topic, type });
   const old = first.receive();
@@ -71,14 +71,14 @@ test.concurrent.each(types)("%s: the same name again has the same id, and ends t
   const second = await subscriber({ topic, type });
   expect(second.id).toBe(first.id);
   expect(await old.ended).toBe("end");
-  // It gets what the first one has not acknowledged.
+  // The new stream receives the messages that the first did not acknowledge.
   const stream = second.receive();
   await stream.count(2);
   expect(new Set(stream.texts())).toEqual(new Set(["1", "2"]));
   expect([await first.health(), await second.health()]).toEqual(["OK", "OK"]);
 });
 
-test.concurrent.each(types)("%s: what a client leaves behind comes again when it returns", async (_, type) => {
+test.concurrent.each(types)("%s: redelivers unacknowledged messages after a reconnect", async (_, type) => {
   const { topic, send } = await publisher();
   const first = await subscriber({ topic, type });
   const stream = first.receive();
@@ -87,14 +87,14 @@ test.concurrent.each(types)("%s: what a client leaves behind comes again when it
   stream.leave();
   await stream.ended;
   await eventually(first.health, "CLOSE");
-  // Too late: answered, and ignored.
+  // These late acks are accepted and ignored.
   await first.ack(...messages);
   const again = (await subscriber({ topic, type })).receive();
   await again.count(3);
   expect(new Set(again.texts())).toEqual(new Set(["0", "1", "2"]));
 });
 
-test.concurrent("a consumer is healthy from Subscribe on, until its client dies", async () => {
+test.concurrent("reports a consumer as healthy from Subscribe until its connection drops", async () => {
   const { topic } = await publisher();
   const over = connection();
   const consumer = await subscriber({ topic, over });
@@ -105,12 +105,12 @@ test.concurrent("a consumer is healthy from Subscribe on, until its client dies"
   over.cut();
   expect(await stream.ended).not.toBe("end");
   await eventually(consumer.health, "CLOSE");
-  // Another connection can take the stream up by the id.
+  // Another connection can resume the stream using the consumer ID.
   await consumer.receive(connection()).accepted;
   expect(await consumer.health()).toBe("OK");
 });
 
-test.concurrent("a second stream of the same consumer ends the first one", async () => {
+test.concurrent("ends a consumer's first stream when it opens a second one", async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const first = consumer.receive();

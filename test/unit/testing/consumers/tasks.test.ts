@@ -4,7 +4,7 @@ import type { BrokerOptions } from "../../../../src/entries/testing.ts";
 import { startBroker } from "../../../../src/entries/testing.ts";
 import { connection, failure, type Stream, sleep, subscriber } from "./world.ts";
 
-// Deadlines, tasks that are cancelled, and checkpoints.
+// Deadlines, task cancellation and checkpoints.
 
 const topic = "/default/orders";
 
@@ -31,7 +31,7 @@ test.concurrent.each([
   ["exclusive", Type.Exclusive],
   ["shared", Type.Shared],
   ["key-shared", Type.KeyShared],
-] as const)("%s: messages whose deadline is over are skipped, and settled", async (_, type) => {
+] as const)("%s: skips and settles messages whose deadline has expired", async (_, type) => {
   await using world = await start();
   const consumer = await world.subscribe(type);
   const past = { "x-danube-deadline-ms": String(Date.now() - 1) };
@@ -46,7 +46,7 @@ test.concurrent.each([
   expect(offsetsOf(stream).sort()).toEqual([1, 3]);
 });
 
-test.concurrent("0.15 does not know deadlines", async () => {
+test.concurrent("0.15 ignores deadlines and does not implement the task calls", async () => {
   await using world = await start({ generation: "0.15" });
   const stream = (await world.subscribe()).receive();
   await world.publish("0", { "x-danube-deadline-ms": "1" });
@@ -56,7 +56,7 @@ test.concurrent("0.15 does not know deadlines", async () => {
   expect(await failure(consumers.cancelTaskTree({}))).toBe("Unimplemented: ");
 });
 
-test.concurrent("a cancelled task: its open messages are taken back, and the others are skipped, for all subscriptions", async () => {
+test.concurrent("evicts or skips the messages of a cancelled task in all subscriptions", async () => {
   await using world = await start({ maxUnackedMessages: 3 });
   const consumers = [await world.subscribe(), await world.subscribe(Type.Shared, "d", "other")];
   const streams = consumers.map((consumer) => consumer.receive());
@@ -74,7 +74,7 @@ test.concurrent("a cancelled task: its open messages are taken back, and the oth
     await consumers[i]?.ack(...stream.messages.slice(2));
     expect(stream.texts()).toEqual(["task", "child", "stranger", "last"]);
   }
-  // Nothing is left to come again.
+  // Nothing is left to redeliver.
   await world.broker.acknowledged(topic, "s");
   await world.broker.acknowledged(topic, "other");
   const nowhere = { topicName: "/default/none", rootMsgId: "0" };
@@ -88,7 +88,7 @@ const checkpointsOf = ({ messages }: Stream) =>
     ({ attributes }) => attributes["x-danube-checkpoint-b64"] && atob(attributes["x-danube-checkpoint-b64"]),
   );
 
-test.concurrent("a checkpoint comes with the next delivery, also after the topic was moved, and not after a kill", async () => {
+test.concurrent("redelivers with the checkpoint, which survives a topic move but not a kill", async () => {
   await using world = await start({ brokers: 2, failoverMs: 50 });
   const consumer = await world.subscribe();
   const stream = consumer.receive();
@@ -129,7 +129,7 @@ test.concurrent("a checkpoint comes with the next delivery, also after the topic
   expect(await report("too late")).toMatchObject({ accepted: false });
 });
 
-test.concurrent("a report can extend the deadline, and is limited", async () => {
+test.concurrent("ReportProgress extends the ack deadline and limits checkpoints to 64 KiB", async () => {
   await using world = await start({ redeliveryMs: 300 });
   const stream = (await world.subscribe()).receive();
   const publishedAt = performance.now();

@@ -29,7 +29,7 @@ async function group(topic: string, type: Type, names: readonly string[], keyFil
 
 const textsOf = (streams: { stream: Stream }[]) => streams.flatMap(({ stream }) => stream.texts());
 
-test.concurrent("shared: each consumer gets its share", async () => {
+test.concurrent("shared: distributes messages evenly between consumers", async () => {
   const { topic, send } = await publisher();
   const consumers = await group(topic, Type.Shared, ["a", "b"]);
   await send(...numbered(10));
@@ -38,7 +38,7 @@ test.concurrent("shared: each consumer gets its share", async () => {
   expect(textsOf(consumers).sort()).toEqual(numbered(10));
 });
 
-test.concurrent("shared: the others get what a consumer leaves behind", async () => {
+test.concurrent("shared: redelivers a disconnected consumer's messages to the others", async () => {
   const { topic, send } = await publisher();
   const [a, b] = await group(topic, Type.Shared, ["a", "b"]);
   await send(...numbered(4));
@@ -46,7 +46,7 @@ test.concurrent("shared: the others get what a consumer leaves behind", async ()
   const kept = (await b?.stream.count(2)) ?? [];
   a?.over.cut();
   await a?.stream.ended;
-  // Brokers may see to it with the next message only.
+  // Brokers may not redeliver until the next publish.
   await sleep(500);
   await send("4");
   await b?.stream.count(5);
@@ -54,7 +54,7 @@ test.concurrent("shared: the others get what a consumer leaves behind", async ()
   await b?.ack(...kept);
 });
 
-test.concurrent("failover: the second consumer gets nothing, also after the first one has gone", async () => {
+test.concurrent("failover: the standby receives nothing, even after the active consumer leaves", async () => {
   const { topic, send } = await publisher();
   const [a, b] = await group(topic, Type.Failover, ["a", "b"]);
   await send("0", "1");
@@ -69,7 +69,7 @@ test.concurrent("failover: the second consumer gets nothing, also after the firs
   expect(again.texts()).toEqual(["2"]);
 });
 
-test.concurrent("key-shared: messages of one key go to one consumer, one after the other", async () => {
+test.concurrent("key-shared: delivers each key to one consumer, one message at a time", async () => {
   const { topic, sendOne } = await publisher();
   const consumers = await group(topic, Type.KeyShared, ["a", "b"]);
   const keys = numbered(5);
@@ -99,14 +99,14 @@ test.concurrent("key-shared: messages of one key go to one consumer, one after t
   }
 });
 
-test.concurrent("key-shared: patterns choose keys, and what nobody wants is passed over", async () => {
+test.concurrent("key-shared: routes by key filters and skips keys that match no filter", async () => {
   const { topic, sendOne } = await publisher();
   const [a, b] = await group(topic, Type.KeyShared, ["a", "b"], [["user-*"], ["order-??", "p"]]);
   const keys = ["user-", "user-17", "order-1", "order-12", "other", "other", "User-1"];
   for (const key of keys) {
     await sendOne(key, { key });
   }
-  // Without a key it goes by the producer's name.
+  // A message without a key is routed by the producer name.
   await sendOne("none");
   await a?.stream.count(2);
   await b?.stream.count(2);
@@ -117,7 +117,7 @@ test.concurrent("key-shared: patterns choose keys, and what nobody wants is pass
   ]);
 });
 
-test.concurrent("key-shared: the others get the keys of a consumer that has gone", async () => {
+test.concurrent("key-shared: reassigns the keys of a disconnected consumer", async () => {
   const { topic, sendOne } = await publisher();
   const consumers = await group(topic, Type.KeyShared, ["a", "b"]);
   const keys = numbered(8);

@@ -11,7 +11,7 @@ test.concurrent.each([
   ["shared", Type.Shared, 37],
   ["failover", Type.Failover, 37],
   ["key-shared", Type.KeyShared, 133],
-] as const)("%s: who subscribes and opens no stream blocks the topic", async (_, type, accepted) => {
+] as const)("%s: a consumer that never opens a stream blocks the topic", async (_, type, accepted) => {
   const { topic, sendOne } = await publisher();
   const consumer = await subscriber({ topic, type });
   for (let i = 0; i < accepted; i++) {
@@ -19,7 +19,7 @@ test.concurrent.each([
   }
   expect(await failure(sendOne("late", { timeoutMs: 500 }))).toMatch(deadline);
   expect(await consumer.health()).toBe("OK");
-  // A stream frees it, from whatever connection.
+  // Opening a stream from any connection unblocks the topic.
   const stream = consumer.receive(connection());
   for (let i = 0; i < 20; i++) {
     await consumer.ack(...(await stream.count(i + 1)).slice(i));
@@ -27,7 +27,7 @@ test.concurrent.each([
   await sendOne("free", { key: "free" });
 });
 
-test.concurrent("non-reliable: four messages are kept for a stream to come", async () => {
+test.concurrent("non-reliable: buffers four messages until a stream opens", async () => {
   const { topic, send } = await publisher("non-reliable");
   const consumer = await subscriber({ topic });
   await send(...numbered(7));
@@ -39,7 +39,7 @@ test.concurrent("non-reliable: four messages are kept for a stream to come", asy
   expect(stream.texts()).toEqual(["0", "1", "2", "3", "7"]);
 });
 
-test.concurrent("non-reliable: acknowledgements are answered, and mean nothing", async () => {
+test.concurrent("non-reliable: accepts and ignores acks and nacks", async () => {
   const { topic, send } = await publisher("non-reliable");
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();
@@ -54,7 +54,7 @@ test.concurrent("non-reliable: acknowledgements are answered, and mean nothing",
   expect(stream.messages).toHaveLength(2);
 });
 
-test.concurrent("non-reliable: what comes while the client is away is gone", async () => {
+test.concurrent("non-reliable: drops messages published while the consumer is disconnected", async () => {
   const { topic, send } = await publisher("non-reliable");
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();
@@ -69,7 +69,7 @@ test.concurrent("non-reliable: what comes while the client is away is gone", asy
   expect(again.texts()).toEqual(["2"]);
 });
 
-test.concurrent("non-reliable: what a client does not read is gone, but for what fits in the buffers", async () => {
+test.concurrent("non-reliable: drops unread messages once the buffers are full", async () => {
   const { topic, send } = await publisher("non-reliable");
   const over = connection();
   const { id: consumerId } = await subscriber({ topic, over });

@@ -1,5 +1,6 @@
-// What consumers may expect of a broker, in plain gRPC calls. The embedded broker runs with the faults of a real one, and
-// its times shortened; with DANUBE_TEST_URL, which names a standalone broker, the same tests ask a real one, and some take minutes:
+// Fixtures for testing consumer-side broker behavior with plain gRPC calls. The embedded broker emulates the bugs of a
+// real one, with shorter timeouts. Set DANUBE_TEST_URL to a standalone broker to run the same tests against it; some
+// then take minutes:
 //
 //   DANUBE_TEST_URL=http://127.0.0.1:6650 npm run unit -- testing/consumers
 import { type Client, Code, ConnectError, createClient } from "@connectrpc/connect";
@@ -21,10 +22,10 @@ import { realBrokers } from "../../../real-brokers.ts";
 
 export const realUrl: string | undefined = realBrokers?.urls[0];
 
-/** So many times faster is the embedded broker's clock for redeliveries. */
+/** Speed-up factor of the embedded broker's redelivery timers. */
 let speed = 1;
 
-/** Milliseconds of a real broker's clock, on that of the broker under test. */
+/** Scales a real broker's duration to the broker under test. */
 export function brokerMs(ms: number): number {
   return ms / speed;
 }
@@ -33,14 +34,14 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Waits until `read` gives what is wanted. */
+/** Waits until `read` returns `wanted`. */
 export function eventually<T>(read: () => T | Promise<T>, wanted: T, timeout = 20_000): Promise<void> {
   return vi.waitFor(async () => expect(await read()).toEqual(wanted), { timeout, interval: 5 });
 }
 
 let url = realUrl;
 
-/** Starts the broker for the tests of a file. Those that wait for redeliveries want a faster clock. */
+/** Starts the broker for a test file. `times` speeds up redeliveries. */
 export function useBroker({ times = 1, ...options }: BrokerOptions & { times?: number } = {}): void {
   if (realUrl) {
     return;
@@ -55,25 +56,25 @@ export function useBroker({ times = 1, ...options }: BrokerOptions & { times?: n
 
 let topics = 0;
 
-/** The name of a new topic, which no other topic's name begins with. */
+/** Returns a new topic name that is not a prefix of any other. */
 export function newTopicName(): string {
   return `/default/consumers-${process.pid}-${Date.now()}-${++topics}-`;
 }
 
-/** Where the broker under test is. */
+/** URL of the broker under test. */
 export function brokerUrl(): string {
   if (url === undefined) {
-    throw new Error("there is no broker yet: useBroker() starts one for the tests of a file");
+    throw new Error("no broker is running; call useBroker() in the test file");
   }
   return url;
 }
 
-/** A client's connection and the calls over it. */
+/** A client connection and its service clients. */
 export interface Connection {
   readonly producers: Client<typeof ProducerService>;
   readonly consumers: Client<typeof ConsumerService>;
   readonly health: Client<typeof HealthCheck>;
-  /** Ends it as a process that dies does. */
+  /** Drops the connection abruptly, as a crashed process would. */
   cut(): void;
 }
 
@@ -94,9 +95,9 @@ const decoder = new TextDecoder();
 export interface Publisher {
   readonly topic: string;
   readonly producerId: bigint;
-  /** Publishes texts one after the other. */
+  /** Publishes the strings sequentially. */
   send(...texts: string[]): Promise<void>;
-  /** Publishes one with a key, or with a time limit. */
+  /** Publishes one message with an optional key, timeout or attributes. */
   sendOne(
     text: string,
     options?: { key?: string; timeoutMs?: number; attributes?: Record<string, string> },
@@ -134,7 +135,7 @@ export async function publisher(dispatch: "reliable" | "non-reliable" = "reliabl
   };
 }
 
-/** `n` texts. */
+/** Returns `n` consecutive integers as strings. */
 export function numbered(n: number, from = 0): string[] {
   return Array.from({ length: n }, (_, i) => String(from + i));
 }
@@ -151,7 +152,7 @@ export interface Subscribing {
 /** A consumer that has subscribed. */
 export interface Subscriber {
   readonly id: bigint;
-  /** Opens a stream, from another connection if need be. */
+  /** Opens a stream, optionally over another connection. */
   receive(over?: Connection): Stream;
   ack(...messages: StreamMessage[]): Promise<void>;
   nack(message: StreamMessage, delayMs?: number): Promise<void>;
@@ -160,17 +161,17 @@ export interface Subscriber {
 }
 
 export interface Stream {
-  /** Everything that came. */
+  /** All messages received so far. */
   readonly messages: StreamMessage[];
-  /** The texts of it. */
+  /** The payloads of `messages` as strings. */
   texts(): string[];
-  /** Resolves when so many messages have come in all, or rejects with what has come instead. */
+  /** Resolves with the first `n` messages. On timeout, rejects with an error that lists those received. */
   count(n: number, withinMs?: number): Promise<StreamMessage[]>;
   /** Resolves when the broker has accepted the call. */
   readonly accepted: Promise<void>;
-  /** How it ended: `"end"`, or the status and the text. */
+  /** How the stream ended: `"end"`, or the status code and message. */
   readonly ended: Promise<string>;
-  /** Ends it. */
+  /** Cancels the stream. */
   leave(): void;
 }
 
@@ -235,7 +236,7 @@ function receive({ consumers }: Connection, consumerId: bigint): Stream {
       const late = sleep(withinMs).then(() => "late");
       while (messages.length < n) {
         if ((await Promise.race([new Promise<void>((resolve) => (arrived = resolve)), late])) === "late") {
-          throw new Error(`${messages.length} of ${n} messages came within ${withinMs} ms: ${texts()}`);
+          throw new Error(`received ${messages.length} of ${n} messages within ${withinMs} ms: ${texts()}`);
         }
       }
       return messages.slice(0, n);
@@ -251,7 +252,7 @@ function described(reason: unknown): string {
   return `${Code[code]}: ${rawMessage}`;
 }
 
-/** The status and the text that a call fails with. */
+/** Returns the status code and message of a failed call. */
 export async function failure(call: Promise<unknown>): Promise<string> {
   return call.then(() => "no failure", described);
 }
