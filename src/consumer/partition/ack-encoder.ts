@@ -6,7 +6,7 @@ import { varintLength, writeVarint } from "../../wire/bytes.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 // Every message needs an Ack, and a generic encoder would dominate its cost, so this one is specialized.
-// test/unit/protocol compares its output with protobuf-es.
+// A unit test compares its output with protobuf-es.
 
 /** The `msg_id` fields that a producer's messages share: all except the offset. */
 interface Origin {
