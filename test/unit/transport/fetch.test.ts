@@ -17,7 +17,7 @@ import { fetchConnect } from "../../../src/transport/fetch/intercepted.ts";
 import { fetchTransport } from "../../../src/transport/fetch/transport.ts";
 import { unaryBytes } from "../support/unary-bytes.ts";
 
-// What a proxy may answer, to a call of our own and to one by Connect.
+// Tests proxy responses with both the native call path and Connect.
 
 const closing: (() => void)[] = [];
 
@@ -27,7 +27,7 @@ afterEach(() => {
   }
 });
 
-/** Both ways to a URL. */
+/** The native transport and the Connect transport for one URL. */
 interface Ways {
   own: BrokerTransport;
   connect: ConnectTransport;
@@ -51,7 +51,7 @@ async function listening(server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** The URL of a server over HTTP/1.1. */
+/** Starts an HTTP/1.1 server and returns its URL. */
 function serving(answer: (request: IncomingMessage, body: Buffer, response: ServerResponse) => void): Promise<string> {
   const server = createServer((request, response) => {
     const chunks: Buffer[] = [];
@@ -62,7 +62,7 @@ function serving(answer: (request: IncomingMessage, body: Buffer, response: Serv
   return listening(server);
 }
 
-/** The URL of one that says what it likes once it was spoken to. */
+/** Starts a TCP server that calls `say` when it first receives data, and returns its URL. */
 function saying(say: (socket: Socket) => void): Promise<string> {
   return listening(
     createTcpServer((socket) => {
@@ -91,11 +91,11 @@ const answering = ({ status = 200, header = {}, body = [] }: Answer) =>
 
 const request = Uint8Array.of(0, 0, 0, 0, 2, 8, 1);
 
-/** A call on our own way. */
+/** Makes a call on the native call path. */
 const short = ({ own }: Ways, header = new Headers(), timeoutMs = 10_000) =>
   unaryBytes(own, { rpc: sendMessage, request, header, timeoutMs });
 
-/** The same by Connect: the bytes of its answer. */
+/** Makes the same call through Connect and returns the encoded response. */
 const long = async ({ connect }: Ways, header = new Headers(), timeoutMs = 10_000) => {
   const answer = await createClient(ProducerService, connect).sendMessage(
     { requestId: 1n },
@@ -106,15 +106,15 @@ const long = async ({ connect }: Ways, header = new Headers(), timeoutMs = 10_00
 
 const failureOf = (call: Promise<unknown>) =>
   call.then(
-    () => expect.unreachable("it was answered"),
+    () => expect.unreachable("expected the call to fail"),
     (reason: CallFailure) => reason,
   );
 
 describe.each([
-  ["our own way", short],
-  ["Connect's way", long],
+  ["native calls", short],
+  ["Connect calls", long],
 ])("%s", (_, call) => {
-  test("the request is gRPC-Web, and the answer is read whatever its pieces", async () => {
+  test("sends a gRPC-Web request and reads a response that arrives byte by byte", async () => {
     const got: unknown[] = [];
     const url = await serving((asked, body, out) => {
       const { "content-type": type, "x-grpc-web": web, "grpc-timeout": timeout, authorization } = asked.headers;
@@ -149,15 +149,15 @@ describe.each([
       "",
       "9",
     ],
-    ["in the header", { header: { "grpc-status": "8", "grpc-message": "full" } }, Code.ResourceExhausted, "full", "8"],
+    ["in the headers", { header: { "grpc-status": "8", "grpc-message": "full" } }, Code.ResourceExhausted, "full", "8"],
     [
-      "in the header, beside HTTP's own",
+      "in the headers of an HTTP error",
       { status: 503, header: { "grpc-status": "14", "grpc-message": "upstream" } },
       Code.Unavailable,
       "upstream",
       "14",
     ],
-  ])("a status %s is the broker's word", async (_name, answer, status, words, code) => {
+  ])("reports a gRPC status %s", async (_name, answer, status, words, code) => {
     const failure = await failureOf(call(open(await answering(answer))));
     expect(failure).toMatchObject({ name: "CallFailure", kind: "status", status, message: words });
     expect(failure.metadata?.get("grpc-status")).toBe(code);
@@ -165,69 +165,74 @@ describe.each([
 
   test.each<[name: string, answer: Answer, kind: string, words: RegExp]>([
     [
-      "that ends within a message",
+      "a truncated message",
       { body: [message.subarray(0, -1)] },
       "garbled",
-      /ends within a message: it was cut off/,
+      /has a truncated message; a proxy may have cut it off/,
     ],
     [
-      "that ends within a message's prefix",
+      "a truncated message prefix",
       { body: [message.subarray(0, 3)] },
       "garbled",
-      /ends within a message: it was cut off/,
+      /has a truncated message; a proxy may have cut it off/,
     ],
     [
-      "that ends within its trailer",
+      "a truncated trailer",
       { body: [message, good.subarray(0, -2)] },
       "garbled",
-      /ends within its trailer: it was cut off/,
+      /has a truncated trailer; a proxy may have cut it off/,
     ],
-    ["that ends without a trailer", { body: [message] }, "lost", /ended without a status/],
-    ["that goes on after its trailer", { body: [message, good, message] }, "garbled", /goes on after its trailer$/],
+    ["no trailer", { body: [message] }, "lost", /ended without a status/],
+    ["data after the trailer", { body: [message, good, message] }, "garbled", /has unexpected data after the trailer$/],
     [
-      "with a message that is too long",
+      "an oversized message",
       { body: [[0, 255, 255, 255, 255]].map(Buffer.from) },
       "garbled",
       /a message of 4294967295 bytes/,
     ],
+    ["an oversized trailer", { body: [[128, 0, 2, 0, 0]].map(Buffer.from) }, "garbled", /a trailer of 131072 bytes/],
     [
-      "with a trailer that is too long",
-      { body: [[128, 0, 2, 0, 0]].map(Buffer.from) },
-      "garbled",
-      /a trailer of 131072 bytes/,
-    ],
-    [
-      "that is compressed",
+      "a compressed message",
       { body: [[1, 0, 0, 0, 0]].map(Buffer.from) },
       "garbled",
-      /compressed, which nobody asked for/,
+      /compressed, but compression was not requested/,
     ],
-    ["that is no frames", { body: ["<html>"] }, "garbled", /no gRPC-Web: a frame that begins with 60/],
+    ["invalid framing", { body: ["<html>"] }, "garbled", /not valid gRPC-Web: unknown frame flag 60/],
     [
-      "with a status before its body",
+      "a body and a status only in the headers",
       { header: { "grpc-status": "0" }, body: [message] },
       "garbled",
-      /status before its body/,
+      /has a body, but its status is in the headers instead of the trailer/,
     ],
-    ["of two messages", { body: [message, message, good] }, "lost", /message/],
-    ["of none", { body: [good] }, "lost", /message/],
-    ["in a coding", { header: { "grpc-encoding": "foo" }, body: [message, good] }, "garbled", /the coding "foo"/],
+    ["two messages", { body: [message, message, good] }, "lost", /message/],
+    ["no message", { body: [good] }, "lost", /message/],
     [
-      "of a page",
+      "an unknown encoding",
+      { header: { "grpc-encoding": "foo" }, body: [message, good] },
+      "garbled",
+      /the unsupported encoding "foo"/,
+    ],
+    [
+      "an HTML body",
       { header: { "content-type": "text/html" }, body: ["<html>"] },
       "garbled",
-      /in text\/html instead of gRPC-Web; is it an Envoy with the grpc_web filter/,
+      /with text\/html instead of gRPC-Web; check that it is an Envoy proxy with the grpc_web filter/,
     ],
     [
-      "in gRPC",
+      "the plain gRPC content type",
       { header: { "content-type": "application/grpc" }, body: [message] },
       "garbled",
-      /in application\/grpc instead of gRPC-Web/,
+      /with application\/grpc instead of gRPC-Web/,
     ],
-    ["of 415", { status: 415, header: { "content-type": "text/plain" } }, "garbled", /HTTP 415 instead of gRPC-Web/],
-    ["of 404", { status: 404, header: { "content-type": "text/html" } }, "garbled", /HTTP 404/],
-    ["that leads elsewhere", { status: 307, header: { location: "http://127.0.0.1:9/" } }, "garbled", /a redirect/],
-  ])("an answer %s is none, and says so", async (_name, answer, kind, words) => {
+    [
+      "HTTP status 415",
+      { status: 415, header: { "content-type": "text/plain" } },
+      "garbled",
+      /HTTP 415 instead of gRPC-Web/,
+    ],
+    ["HTTP status 404", { status: 404, header: { "content-type": "text/html" } }, "garbled", /HTTP 404/],
+    ["a redirect", { status: 307, header: { location: "http://127.0.0.1:9/" } }, "garbled", /a redirect/],
+  ])("rejects a response with %s", async (_name, answer, kind, words) => {
     const failure = await failureOf(call(open(await answering(answer))));
     expect(failure).toMatchObject({ name: "CallFailure", kind, message: expect.stringMatching(words) });
   });
@@ -238,18 +243,18 @@ describe.each([
     [429, Code.Unavailable],
     [403, Code.PermissionDenied],
     [401, Code.Unauthenticated],
-  ])("what a proxy says by itself with %d counts as the status that it is in gRPC", async (status, code) => {
+  ])("maps HTTP %d from a proxy to a gRPC status", async (status, code) => {
     const words = { status, header: { "content-type": "text/plain", "content-length": "4" }, body: ["away"] };
     expect(await failureOf(call(open(await answering(words))))).toMatchObject({
       kind: "status",
       status: code,
       message: expect.stringMatching(
-        `^http://127\\.0\\.0\\.1:\\d+ answered with HTTP ${status} \\(away\\) instead of gRPC-Web$`,
+        `^http://127\\.0\\.0\\.1:\\d+ responded with HTTP ${status} \\(away\\) instead of gRPC-Web$`,
       ),
     });
   });
 
-  test("nobody there: nothing was sent", async () => {
+  test("reports a closed port or an unknown host as unreachable", async () => {
     const url = await saying(() => {});
     closing.pop()?.();
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -260,13 +265,13 @@ describe.each([
     expect(await failureOf(call(open("http://certificate.invalid")))).toMatchObject({ kind: "unreachable" });
   });
 
-  test("a broker itself, which speaks HTTP/2", async () => {
+  test("explains that a broker supports only HTTP/2 if it is called directly", async () => {
     const url = await saying((socket) => socket.end(Uint8Array.of(0, 0, 0, 4, 0, 0, 0, 0, 0)));
     const failure = await failureOf(call(open(url)));
-    expect(failure).toMatchObject({ kind: "garbled", message: expect.stringMatching(/speak HTTP\/2 only/) });
+    expect(failure).toMatchObject({ kind: "garbled", message: expect.stringMatching(/support only HTTP\/2/) });
   });
 
-  test("closed before a word: silent before there ever was an answer, lost after one", async () => {
+  test("reports a dropped connection as silent before the first response and as lost after it", async () => {
     let answers = 0;
     const url = await serving((asked, _body, out) => {
       if (answers-- > 0) {
@@ -278,7 +283,7 @@ describe.each([
     const transport = open(url);
     expect(await failureOf(call(transport))).toMatchObject({
       kind: "silent",
-      message: expect.stringMatching(/wants an Envoy with gRPC-Web/),
+      message: expect.stringMatching(/requires an Envoy proxy with gRPC-Web/),
     });
     answers = 1;
     await call(transport);
@@ -288,17 +293,17 @@ describe.each([
     });
   });
 
-  test("broken off within its answer", async () => {
+  test("reports an interrupted response as lost", async () => {
     const head =
       "HTTP/1.1 200 OK\r\ncontent-type: application/grpc-web+proto\r\ntransfer-encoding: chunked\r\n\r\n3\r\n\0\0\0\r\n";
     const url = await saying((socket) => socket.end(head));
     expect(await failureOf(call(open(url)))).toMatchObject({
       kind: "lost",
-      message: expect.stringMatching(/broken off/),
+      message: expect.stringMatching(/was interrupted/),
     });
   });
 
-  test("what does not answer in time, and what ends with the transport", async () => {
+  test("fails a call when its timeout expires or the transport closes", async () => {
     const url = await serving((_asked, _body, out) => {
       out.writeHead(200, { "content-type": "application/grpc-web+proto" }).write(message);
     });
@@ -307,10 +312,10 @@ describe.each([
     const under = failureOf(call(transport));
     await new Promise((resolve) => setTimeout(resolve, 50));
     transport.close();
-    expect(await under).toMatchObject({ kind: "lost", message: expect.stringMatching(/given up/) });
+    expect(await under).toMatchObject({ kind: "lost", message: expect.stringMatching(/closed by the client/) });
     expect(await failureOf(call(transport))).toMatchObject({
       kind: "lost",
-      message: expect.stringMatching(/given up/),
+      message: expect.stringMatching(/closed by the client/),
     });
   });
 });
@@ -319,14 +324,14 @@ test.each([
   [
     "a browser",
     { location: new URL("https://page.test") },
-    /Failed to fetch.*may be away, be no Envoy.*page.test.*CORS.*certificate.*console/,
+    /Failed to fetch.*console.*the server is unavailable, it is not an Envoy.*CORS.*page.test.*certificate/,
   ],
   [
-    "a Worker, which has no page,",
+    "a Worker",
     {},
-    /Failed to fetch.*may be away, be no Envoy[^,]*, or have a certificate that is not trusted here$/,
+    /Failed to fetch.*the server is unavailable, it is not an Envoy[^,]*, or its certificate is not trusted$/,
   ],
-])("what %s says, which tells nothing, comes with what it may be", async (_, globals, message) => {
+])("lists possible causes of an unexplained fetch error in %s", async (_, globals, message) => {
   vi.stubGlobal("fetch", () => Promise.reject(new TypeError("Failed to fetch")));
   for (const [name, value] of Object.entries(globals)) {
     vi.stubGlobal(name, value);
@@ -335,7 +340,7 @@ test.each([
   expect(failure).toMatchObject({ kind: "silent", message: expect.stringMatching(message) });
 });
 
-test("a call that is given up is told of nothing, and the request ends", async () => {
+test("cancel() aborts the request without notifying the listener", async () => {
   const came = Promise.withResolvers<void>();
   const over = Promise.withResolvers<void>();
   const url = await serving((asked) => {
@@ -352,7 +357,7 @@ test("a call that is given up is told of nothing, and the request ends", async (
   expect(told).toEqual([]);
 });
 
-test("interceptors see each call, and gRPC's status of it", async () => {
+test("interceptors see each call and its gRPC status", async () => {
   const seen: unknown[] = [];
   const interceptor: Interceptor = (next) => async (asked) => {
     seen.push(asked.method.name);
@@ -366,7 +371,7 @@ test("interceptors see each call, and gRPC's status of it", async () => {
   expect(seen).toEqual(["SendMessage", "Unavailable"]);
 });
 
-describe("a stream", () => {
+describe("server streams", () => {
   const bytes = toBinary(StreamMessageSchema, create(StreamMessageSchema, { requestId: 7n }));
   const one = Buffer.from([0, 0, 0, 0, bytes.length, ...bytes]);
   const received = async (url: string, signal?: AbortSignal) => {
@@ -382,7 +387,7 @@ describe("a stream", () => {
     return { ids, failure };
   };
 
-  test("gives what comes before it ends, and what it ends with", async () => {
+  test("yields the received messages, then ends or fails with the stream's status", async () => {
     expect(await received(await answering({ body: [one, one, good] }))).toEqual({ ids: [7n, 7n], failure: undefined });
     const status = await received(await answering({ body: [one, trailer("grpc-status:14\r\n")] }));
     expect(status).toMatchObject({ ids: [7n], failure: { kind: "status", status: Code.Unavailable } });
@@ -392,7 +397,7 @@ describe("a stream", () => {
     expect(refused).toMatchObject({ ids: [], failure: { kind: "status", status: Code.PermissionDenied } });
   });
 
-  test("gives each message when it comes, and ends with its signal", async () => {
+  test("yields messages as they arrive, and ends when the signal aborts", async () => {
     let ended: () => void;
     const over = new Promise<void>((resolve) => {
       ended = resolve;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createMessageSplitter } from "../../../src/transport/grpc/messages.ts";
 
-// Lengths of 3, of none, and of more than one byte; the flags of the second are none that there are.
+// Messages of 3, 0 and 260 bytes; the last length needs two bytes. The second message has invalid flags.
 const messages = [
   [0, 0, 0, 0, 3, 1, 2, 3],
   [255, 0, 0, 0, 0],
@@ -10,7 +10,7 @@ const messages = [
 const body = Uint8Array.from(messages.flat());
 const ends = [0, 8, 13, body.length];
 
-test.each([1, 2, 3, 4, 5, 6, 7, 300])("finds each message, and where it ends, in pieces of %d", (size) => {
+test.each([1, 2, 3, 4, 5, 6, 7, 300])("finds message boundaries in chunks of %d bytes", (size) => {
   const prefixes: unknown[] = [];
   const found: number[][] = [];
   const splitter = createMessageSplitter({
@@ -34,7 +34,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 300])("finds each message, and where it ends, in
   ]);
 });
 
-test("what comes in one piece is not copied", () => {
+test("does not copy a message that arrives in one chunk", () => {
   const found: Uint8Array[] = [];
   createMessageSplitter({ onMessage: (message) => void found.push(message) }).push(body);
   expect(found.map(({ buffer, byteOffset }) => [buffer === body.buffer, byteOffset])).toEqual([
@@ -44,7 +44,7 @@ test("what comes in one piece is not copied", () => {
   ]);
 });
 
-test("a message of 2^32-1 bytes is not taken for a negative length", () => {
+test("reads a message length of 2^32-1 as unsigned", () => {
   const splitter = createMessageSplitter({});
   splitter.push(Uint8Array.of(0, 255, 255, 255, 255, 1));
   expect(splitter.isWhole()).toBe(false);

@@ -7,7 +7,7 @@ test.each([
   ["http://proxy:3128", { name: "http://proxy:3128", host: "proxy", port: 3128 }],
   ["HTTP://Proxy/", { name: "http://proxy", host: "proxy", port: 80 }],
   [" http://[::1]:3128 ", { name: "http://[::1]:3128", host: "::1", port: 3128 }],
-])("%s", (given, proxy) => {
+])("parses the proxy URL %s", (given, proxy) => {
   expect(readProxy(given)).toEqual({ ...proxy, authorization: undefined });
 });
 
@@ -19,7 +19,7 @@ test.each([
   ["us@er:s@cret", "us@er:s@cret"],
   ["%C3%BCser:100%", "üser:100%"],
   ["üser:pä ss", "üser:pä ss"],
-])("%s: the credentials are %s", (credentials, plain) => {
+])("decodes the proxy credentials %s as %s", (credentials, plain) => {
   const { name, authorization = "" } = readProxy(`http://${credentials}@proxy:3128`);
   expect(name).toBe("http://proxy:3128");
   expect(Buffer.from(authorization.replace(/^Basic /, ""), "base64").toString()).toBe(plain);
@@ -33,7 +33,7 @@ test.each([
   "user:s3cret@proxy:3128",
   "http://user:s3cret@proxy:port",
   "http://user:s3cret@proxy:3128/path?s3cret",
-])("%s is refused, and its password not repeated", (given) => {
+])("rejects %s without revealing the password", (given) => {
   const error = thrown(() => readProxy(given));
   expect(error).toBeInstanceOf(TypeError);
   expect((error as Error).message).toMatch(/^"proxy" /);

@@ -34,7 +34,7 @@ function setUp(failure?: Error) {
     };
   });
   const transport = create("http://b", {});
-  /** A call that is told apart by its time. */
+  /** Makes a call, identified by its timeout. */
   const call = (timeoutMs: number, begun?: (running: Cancelable) => void) =>
     new Promise((resolve, reject) => {
       const call: UnaryRequest = { rpc: anyRpc, request: new Uint8Array(5), header: new Headers(), timeoutMs };
@@ -44,7 +44,7 @@ function setUp(failure?: Error) {
   return { told, transport, call, begin };
 }
 
-test("is loaded and made by the first call, once", async () => {
+test("loads and creates the transport once, on the first call", async () => {
   const { told, transport, begin } = setUp();
   expect(told).toEqual([]);
   await Promise.all([begin(1), begin(2)]);
@@ -54,7 +54,7 @@ test("is loaded and made by the first call, once", async () => {
   expect(told).toEqual(["loaded", "made http://b", "call 1", "call 2", "call 3", "closed", "call 4"]);
 });
 
-test("closed before it was loaded, and while it was", async () => {
+test("handles close() before and during loading", async () => {
   const { told, transport } = setUp();
   transport.close();
   expect(told).toEqual([]);
@@ -65,7 +65,7 @@ test("closed before it was loaded, and while it was", async () => {
   expect(toldToo).toEqual(["loaded", "made http://b", "closed", "call 1"]);
 });
 
-test("a call that is given up meanwhile is not made, and one that is under way is given up", async () => {
+test("skips a call that is cancelled during loading, and forwards cancel() after loading", async () => {
   const { told, call, begin } = setUp();
   void call(1, (running) => running.cancel());
   await begin(2);
@@ -84,7 +84,7 @@ test.each([
   ["unreachable", "Importing a module script failed."],
   ["garbled", "Cannot find module './node.js'"],
   ["garbled", "Not implemented: Http2Session"],
-])("fails each call as %s, and loads again for the next, after: %s", async (kind, message) => {
+])("fails calls as %s and retries the import after the error: %s", async (kind, message) => {
   const failure = new Error(message);
   const { told, transport, begin } = setUp(failure);
   await expect(begin(1)).rejects.toMatchObject({ name: "CallFailure", kind, cause: failure });
@@ -93,7 +93,7 @@ test.each([
   transport.close();
 });
 
-test("what cannot be made is told as it is, and the next call tries again", async () => {
+test("reports a creation error unchanged, and retries on the next call", async () => {
   const failure = new TypeError("no such transport");
   let made = 0;
   const transport = lazily(async () => () => {
@@ -105,7 +105,7 @@ test("what cannot be made is told as it is, and the next call tries again", asyn
   expect([await told(), await told(), made]).toEqual([failure, failure, 2]);
 });
 
-test("a listener may be an object that needs itself", async () => {
+test("calls listener methods with the listener as `this`", async () => {
   const transport = lazily(async () => () => {
     throw new TypeError("no such transport");
   })("http://b", {});
@@ -121,7 +121,7 @@ test("a listener may be an object that needs itself", async () => {
   expect(told).toHaveProperty("onFailure");
 });
 
-test("streams go the same way", async () => {
+test("loads the transport for a stream and forwards taken() and cancel()", async () => {
   const { told, transport } = setUp();
   const request = { rpc: anyRpc, request: new Uint8Array(5), header: new Headers() };
   await new Promise<void>((resolve) => {

@@ -9,10 +9,10 @@ beforeAll(async () => {
 });
 afterAll(() => broker.close());
 
-// Timers take more than 2^31 - 1 ms for 1 ms, and gRPC's own header has room for eight digits.
+// Timers treat a delay above 2^31 - 1 ms as 1 ms, and the grpc-timeout header allows only eight digits.
 describe("attemptTimeoutMs", () => {
   test.each([1_000, 99_999_999, 100_000_000, 2 ** 31 - 1, 2 ** 31, Number.MAX_SAFE_INTEGER])(
-    "%d ms is that long, and not over at once",
+    "a timeout of %d ms does not expire immediately",
     async (attemptTimeoutMs) => {
       await using danube = connect({ brokers: broker.urls, attemptTimeoutMs, createTimeoutMs: 10_000 });
       await danube.ready();

@@ -8,7 +8,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { type ConnectOptions, connect } from "../../../src/entries/main.ts";
 
-// What gRPC allows proxies and other servers to answer.
+// Covers responses that gRPC allows from proxies and other servers.
 
 const empty = Buffer.alloc(5);
 const pem = (name: string) => readFileSync(new URL(`../../certs/${name}`, import.meta.url), "utf8");
@@ -43,11 +43,11 @@ describe.each<[string, Interceptor[]]>([
     { "grpc-encoding": "gzip" },
     { "content-type": "application/grpc+protobuf" },
     { "content-type": "application/grpc; charset=utf-8" },
-  ])("%j", async (header) => {
+  ])("accepts the response header %j", async (header) => {
     expect(await ask(serving((stream) => answer(stream, header)))).toBe("answered");
   });
 
-  test("a status that gRPC does not have is UNKNOWN", async () => {
+  test("maps an undefined gRPC status code to UNKNOWN", async () => {
     expect(await ask(serving((stream) => answer(stream, {}, "99")))).toMatchObject({ cause: { cause: { status: 2 } } });
   });
 
@@ -55,11 +55,11 @@ describe.each<[string, Interceptor[]]>([
     ["INADEQUATE_SECURITY", "PERMISSION_DENIED"],
     ["ENHANCE_YOUR_CALM", "UNAVAILABLE"],
     ["CANCEL", "UNAVAILABLE"],
-  ] as const)("RST_STREAM with %s is %s", async (name, code) => {
+  ] as const)("maps RST_STREAM with %s to %s", async (name, code) => {
     expect(await ask(serving((stream) => stream.close(constants[`NGHTTP2_${name}`])))).toMatchObject({ code });
   });
 
-  test("grpc-timeout follows the pseudo-headers", async () => {
+  test("sends grpc-timeout directly after the pseudo-headers", async () => {
     let first: string | undefined;
     await ask(
       serving(answer).on("stream", (_, header) => (first = Object.keys(header).find((name) => name[0] !== ":"))),
@@ -71,7 +71,7 @@ describe.each<[string, Interceptor[]]>([
     ["0", "0", "answered"],
     ["0", "7", "PERMISSION_DENIED"],
     ["7", "7", "PERMISSION_DENIED"],
-  ])("gRPC-Web with the status %s in the header and %s in the trailer", async (first, last, result) => {
+  ])("uses the trailer if gRPC-Web has status %s in the headers and %s in the trailer", async (first, last, result) => {
     const server = createHttpServer((_, response) => {
       response.writeHead(200, { "content-type": "application/grpc-web+proto", "grpc-status": first });
       response.end(Buffer.concat([empty, Buffer.of(0x80, 0, 0, 0, 15), Buffer.from(`grpc-status:${last}\r\n`)]));
@@ -80,7 +80,7 @@ describe.each<[string, Interceptor[]]>([
     expect(Object(got).code ?? got).toBe(result);
   });
 
-  test("TLS without ALPN is named where no HTTP/2 follows", async () => {
+  test("mentions ALPN if a TLS server does not respond with HTTP/2", async () => {
     const server = createTlsServer({ cert: pem("server.pem"), key: pem("server.key") }, (socket) =>
       socket
         .on("error", () => {})

@@ -17,7 +17,7 @@ function complaint(tls: TlsOptions): string {
   const error = thrown(() => connect({ brokers: "https://127.0.0.1:1", tls }));
   expect(error).toBeInstanceOf(TypeError);
   const { message } = error as Error;
-  // Nothing of a key, a passphrase or a path.
+  // The message must not contain any part of a key, passphrase or path.
   expect(message).not.toMatch(/p4ss|MIG|MHc|danube/);
   expect((error as Error).cause).toBeUndefined();
   return message;
@@ -25,34 +25,34 @@ function complaint(tls: TlsOptions): string {
 
 const flat = (text: string) => text.replaceAll("\n", "\\n");
 const notPem: [what: string, given: string | Uint8Array, why: RegExp][] = [
-  ["a path", "/etc/danube/client.pem", /path of a file/],
-  ["a path of Windows", "C:\\danube\\client.crt", /path of a file/],
-  ["the name of a file, in bytes", Buffer.from("danube.pem"), /path of a file/],
-  ["another text", "p4ssphrase", /no -----BEGIN/],
-  ["nothing", "", /empty/],
+  ["a path", "/etc/danube/client.pem", /looks like a file path/],
+  ["a Windows path", "C:\\danube\\client.crt", /looks like a file path/],
+  ["a file name as bytes", Buffer.from("danube.pem"), /looks like a file path/],
+  ["an arbitrary string", "p4ssphrase", /no -----BEGIN/],
+  ["an empty string", "", /empty/],
   ["an empty file", new Uint8Array(), /empty/],
-  ["a blank one", " \r\n", /empty/],
+  ["a blank string", " \r\n", /empty/],
   ["DER", new X509Certificate(ca).raw, /binary/],
-  ["DER, read as text", new X509Certificate(ca).raw.toString("latin1"), /binary/],
-  ["the beginning of one", cert.slice(0, 200), /no -----END/],
+  ["DER read as a string", new X509Certificate(ca).raw.toString("latin1"), /binary/],
+  ["a truncated PEM block", cert.slice(0, 200), /no -----END/],
 ];
 
 describe.each(["ca", "cert", "key"] as const)("tls.%s", (name) => {
   const others = { ca: {}, cert: { key }, key: { cert } }[name];
 
-  test.each(notPem)("%s is no PEM", (_, given, why) => {
+  test.each(notPem)("rejects %s as invalid PEM", (_, given, why) => {
     const message = complaint({ ...others, [name]: given });
     expect(message).toContain(`"tls.${name}"`);
     expect(message).toMatch(why);
   });
 
   const good = { ca, cert, key }[name];
-  test("its lines must end", () => {
-    expect(complaint({ ...others, [name]: flat(good) })).toMatch(/"\\n" as two characters/);
-    expect(complaint({ ...others, [name]: good.replaceAll("\n", " ") })).toMatch(/ends of its lines/);
+  test("rejects PEM with escaped or missing newlines", () => {
+    expect(complaint({ ...others, [name]: flat(good) })).toMatch(/literal "\\n" sequences instead of newlines/);
+    expect(complaint({ ...others, [name]: good.replaceAll("\n", " ") })).toMatch(/newlines are missing/);
   });
 
-  test("in whatever way they do, and whatever stands around it", () => {
+  test("accepts PEM with CRLF, a BOM, indentation or surrounding text", () => {
     const ways = [
       good.replaceAll("\n", "\r\n"),
       `\ufeff${good}`,
@@ -68,30 +68,38 @@ describe.each(["ca", "cert", "key"] as const)("tls.%s", (name) => {
   });
 });
 
-describe("what is PEM, and of another kind", () => {
+describe("PEM with the wrong contents", () => {
   const publicKey = new X509Certificate(cert).publicKey.export({ type: "spki", format: "pem" }) as string;
   test.each<[what: string, tls: TlsOptions, message: string]>([
-    ["a key for an authority", { ca: key }, '"tls.ca" must be a certificate, and this is a PRIVATE KEY'],
-    ["a key for a certificate", { cert: key, key }, '"tls.cert" must be a certificate, and this is a PRIVATE KEY'],
-    ["a certificate for a key", { cert, key: cert }, '"tls.key" must be a private key, and this is a CERTIFICATE'],
-    ["a public key", { cert, key: publicKey }, '"tls.key" must be a private key, and this is a PUBLIC KEY'],
-    ["another one's key", { cert, key: pem("server.key") }, '"tls.key" is not the key of "tls.cert"'],
-    ["a chain that begins with the authority", { cert: ca + cert, key }, '"tls.cert" must begin with'],
+    ["a key as the CA", { ca: key }, '"tls.ca" must be a certificate, received a PEM block of type PRIVATE KEY'],
     [
-      "a certificate with nothing in it",
-      { ca: ca.replace(/M[^-]+/, "AAAA\n") },
-      '"tls.ca" has a certificate that cannot be read',
+      "a key as the certificate",
+      { cert: key, key },
+      '"tls.cert" must be a certificate, received a PEM block of type PRIVATE KEY',
     ],
-    ["a key with nothing in it", { cert, key: key.replace(/M[^-]+/, "AAAA\n") }, '"tls.key" cannot be read'],
-  ])("%s", (_, tls, message) => {
+    [
+      "a certificate as the key",
+      { cert, key: cert },
+      '"tls.key" must be a private key, received a PEM block of type CERTIFICATE',
+    ],
+    [
+      "a public key as the key",
+      { cert, key: publicKey },
+      '"tls.key" must be a private key, received a PEM block of type PUBLIC KEY',
+    ],
+    ["a key of another certificate", { cert, key: pem("server.key") }, '"tls.key" does not match "tls.cert"'],
+    ["a chain that starts with the CA", { cert: ca + cert, key }, '"tls.cert" must start with'],
+    ["a corrupt certificate", { ca: ca.replace(/M[^-]+/, "AAAA\n") }, '"tls.ca" has a certificate that cannot be read'],
+    ["a corrupt key", { cert, key: key.replace(/M[^-]+/, "AAAA\n") }, '"tls.key" cannot be read'],
+  ])("rejects %s", (_, tls, message) => {
     expect(complaint(tls)).toContain(message);
   });
 
-  test("one of several authorities", () => {
+  test("rejects a CA list with one invalid entry", () => {
     expect(complaint({ ca: [ca, "/etc/danube/ca.pem"] })).toContain('"tls.ca"');
   });
 
-  test("a file with the certificate, those behind it, and the key, does for both", () => {
+  test("accepts one file with the key and the certificate chain as both cert and key", () => {
     const all = key + cert + ca;
     expect(readPems({ cert: all, key: all })).toEqual({ ...readPems({ cert, key }), cert: cert + ca });
   });
@@ -110,7 +118,7 @@ describe("keys", () => {
     ["PKCS #1", rsa, "pkcs1"],
   ];
 
-  test.each(forms)("%s: plain and locked", (_, own, type) => {
+  test.each(forms)("reads plain and encrypted keys in the format %s", (_, own, type) => {
     const opened = (given: TlsOptions) => createPrivateKey(readPems(given).key as string).equals(own);
     expect(opened({ key: text(own, type) })).toBe(true);
     expect(opened({ key: text(own, type), passphrase: secret })).toBe(true);
@@ -120,17 +128,17 @@ describe("keys", () => {
     expect(opened({ key: locked.replaceAll("\n", "\r\n"), passphrase: secret })).toBe(true);
   });
 
-  test.each(["pkcs8", "sec1"] as const)("locked (%s), without a passphrase or with a wrong one", (type) => {
+  test.each(["pkcs8", "sec1"] as const)("rejects an encrypted %s key if the passphrase is missing or wrong", (type) => {
     const locked = text(ec, type, lock);
-    expect(complaint({ cert, key: locked })).toBe('"tls.key" is encrypted, and "tls.passphrase" is missing');
+    expect(complaint({ cert, key: locked })).toBe('"tls.key" is encrypted; set "tls.passphrase"');
     for (const passphrase of ["", "p4ssword"]) {
       expect(complaint({ cert, key: locked, passphrase })).toContain(
-        '"tls.key" cannot be opened with "tls.passphrase"',
+        '"tls.key" cannot be decrypted with "tls.passphrase"',
       );
     }
   });
 
-  test("what functions give is not asked by connect(), and the rest is looked at", () => {
+  test("connect() validates static TLS settings without calling the TLS functions", () => {
     const ask = () => {
       throw new Error("asked");
     };
@@ -139,6 +147,6 @@ describe("keys", () => {
     connect({ ...quiet, tls: { ca: ask, cert, key: text(ec, "pkcs8", lock), passphrase: ask } });
     connect({ ...quiet, tls: { cert: ask, key: ask, serverName: ask } });
     expect(() => connect({ ...quiet, tls: { cert: ask, key: "/etc/danube/client.key" } })).toThrow(/"tls.key"/);
-    expect(() => connect({ ...quiet, tls: { cert: ask } })).toThrow(/go together/);
+    expect(() => connect({ ...quiet, tls: { cert: ask } })).toThrow(/must be set together/);
   });
 });

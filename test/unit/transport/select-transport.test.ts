@@ -22,53 +22,57 @@ const lean: TransportTable = { ...table, adapt: "it takes Connect" };
 const select = (transport: TransportName | TransportFactory, tls?: TlsOptions) =>
   selectTransport({ transport, tls }, table);
 
-test("by name, what the entry point has", () => {
+test("selects a built-in transport by name", () => {
   expect(select("auto")).toBe(create);
   expect(select("socket", {})).toBe(create);
 });
 
-test("what it does not have is refused, and why", () => {
-  expect(() => select("node")).toThrow(new TypeError(`"transport" cannot be "node" here: there is no Node`));
+test("rejects an unavailable transport with the reason", () => {
+  expect(() => select("node")).toThrow(
+    new TypeError(`"transport" cannot be "node" in this environment: there is no Node`),
+  );
 });
 
-test("settings that cannot be honoured are refused, and why", () => {
+test("rejects TLS and proxy settings that the transport does not support", () => {
   expect(() => select("auto", { ca: "pem" })).toThrow(
-    new TypeError(`"tls.ca" cannot be honoured here: it dials as it likes`),
+    new TypeError(`"tls.ca" is not supported by this transport: it dials as it likes`),
   );
-  expect(() => select("auto", { ca: undefined, key: "k", cert: "c" })).toThrow(/^"tls.key" cannot/);
-  expect(() => selectTransport({ transport: "auto", tls: () => ({}) }, table)).toThrow(/^"tls" cannot/);
-  expect(() => selectTransport({ transport: "auto", proxy }, table)).toThrow(/^"proxy" cannot/);
+  expect(() => select("auto", { ca: undefined, key: "k", cert: "c" })).toThrow(/^"tls.key" is not supported/);
+  expect(() => selectTransport({ transport: "auto", tls: () => ({}) }, table)).toThrow(/^"tls" is not supported/);
+  expect(() => selectTransport({ transport: "auto", proxy }, table)).toThrow(/^"proxy" is not supported/);
   expect(select("auto", { ca: undefined })).toBe(create);
 });
 
-test("others are looked at by who dials", () => {
+test("passes TLS and proxy settings to the transport for validation", () => {
   const options = { transport: "fetch", proxy, tls: () => ({}) } as const;
   looked.length = 0;
   expect(selectTransport(options, table)).toBe(create);
   expect(looked).toEqual([options]);
 });
 
-test("a transport of the user's goes through no proxy of ours", () => {
-  expect(() => selectTransport({ transport: () => ({}) as Transport, proxy }, table)).toThrow(/^"proxy" cannot/);
+test("rejects the proxy option with a custom transport", () => {
+  expect(() => selectTransport({ transport: () => ({}) as Transport, proxy }, table)).toThrow(
+    /^"proxy" is not supported/,
+  );
 });
 
-test("interceptors get a transport that has them, or are refused", () => {
+test("selects the variant that supports interceptors, or throws if there is none", () => {
   const interceptors: Interceptor[] = [(next) => next];
   expect(selectTransport({ transport: "fetch", interceptors }, table)).toBe(intercepted);
   expect(selectTransport({ transport: "fetch", interceptors: [] }, table)).toBe(create);
   expect(() => selectTransport({ transport: "socket", interceptors }, lean)).toThrow(
-    new TypeError(`"interceptors" cannot be had here: it takes Connect`),
+    new TypeError(`"interceptors" is not supported in this entry point: it takes Connect`),
   );
 });
 
-test("where there is no Connect, a transport of the user's is refused, and why", () => {
+test("rejects a custom transport in an entry point without Connect", () => {
   const transport = () => ({}) as Transport;
   expect(() => selectTransport({ transport }, lean)).toThrow(
-    new TypeError(`"transport" cannot be a function here: it takes Connect`),
+    new TypeError(`"transport" cannot be a function in this entry point: it takes Connect`),
   );
 });
 
-test("a transport of the user's gets whatever settings there are", () => {
+test("passes TLS settings to a custom transport", () => {
   const given: unknown[] = [];
   const mine: TransportFactory = (url, { tls }) => {
     given.push(url, tls);
@@ -78,10 +82,10 @@ test("a transport of the user's gets whatever settings there are", () => {
   expect(given).toEqual(["https://b", { ca: "pem" }]);
 });
 
-test("what a user's function gives must be a transport", async () => {
+test("throws if a transport factory does not return a Connect transport", async () => {
   const refuses = (given: unknown) =>
     expect(() => select(() => given as Transport)("http://b", {})).toThrow(
-      /^"transport" must give a Connect transport/,
+      /^"transport" must return a Connect transport/,
     );
   refuses(undefined);
   refuses({});

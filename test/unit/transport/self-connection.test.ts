@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, test } from "vitest";
 import { refuseItself } from "../../../src/transport/dial/node-socket.ts";
 
-test("a connection that has come to itself is refused, and another one is not", async () => {
+test("rejects a TCP self-connection and allows a normal connection", async () => {
   const server = createServer((socket) => void socket.end("hello"));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;

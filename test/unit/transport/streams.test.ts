@@ -16,9 +16,9 @@ import { streamingSocketTransport } from "../../../src/transport/socket/stream.t
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 import { read } from "../support/reading.ts";
 
-// A stream is the same whatever it goes over.
+// Server streams must behave the same over every transport.
 
-/** How many messages of the endless stream were asked for, and whether somebody still reads it. */
+/** Number of messages that the long stream has produced, and whether the client has disconnected. */
 const endless = { given: 0, over: false };
 const size = 65_536;
 
@@ -49,7 +49,7 @@ function routes({ service }: ConnectRouter): void {
           return;
         case 5n:
           yield {};
-          // Also when its time is over: the client is to find that by itself.
+          // Hang even past the deadline, so that the client has to enforce it.
           await new Promise(() => {});
           return;
         default:
@@ -73,7 +73,7 @@ const until = async (holds: () => boolean) => {
 };
 
 beforeAll(async () => {
-  // Connect's server tells of each client that goes away.
+  // Connect's server logs every client that disconnects.
   vi.spyOn(console, "error").mockImplementation(() => {});
   await Promise.all([listening(http2), listening(http1)]);
 });
@@ -93,9 +93,9 @@ describe.each<[name: string, create: () => StreamingTransport]>([
   ["fetch", () => streamingFetchTransport(urlOf(http1), {})],
   ["fetch with interceptors", () => interceptedFetch(urlOf(http1), pass)],
   ["node", () => createNodeTransport(urlOf(http2), {})],
-  ["a transport of the user's", () => adapted(() => createRouterTransport(routes))("http://a:1", {})],
+  ["a transport of the user's", () => adapted(() => createRouterTransport(routes))("a custom transport", {})],
 ])("over %s", (_, create) => {
-  test("messages come in their order, and the end", async () => {
+  test("delivers messages in order, then the end of the stream", async () => {
     transport = create();
     const messages: unknown[] = [];
     const { told, over } = read(transport, {
@@ -115,7 +115,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     ]);
   });
 
-  test("what the broker says comes behind what came before", async () => {
+  test("reports an error status after the messages that precede it", async () => {
     transport = create();
     const going = read(transport, { consumerId: 2n });
     await going.over;
@@ -126,7 +126,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(refused.failure).toMatchObject({ kind: "status", status: Code.NotFound, message: "no such consumer" });
   });
 
-  test("10,000 messages", async () => {
+  test("delivers 10,000 messages in order", async () => {
     transport = create();
     const ids: bigint[] = [];
     const { told, over } = read(transport, {
@@ -141,7 +141,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(ids).toEqual(Array.from({ length: 10_000 }, (_, i) => BigInt(i)));
   });
 
-  test("a reader that takes nothing gets a MiB, and the rest when it does", async () => {
+  test("buffers about 1 MiB for a stalled reader and resumes when it consumes", async () => {
     transport = create();
     endless.over = false;
     const untaken: number[] = [];
@@ -152,7 +152,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     await until(() => untaken.length >= 15);
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(untaken.length).toBeLessThanOrEqual(17);
-    // What sockets and servers hold on the way.
+    // Allow for data that is buffered in the sockets and the server.
     expect(endless.given).toBeLessThan(500);
     while (told.at(-1) !== "end") {
       for (const bytes of untaken.splice(0)) {
@@ -164,7 +164,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(told).toHaveLength(1_002);
   });
 
-  test("one that is given up ends at the broker, and is told nothing more", async () => {
+  test("cancel() ends the stream on the server and stops notifying the listener", async () => {
     transport = create();
     endless.over = false;
     const { told } = read(transport, { consumerId: 4n, onMessage: (_, stream) => stream.cancel() });
@@ -173,12 +173,12 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(endless.given).toBeLessThan(500);
   });
 
-  test("ends with its time, where it has one", async () => {
+  test("fails a stream with a timeout when it expires, and leaves other streams open", async () => {
     transport = create();
     const open = read(transport, { consumerId: 5n });
     await until(() => open.told.length === 2);
     let told: unknown[] = [];
-    // Until it is long enough for the message to come, on a slow machine too.
+    // Double the timeout until the message arrives in time, even on a slow machine.
     for (let timeoutMs = 200; !told.includes(0); timeoutMs *= 2) {
       const limited = read(transport, { consumerId: 5n, timeoutMs });
       await limited.over;
@@ -194,7 +194,7 @@ test.each<[name: string, create: () => StreamingTransport]>([
   ["socket", () => streamingSocketTransport(dialNode)(urlOf(http2), {})],
   ["fetch", () => streamingFetchTransport(urlOf(http1), {})],
   ["node", () => createNodeTransport(urlOf(http2), {})],
-])("streams over %s end with the transport", async (_, create) => {
+])("close() fails open streams over %s as lost", async (_, create) => {
   transport = create();
   const { told, over } = read(transport, { consumerId: 5n });
   await until(() => told.length === 2);

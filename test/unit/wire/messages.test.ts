@@ -91,7 +91,7 @@ function messageOf(desc: DescMessage): fc.Arbitrary<Record<string, unknown>> {
   });
 }
 
-/** Without what protobuf-es adds, and what is not there. */
+/** Normalizes a message by removing protobuf-es metadata and unset fields. */
 function plain(message: unknown): unknown {
   if (message instanceof Uint8Array) {
     return [...message];
@@ -111,7 +111,7 @@ function plain(message: unknown): unknown {
 }
 
 describe.each(messages)("%s", (_, type, desc) => {
-  test("is encoded and decoded as protobuf-es does it", async () => {
+  test("encodes and decodes like protobuf-es", async () => {
     const property = fc.property(messageOf(desc), (message) => {
       const theirs = toBinary(desc, create(desc, message));
       const ours = type.encode(message);
@@ -122,15 +122,15 @@ describe.each(messages)("%s", (_, type, desc) => {
     await check(property, 100);
   });
 
-  test("skips what it does not know", () => {
-    // Fields 1000 to 1003: a varint, eight bytes, some bytes, four bytes.
+  test("skips unknown fields", () => {
+    // Fields 1000 to 1003: varint, 64-bit, length-delimited and 32-bit.
     const unknown = [
       0xc0, 0x3e, 0x96, 0x01, 0xc9, 0x3e, 1, 2, 3, 4, 5, 6, 7, 8, 0xd2, 0x3e, 2, 9, 9, 0xdd, 0x3e, 1, 2, 3, 4,
     ];
     expect(type.decode(Uint8Array.from(unknown))).toEqual(type.decode(new Uint8Array(0)));
   });
 
-  test("throws nothing but RangeError for a truncated or corrupted encoding", async () => {
+  test("throws only RangeError for a truncated or corrupted encoding", async () => {
     const damage = fc.record({ length: fc.constantFrom(1, 5, 20, 10_000), at: fc.nat(), byte: fc.nat(255) });
     const property = fc.property(messageOf(desc), fc.array(damage, { minLength: 10 }), (message, damages) => {
       for (const { length, at, byte } of damages) {
@@ -147,7 +147,7 @@ describe.each(messages)("%s", (_, type, desc) => {
   });
 });
 
-test("every method has the path and the messages of its descriptor", () => {
+test("every method has the path and message types of its descriptor", () => {
   for (const [file, wire] of files) {
     for (const { localName, name, parent, input, output } of file.services.flatMap(({ methods }) => methods)) {
       expect(wire[localName]).toMatchObject({ name, path: `/${parent.typeName}/${name}` });
@@ -165,7 +165,7 @@ test("interceptors get the descriptor of the protocol version that a call uses",
   expect(methodOf<DescMethod>(registryWire.getSchema)).toBe(registry.SchemaRegistry.method.getSchema);
 });
 
-describe("a schema's reference", () => {
+describe("schema references", () => {
   const read = (schemaRef: currentWire.SchemaReference) =>
     fromBinary(current.ProducerRequestSchema, currentWire.createProducer.input.encode({ schemaRef })).schemaRef;
 
@@ -182,19 +182,19 @@ describe("a schema's reference", () => {
       { subject: "s", pinnedVersion: 1, minVersion: 5 },
       { case: "minVersion", value: 5 },
     ],
-  ])("%o: the last of its versions counts", (reference, versionRef) => {
+  ])("uses the last version field that is set in %o", (reference, versionRef) => {
     expect(read(reference)).toMatchObject({ subject: "s", versionRef });
   });
 });
 
-test("status codes are those of Connect", async () => {
+test("status codes match those of Connect", async () => {
   const connect = await import("@connectrpc/connect");
   const named = Object.entries(connect.Code).filter(([, code]) => typeof code === "number");
   const codes = { ...Code };
   expect(codes).toEqual(Object.fromEntries(named));
 });
 
-test("enums are those of protobuf-es", () => {
+test("enums match those of protobuf-es", () => {
   for (const [file, wire] of files) {
     for (const { name, parent, values } of [
       ...file.enums,
@@ -206,7 +206,7 @@ test("enums are those of protobuf-es", () => {
   }
 });
 
-test("attributes may be called anything", () => {
+test("round-trips attributes with names such as __proto__", () => {
   const attributes = JSON.parse('{ "__proto__": "a", "constructor": "b", "": "c" }') as Record<string, string>;
   const { output } = receiveMessages;
   const read = output.decode(output.encode({ attributes })).attributes;

@@ -19,7 +19,7 @@ test.each<[FailureKind, Code]>([
   ["deadline", Code.DeadlineExceeded],
   ["aborted", Code.Canceled],
   ["garbled", Code.Unknown],
-])("%s is gRPC's %s to interceptors, and itself again behind them", (kind, code) => {
+])("maps failure kind %s to gRPC code %s for interceptors, and back", (kind, code) => {
   const failure = new CallFailure(kind, "why");
   const error = toConnectError(failure);
   expect(error).toMatchObject({ code, rawMessage: "why", cause: failure });
@@ -33,6 +33,6 @@ test.each([
   [ErrorCode.inadequateSecurity, Code.PermissionDenied],
   [ErrorCode.internalError, Code.Internal],
   [ErrorCode.noError, Code.Internal],
-])("RST_STREAM with %s is %s", (sent, code) => {
+])("maps RST_STREAM code %s to gRPC code %s", (sent, code) => {
   expect(toConnectError(reset(sent)).code).toBe(code);
 });

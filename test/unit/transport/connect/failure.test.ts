@@ -13,25 +13,25 @@ const facts = (options: Partial<CallFacts> = {}): CallFacts => ({
   ...options,
 });
 
-/** What the server said: its answer has the status in its metadata. */
+/** An error sent by the server, which has the status in its metadata. */
 const said = (code: Code, message: string) => new ConnectError(message, code, { "grpc-status": String(code) });
-/** What the runtime made up. */
+/** An error generated on the client. */
 const made = (code: Code, message: string, cause?: unknown) =>
   new ConnectError(message, code, undefined, undefined, cause);
 const system = (message: string, code: string) => Object.assign(new Error(message), { code });
 
 describe("toCallFailure", () => {
-  test("a CallFailure is itself", () => {
+  test("returns a CallFailure unchanged", () => {
     const failure = new CallFailure("lost", "x");
     expect(toCallFailure(failure, facts({ signal: AbortSignal.abort() }))).toBe(failure);
   });
 
-  test("one that Connect has wrapped is found", () => {
+  test("unwraps a CallFailure from a ConnectError", () => {
     const dial = new CallFailure("unreachable", "cannot connect");
     expect(toCallFailure(made(Code.Internal, "wrapped", new Error("between", { cause: dial })), facts())).toBe(dial);
   });
 
-  test("the caller's own abort comes before everything else", () => {
+  test("gives an aborted signal precedence over other errors", () => {
     const signal = AbortSignal.abort();
     const dial = new CallFailure("unreachable", "cannot connect");
     for (const reason of [
@@ -45,7 +45,7 @@ describe("toCallFailure", () => {
     }
   });
 
-  test("a signal that is not aborted is no abort, whatever the code says", () => {
+  test("does not treat CANCELED as an abort unless the signal is aborted", () => {
     const { signal } = new AbortController();
     const killed = made(Code.Canceled, "http/2 stream closed with error code CANCEL (0x8)");
     expect(toCallFailure(killed, facts({ signal })).kind).toBe("lost");
@@ -58,22 +58,22 @@ describe("toCallFailure", () => {
     status?: Code | undefined,
     spokeHttp2?: boolean | undefined,
   ][] = [
-    ["a status", said(Code.NotFound, "The producer with id 7 does not exist"), "status", Code.NotFound],
-    ["UNAVAILABLE, said by the broker", said(Code.Unavailable, "served by another broker"), "status", Code.Unavailable],
-    ["CANCELED, said by the broker", said(Code.Canceled, "shutting down"), "status", Code.Canceled],
-    ["a status with words of HTTP in it", said(Code.Internal, "HTTP 404 content-type"), "status", Code.Internal],
-    ["a status with REFUSED_STREAM in it", said(Code.Internal, "REFUSED_STREAM"), "status", Code.Internal],
-    ["the broker's DEADLINE_EXCEEDED", said(Code.DeadlineExceeded, "too late"), "deadline"],
-    ["tonic's own time-out", said(Code.Canceled, "Timeout expired"), "deadline"],
-    ["our time-out", made(Code.DeadlineExceeded, "the operation timed out"), "deadline"],
-    ["our time-out before a word", made(Code.DeadlineExceeded, "x"), "deadline", undefined, false],
+    ["a gRPC status", said(Code.NotFound, "The producer with id 7 does not exist"), "status", Code.NotFound],
+    ["UNAVAILABLE from the broker", said(Code.Unavailable, "served by another broker"), "status", Code.Unavailable],
+    ["CANCELED from the broker", said(Code.Canceled, "shutting down"), "status", Code.Canceled],
+    ["a status whose message mentions HTTP", said(Code.Internal, "HTTP 404 content-type"), "status", Code.Internal],
+    ["a status whose message mentions REFUSED_STREAM", said(Code.Internal, "REFUSED_STREAM"), "status", Code.Internal],
+    ["DEADLINE_EXCEEDED from the broker", said(Code.DeadlineExceeded, "too late"), "deadline"],
+    ["a server-side timeout from tonic", said(Code.Canceled, "Timeout expired"), "deadline"],
+    ["a client-side timeout", made(Code.DeadlineExceeded, "the operation timed out"), "deadline"],
+    ["a client-side timeout before any HTTP/2 data", made(Code.DeadlineExceeded, "x"), "deadline", undefined, false],
     [
-      "a refused stream, as Node has it",
+      "a refused stream in Node",
       made(Code.Internal, "http/2 stream closed with error code REFUSED_STREAM (0x7)"),
       "refused",
     ],
     [
-      "a stream that Bun did not open any more",
+      "a stream opened after GOAWAY in Bun",
       made(
         Code.Internal,
         "x",
@@ -88,53 +88,57 @@ describe("toCallFailure", () => {
       "lost",
     ],
     ["Deno's premature close", made(Code.Unknown, "Premature close"), "lost"],
-    ["anything else", new Error("who knows"), "lost"],
-    ["what is no error", "text", "lost"],
-    ["a proxy without its broker", made(Code.Unavailable, "HTTP 502"), "status", Code.Unavailable],
-    ["the same, 503", made(Code.Unavailable, "HTTP 503"), "status", Code.Unavailable],
-    ["the same, 504", made(Code.Unavailable, "HTTP 504"), "status", Code.Unavailable],
-    ["a proxy that has enough", made(Code.Unavailable, "HTTP 429"), "status", Code.Unavailable],
-    ["one that lets nobody in", made(Code.Unauthenticated, "HTTP 401"), "status", Code.Unauthenticated],
-    ["one that lets in others", made(Code.PermissionDenied, "HTTP 403"), "status", Code.PermissionDenied],
-    ["a web server", made(Code.Unimplemented, "HTTP 404"), "garbled", Code.Unimplemented],
-    ["a broken server", made(Code.Unknown, "HTTP 500"), "garbled", Code.Unknown],
+    ["an unknown error", new Error("who knows"), "lost"],
+    ["a thrown string", "text", "lost"],
+    ["HTTP 502 from a proxy", made(Code.Unavailable, "HTTP 502"), "status", Code.Unavailable],
+    ["HTTP 503 from a proxy", made(Code.Unavailable, "HTTP 503"), "status", Code.Unavailable],
+    ["HTTP 504 from a proxy", made(Code.Unavailable, "HTTP 504"), "status", Code.Unavailable],
+    ["HTTP 429 from a proxy", made(Code.Unavailable, "HTTP 429"), "status", Code.Unavailable],
+    ["HTTP 401 from a proxy", made(Code.Unauthenticated, "HTTP 401"), "status", Code.Unauthenticated],
+    ["HTTP 403 from a proxy", made(Code.PermissionDenied, "HTTP 403"), "status", Code.PermissionDenied],
+    ["HTTP 404 from a web server", made(Code.Unimplemented, "HTTP 404"), "garbled", Code.Unimplemented],
+    ["HTTP 500 from a web server", made(Code.Unknown, "HTTP 500"), "garbled", Code.Unknown],
     [
-      "a status of gRPC's beside one of HTTP's, which Connect goes by",
+      "HTTP 503 with a gRPC error status that Connect ignores",
       new ConnectError("HTTP 503", Code.Unavailable, { "grpc-status": "16", "grpc-message": "no%20token" }),
       "status",
       Code.Unauthenticated,
     ],
     [
-      "gRPC's OK beside HTTP's 503",
+      "HTTP 503 with gRPC status OK",
       new ConnectError("HTTP 503", Code.Unavailable, { "grpc-status": "0" }),
       "status",
       Code.Unavailable,
     ],
-    ["another content type", made(Code.Unknown, "unexpected response content type text/html"), "garbled"],
-    ["the same, spelt as a header", made(Code.Internal, 'invalid Content-Type: "text/html"'), "garbled"],
-    ["an empty answer", made(Code.Unimplemented, "protocol error: missing output message for unary method"), "lost"],
-    ["an answer without its end", made(Code.Internal, "protocol error: missing status"), "lost"],
-    ["an answer that is cut", made(Code.InvalidArgument, "protocol error: invalid framing"), "lost"],
+    ["an unexpected content type", made(Code.Unknown, "unexpected response content type text/html"), "garbled"],
+    ["an invalid Content-Type header", made(Code.Internal, 'invalid Content-Type: "text/html"'), "garbled"],
     [
-      "another protocol",
+      "a response without a message",
+      made(Code.Unimplemented, "protocol error: missing output message for unary method"),
+      "lost",
+    ],
+    ["a response without a status", made(Code.Internal, "protocol error: missing status"), "lost"],
+    ["a truncated response", made(Code.InvalidArgument, "protocol error: invalid framing"), "lost"],
+    [
+      "a protocol other than HTTP/2",
       made(Code.Internal, "Protocol error", system("Protocol error", "ERR_HTTP2_ERROR")),
       "garbled",
       undefined,
       false,
     ],
     ["a closed port behind a proxy", made(Code.Aborted, "socket hang up"), "silent", undefined, false],
-    ["a connection that ends at once", made(Code.Canceled, "CANCEL"), "silent", undefined, false],
-    ["the same where it cannot be seen", made(Code.Canceled, "CANCEL"), "lost", undefined, undefined],
+    ["a connection that closes immediately", made(Code.Canceled, "CANCEL"), "silent", undefined, false],
+    ["a closed connection if the HTTP/2 state is unknown", made(Code.Canceled, "CANCEL"), "lost", undefined, undefined],
     [
-      "a certificate",
+      "a self-signed certificate",
       made(Code.Unavailable, "x", system("self-signed certificate", "DEPTH_ZERO_SELF_SIGNED_CERT")),
       "untrusted",
     ],
-    ["an alert", made(Code.Aborted, "x", new Error("tlsv1 alert unknown ca")), "untrusted"],
-    ["Deno's permissions", made(Code.Internal, "x", new Error('Requires net access to "a:1"')), "forbidden"],
+    ["a TLS alert", made(Code.Aborted, "x", new Error("tlsv1 alert unknown ca")), "untrusted"],
+    ["a Deno permission error", made(Code.Internal, "x", new Error('Requires net access to "a:1"')), "forbidden"],
   ];
 
-  test.each(cases)("%s: %# %s", (...[, reason, kind, status, ...spoke]) => {
+  test.each(cases)("classifies %s (case %#, %s)", (...[, reason, kind, status, ...spoke]) => {
     const given = spoke.length > 0 ? facts({ spokeHttp2: spoke[0] as boolean | undefined }) : facts();
     const failure = toCallFailure(reason, given);
     expect(failure).toBeInstanceOf(CallFailure);
@@ -142,22 +146,22 @@ describe("toCallFailure", () => {
     expect(failure.cause).toBeDefined();
   });
 
-  test("a status keeps the broker's words, and nothing else", () => {
+  test("keeps the broker's status message unchanged", () => {
     expect(toCallFailure(said(Code.NotFound, "The producer with id 7 does not exist"), facts()).message).toBe(
       "The producer with id 7 does not exist",
     );
   });
 
-  test("everything that is not the broker's words names the URL", () => {
+  test("includes the URL in messages that do not come from the broker", () => {
     for (const [, reason, kind, , spokeHttp2] of cases) {
       if (typeof reason === "object" && kind !== "status") {
         const { message } = toCallFailure(reason, facts({ spokeHttp2: spokeHttp2 ?? true }));
-        expect(message.includes(url) || message.startsWith("the broker gave the call up")).toBe(true);
+        expect(message.includes(url) || message.startsWith("the call timed out on the broker")).toBe(true);
       }
     }
   });
 
-  test("no HTTP/2 comes with a hint that fits the scheme", () => {
+  test("adds a hint for the URL scheme if the server does not support HTTP/2", () => {
     const silent = made(Code.Aborted, "socket hang up");
     expect(toCallFailure(silent, facts({ spokeHttp2: false })).message).toContain("https://");
     expect(toCallFailure(silent, facts({ spokeHttp2: false, url: "https://b:1" })).message).toContain(
@@ -168,7 +172,7 @@ describe("toCallFailure", () => {
 });
 
 describe("plainWords", () => {
-  test("the words along the causes, each once", () => {
+  test("joins the messages in the cause chain without duplicates", () => {
     const inner = system("connect ECONNREFUSED 127.0.0.1:1", "ECONNREFUSED");
     expect(plainWords(new Error("outer", { cause: new Error("connect ECONNREFUSED", { cause: inner }) }))).toBe(
       "outer: connect ECONNREFUSED: connect ECONNREFUSED 127.0.0.1:1",
@@ -176,22 +180,22 @@ describe("plainWords", () => {
     expect(plainWords(new Error("same", { cause: new Error("same") }))).toBe("same");
   });
 
-  test("a code that the words do not have is added", () => {
+  test("appends the error code if the message does not contain it", () => {
     expect(plainWords(system("self-signed certificate", "SELF_SIGNED"))).toBe("self-signed certificate SELF_SIGNED");
     expect(plainWords(system("", "EPIPE"))).toBe("EPIPE");
   });
 
-  test("a ConnectError is told without its prefix", () => {
+  test("omits the code prefix of a ConnectError", () => {
     expect(plainWords(new ConnectError("the words", Code.Internal))).toBe("the words");
   });
 
-  test("what OpenSSL puts around its words is left out", () => {
+  test("strips OpenSSL error IDs and source locations", () => {
     const text =
       "80DB5EF07F7F0000:error:0A00010B:SSL routines:ssl3_get_record:wrong version number:../deps/ssl/record.c:355:\n";
     expect(plainWords(new Error(text))).toBe("SSL routines:ssl3_get_record:wrong version number");
   });
 
-  test("what has no words is told as it is, and circles end", () => {
+  test("stringifies non-errors and handles cyclic causes", () => {
     expect(plainWords("text")).toBe("text");
     expect(plainWords(undefined)).toBe("undefined");
     const circle = new Error("round");
@@ -201,7 +205,7 @@ describe("plainWords", () => {
 });
 
 describe("findCause", () => {
-  test("the first along the chain, the error itself included", () => {
+  test("returns the first match in the cause chain, starting with the error itself", () => {
     const inner = new TypeError("inner");
     const outer = new Error("outer", { cause: inner });
     expect(findCause(outer, (cause) => cause instanceof Error)).toBe(outer);
@@ -211,8 +215,8 @@ describe("findCause", () => {
   });
 });
 
-test("words of a peer's are not looked at for longer than they are", { timeout: 60_000 }, () => {
-  // Backtracking would look at each of them from every place in it, which takes minutes.
+test("plainWords runs in linear time on a long message", { timeout: 60_000 }, () => {
+  // A backtracking regex would rescan the message from every position, which takes minutes.
   const words = "a".repeat(1_000_000);
   expect(plainWords(new Error(words))).toBe(words);
 });

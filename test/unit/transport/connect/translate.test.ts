@@ -9,7 +9,7 @@ import {
 } from "../../../../gen/danube/danube_api_pb.ts";
 import { connect } from "../../../../src/entries/main.ts";
 
-// Any Connect transport can be given as `transport`: here Connect's own in-memory one.
+// `transport` accepts any Connect transport. These tests use Connect's in-memory transport.
 
 function inMemory(send: () => void) {
   let sends = 0;
@@ -39,14 +39,14 @@ async function publish(transport: ReturnType<typeof createRouterTransport>): Pro
   );
 }
 
-describe("a Connect transport given as `transport`", () => {
-  test("carries the calls, and needs no close()", async () => {
+describe("a custom Connect transport", () => {
+  test("publishes over a transport that has no close() method", async () => {
     const { transport, sends } = inMemory(() => {});
     expect(await publish(transport)).toBe(1n);
     expect(sends()).toBe(1);
   });
 
-  test("the broker's statuses are looked up in the error table", async () => {
+  test("maps broker statuses to error codes", async () => {
     const { transport, sends } = inMemory(() => {
       throw new ConnectError(
         "Message size 9 exceeds maximum allowed 5 for topic /default/memory",
@@ -57,7 +57,7 @@ describe("a Connect transport given as `transport`", () => {
     expect(sends()).toBe(1);
   });
 
-  test("what passes is tried again", async () => {
+  test("retries transient failures", async () => {
     let failures = 2;
     const { transport, sends } = inMemory(() => {
       if (failures-- > 0) {

@@ -7,7 +7,7 @@ import { anyRpc } from "../../support/unary-bytes.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** A transport to a server that takes so many calls at a time, and what came to it. */
+/** Creates a transport to a fake server that allows `allowed` concurrent calls and records them. */
 function setUp(allowed: number) {
   const calls: UnaryListener[] = [];
   const streams: StreamListener[] = [];
@@ -53,7 +53,7 @@ function setUp(allowed: number) {
 
 const answer = new Uint8Array(5);
 
-test("calls leave in turn, as many at a time as the server takes, each once another one is over", () => {
+test("queues calls above the concurrent stream limit and starts them as others finish", () => {
   const { calls, call, told, allow } = setUp(2);
   const all = Array.from({ length: 6 }, call);
   expect([calls.length, told]).toEqual([2, [2]]);
@@ -67,7 +67,7 @@ test("calls leave in turn, as many at a time as the server takes, each once anot
   expect(calls).toHaveLength(6);
 });
 
-test("one that is given up before it left does not leave, and one whose time is over was refused", () => {
+test("does not send a queued call that is cancelled, and fails one that times out as refused", () => {
   const { calls, canceled, call, allow } = setUp(0);
   const [first, second] = [call(), call()];
   first.cancel();
@@ -77,7 +77,7 @@ test("one that is given up before it left does not leave, and one whose time is 
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("a stream takes one until it ends, fails or is given up", () => {
+test("counts a stream against the limit until it ends, fails or is cancelled", () => {
   const { calls, streams, call, open } = setUp(1);
   for (const end of [
     () => streams[0]?.onEnd(),

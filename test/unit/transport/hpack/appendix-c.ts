@@ -1,7 +1,7 @@
 /** One of the consecutive blocks of a section of RFC 7541 Appendix C. */
 export interface Example {
   dump: string;
-  /** Lines of `name: value`, and so are the entries of the table, after their sizes. */
+  /** Lines of `name: value`. In `table`, each line starts with the size of the entry. */
   fields: string;
   table: string;
   tableSize: number;
@@ -34,7 +34,7 @@ const tablesOfRequests = [
   },
 ] as const;
 
-/** C.3: requests without Huffman code. */
+/** C.3: requests without Huffman coding. */
 export const plainRequests: readonly Example[] = [
   { dump: "8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d", fields: firstRequest, ...tablesOfRequests[0] },
   { dump: "8286 84be 5808 6e6f 2d63 6163 6865", fields: secondRequest, ...tablesOfRequests[1] },
@@ -45,7 +45,7 @@ export const plainRequests: readonly Example[] = [
   },
 ];
 
-/** C.4: the same with it. */
+/** C.4: requests with Huffman coding. */
 export const huffmanRequests: readonly Example[] = [
   { dump: "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff", fields: firstRequest, ...tablesOfRequests[0] },
   { dump: "8286 84be 5886 a8eb 1064 9cbf", fields: secondRequest, ...tablesOfRequests[1] },
@@ -97,7 +97,7 @@ const tablesOfResponses = [
   },
 ] as const;
 
-/** C.5: responses without Huffman code, with a table of 256 octets. */
+/** C.5: responses without Huffman coding, with a table of 256 octets. */
 export const plainResponses: readonly Example[] = [
   {
     dump: `4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32
@@ -115,7 +115,7 @@ export const plainResponses: readonly Example[] = [
   },
 ];
 
-/** C.6: the same with it. */
+/** C.6: responses with Huffman coding. */
 export const huffmanResponses: readonly Example[] = [
   {
     dump: `4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad

@@ -8,7 +8,7 @@ import { hex } from "./hex.ts";
 const decoderOf = (options: Partial<DecoderOptions> = {}) =>
   createDecoder({ maxTableSize: 4_096, maxListSize: 10_000, ...options });
 
-/** What came of it: the fields, or the code of the error. */
+/** Decodes a block and returns its fields or the error code. */
 function attempt(dump: string, options?: Partial<DecoderOptions>): FieldList | string {
   try {
     return decoderOf(options).decode(hex(dump));
@@ -17,36 +17,36 @@ function attempt(dump: string, options?: Partial<DecoderOptions>): FieldList | s
   }
 }
 
-describe("the decoder refuses", () => {
+describe("invalid HPACK blocks", () => {
   test.for([
-    ["the index 0", "80"],
-    ["an index behind the static table, of nothing", "be"],
-    ["a name of nothing", "7f00 0161"],
-    ["a name of nothing, not indexed", "0f80 01 0161"],
+    ["index 0", "80"],
+    ["an index beyond the static and dynamic tables", "be"],
+    ["an unknown name index in an indexed literal", "7f00 0161"],
+    ["an unknown name index in a literal without indexing", "0f80 01 0161"],
     ["a field without a value", "4001 61"],
-    ["a field without anything", "40"],
+    ["a field without a name or value", "40"],
     ["a string that is longer than the block", "4001 6105 6161"],
-    ["a length without end", "4001 617f ffff ffff ffff"],
-    ["bad Huffman code in a value", "4001 6181 18"],
-    ["bad Huffman code in a name", "4081 1801 61"],
-    ["a size update behind a field", "8220"],
-    ["a size update at the end", "4001 6101 6120"],
-    ["a table larger than allowed", "3fe2 1f"],
-    ["a table of a size without end", "3fff ffff ffff"],
-  ] as const)("%s", ([, dump]) => {
+    ["an unterminated string length", "4001 617f ffff ffff ffff"],
+    ["invalid Huffman code in a value", "4001 6181 18"],
+    ["invalid Huffman code in a name", "4081 1801 61"],
+    ["a table size update after a field", "8220"],
+    ["a table size update at the end of the block", "4001 6101 6120"],
+    ["a table size above the limit", "3fe2 1f"],
+    ["an unterminated table size", "3fff ffff ffff"],
+  ] as const)("rejects %s", ([, dump]) => {
     expect(attempt(dump)).toBe("COMPRESSION_ERROR");
   });
 
-  test("any table but an empty one, where none was allowed", () => {
+  test("rejects a nonzero table size if the limit is 0", () => {
     expect(attempt("20", { maxTableSize: 0 })).toEqual([]);
     expect(attempt("2020 88", { maxTableSize: 0 })).toEqual([":status", "200"]);
     expect(attempt("21", { maxTableSize: 0 })).toBe("COMPRESSION_ERROR");
-    // To index a field is no error, but nothing comes of it.
+    // Indexing a field is not an error, but the field is not stored.
     expect(attempt("4001 6101 62", { maxTableSize: 0 })).toEqual(["a", "b"]);
     expect(attempt("4001 6101 62be", { maxTableSize: 0 })).toBe("COMPRESSION_ERROR");
   });
 
-  test("everything, once a block has failed that may have changed its table", () => {
+  test("rejects all further blocks after a failure that may have changed the table", () => {
     const decoder = decoderOf();
     expect(() => decoder.decode(hex("be"))).toThrow(HpackError);
     expect(() => decoder.decode(hex("82"))).toThrow(HpackError);
@@ -56,8 +56,8 @@ describe("the decoder refuses", () => {
   });
 });
 
-describe("the decoder", () => {
-  test("takes as many size updates as there are, at the beginning", () => {
+describe("the HPACK decoder", () => {
+  test("accepts multiple table size updates at the start of a block", () => {
     const decoder = decoderOf();
     decoder.decode(hex("4001 6101 62 4001 6301 64"));
     expect(decoder.table.size).toBe(68);
@@ -67,7 +67,7 @@ describe("the decoder", () => {
     expect([decoder.table.size, decoder.table.maxSize]).toEqual([0, 4_096]);
   });
 
-  test("refers to a name whose entry is evicted by the new one (RFC 7541 §4.4)", () => {
+  test("resolves a name whose entry is evicted by the new entry (RFC 7541 §4.4)", () => {
     const decoder = decoderOf({ maxTableSize: 40 });
     decoder.decode(hex("4001 6101 62"));
     expect(decoder.decode(hex("7e01 63"))).toEqual(["a", "c"]);
@@ -75,35 +75,35 @@ describe("the decoder", () => {
     expect(decoder.table.length).toBe(1);
   });
 
-  test("has an empty table after an entry that is larger than it", () => {
+  test("empties the table when an entry exceeds its size", () => {
     const decoder = decoderOf({ maxTableSize: 40 });
     decoder.decode(hex("4001 6101 62"));
     expect(decoder.decode(hex("4001 61 0a 6363 6363 6363 6363 6363"))).toEqual(["a", "cccccccccc"]);
     expect([decoder.table.length, decoder.table.size]).toEqual([0, 0]);
   });
 
-  test("keeps the octets of values, and the order and repetition of fields", () => {
+  test("preserves value bytes, field order and duplicate fields", () => {
     const value = String.fromCharCode(...Array.from({ length: 256 }, (_, octet) => octet));
     const fields = ["b", value, "a", "1", "b", "", "a", "1"];
     expect(decoderOf().decode(createEncoder().encode(fields))).toEqual(fields);
   });
 
-  test("reads a block out of the middle of others", () => {
+  test("decodes a block from the middle of a buffer", () => {
     expect(decoderOf().decode(hex("ffff 8286 ffff"), 2, 4)).toEqual([":method", "GET", ":scheme", "http"]);
   });
 });
 
-describe("a list that is too large", () => {
+describe("the header list size limit", () => {
   test.for([
-    ["by its fields", "82".repeat(100), 100 * 42],
-    ["by the octets of a value", `4001 617f 69 ${"61".repeat(232)}`, 265],
-    ["by an entry that is referred to", `4001 6120 ${"61".repeat(32)} ${"be".repeat(10)}`, 11 * 65],
-  ] as const)("%s is not made", ([, dump, size]) => {
+    ["the number of fields", "82".repeat(100), 100 * 42],
+    ["the length of a value", `4001 617f 69 ${"61".repeat(232)}`, 265],
+    ["repeated references to a table entry", `4001 6120 ${"61".repeat(32)} ${"be".repeat(10)}`, 11 * 65],
+  ] as const)("rejects a list that exceeds the limit through %s", ([, dump, size]) => {
     expect(attempt(dump, { maxListSize: size })).toBeInstanceOf(Array);
     expect(attempt(dump, { maxListSize: size - 1 })).toBe("LIST_TOO_LARGE");
   });
 
-  test("at the octet", () => {
+  test("enforces the limit to the exact byte", () => {
     for (const value of ["", "a", "a".repeat(500), "<".repeat(500)]) {
       for (const name of ["x", "content-type"]) {
         const block = createEncoder().encode([":status", "200", name, value]);
@@ -115,23 +115,23 @@ describe("a list that is too large", () => {
     }
   });
 
-  test("costs nothing, however much a block would make of itself", () => {
+  test("stops decoding an HPACK bomb as soon as it exceeds the limit", () => {
     const decoder = decoderOf({ maxListSize: 16_384 });
-    // A field of 4,000 octets, and half a million references to it: two gigabytes.
+    // Half a million references to a field of 4,000 bytes would expand to two gigabytes.
     const bomb = new Uint8Array(500_000).fill(0xbe);
-    // Whoever went on to its end would find that it refers to a field that there is none of.
+    // A decoder that read to the end would fail on this invalid index instead.
     bomb[bomb.length - 1] = 0x80;
     decoder.decode(createEncoder({ indexed: new Set(["a"]) }).encode(["a", "b".repeat(4_000)]));
     expect(() => decoder.decode(bomb)).toThrow(expect.objectContaining({ code: "LIST_TOO_LARGE" }));
   });
 });
 
-describe("blocks that come again", () => {
+describe("the cache of decoded blocks", () => {
   const encoder = createEncoder({ maxTableSize: 0 });
   encoder.encode([]);
   const block = (i: number) => encoder.encode([":status", "200", "n", String(i)]);
 
-  test("are the same array, without a table", () => {
+  test("returns the same array for a repeated block if there is no dynamic table", () => {
     const decoder = decoderOf({ maxTableSize: 0 });
     const first = decoder.decode(block(1));
     expect(decoder.decode(block(2))).not.toEqual(first);
@@ -139,7 +139,7 @@ describe("blocks that come again", () => {
     expect(decoder.decode(hex(`ff${Buffer.from(block(1)).toString("hex")}`), 1)).toBe(first);
   });
 
-  test("are remembered through others that come once", () => {
+  test("keeps a frequently used block while other blocks are evicted", () => {
     const decoder = decoderOf({ maxTableSize: 0 });
     const first = decoder.decode(block(0));
     for (let i = 1; i < 100; i++) {
@@ -148,7 +148,7 @@ describe("blocks that come again", () => {
     }
   });
 
-  test("are remembered as they were, whatever becomes of the octets they were read from", () => {
+  test("is not affected by later changes to the input buffer", () => {
     const decoder = decoderOf({ maxTableSize: 0 });
     const bytes = block(1);
     const first = decoder.decode(bytes);
@@ -157,18 +157,18 @@ describe("blocks that come again", () => {
     expect(decoder.decode(block(1))).toBe(first);
   });
 
-  test("are the same array with a table too, where they have nothing to do with it", () => {
+  test("caches blocks that do not use the dynamic table even if there is one", () => {
     const decoder = decoderOf();
     const first = decoder.decode(block(1));
     decoder.decode(hex("4001 6101 62"));
     expect(decoder.decode(block(1))).toBe(first);
-    // Indexed each time anew.
+    // A block that adds an entry must add it every time.
     decoder.decode(hex("4001 6301 64"));
     decoder.decode(hex("4001 6301 64"));
     expect(decoder.table.length).toBe(3);
   });
 
-  test("are read again where there is a table, and say something else", () => {
+  test("does not cache blocks that refer to the dynamic table", () => {
     const decoder = decoderOf();
     decoder.decode(hex("4001 6101 62"));
     expect(decoder.decode(hex("be"))).toEqual(["a", "b"]);
@@ -176,9 +176,9 @@ describe("blocks that come again", () => {
     expect(decoder.decode(hex("be"))).toEqual(["c", "d"]);
   });
 
-  test("are forgotten for the time that there is a table again", () => {
+  test("bypasses cached blocks once the dynamic table is enabled again", () => {
     const decoder = decoderOf();
-    // Without a table, a field is indexed in vain.
+    // With a table size of 0, an indexed field is not stored.
     expect(decoder.decode(hex("20 4001 6101 62"))).toEqual(["a", "b"]);
     expect(decoder.decode(hex("4001 6101 62"))).toEqual(["a", "b"]);
     expect(decoder.decode(hex("3fe1 1f"))).toEqual([]);

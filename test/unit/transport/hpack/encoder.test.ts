@@ -10,8 +10,8 @@ const request = (path: string) => [
 
 const decoderOf = (maxTableSize = 4_096) => createDecoder({ maxTableSize, maxListSize: 10_000 });
 
-describe("the encoder", () => {
-  test("makes a request that comes again one octet a field", () => {
+describe("the HPACK encoder", () => {
+  test("encodes a repeated request with one byte per field", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     expect(decoder.decode(encoder.encode(request("/a/B")))).toEqual(request("/a/B"));
     const again = encoder.encode(request("/a/B"));
@@ -19,7 +19,7 @@ describe("the encoder", () => {
     expect(decoder.decode(again)).toEqual(request("/a/B"));
   });
 
-  test("does not index what varies, and lets nobody index what is secret", () => {
+  test("does not index varying fields, and marks secret fields as never indexed", () => {
     const encoder = createEncoder();
     const before = encoder.table.size;
     expect(toHex(encoder.encode(["grpc-timeout", "1S"]))).toMatch(/^00/);
@@ -28,7 +28,7 @@ describe("the encoder", () => {
     expect(encoder.table.size).toBe(before);
   });
 
-  test("keeps out of the table what does not fit, and leaves in it what is there", () => {
+  test("does not evict table entries to index a new field", () => {
     const [encoder, decoder] = [createEncoder({ maxTableSize: 100 }), decoderOf()];
     for (let i = 0; i < 20; i++) {
       const fields = [":path", `/path/${i}`, ":path", "/path/0"];
@@ -39,13 +39,13 @@ describe("the encoder", () => {
   });
 
   test.for([
-    ["a name in upper case", ["Name", "x"]],
+    ["an uppercase name", ["Name", "x"]],
     ["an empty name", ["", "x"]],
-    ["a name with a colon in it", ["a:b", "x"]],
-    ["a name beyond ASCII", ["näme", "x"]],
-    ["a character that is no octet", ["name", "€"]],
+    ["a name that contains a colon", ["a:b", "x"]],
+    ["a non-ASCII name", ["näme", "x"]],
+    ["a character above U+00FF", ["name", "€"]],
     ["a name without a value", ["name"]],
-  ] as const)("refuses %s, and its table stays as it was", ([, wrong]) => {
+  ] as const)("rejects %s without changing the table", ([, wrong]) => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const fields = [":path", "/new", ...wrong];
     expect(() => encoder.encode(fields)).toThrow(TypeError);
@@ -56,7 +56,7 @@ describe("the encoder", () => {
     expect(encoder.table.length).toBe(1);
   });
 
-  test("takes long values, beyond what it had room for", () => {
+  test("grows its buffer for long values", () => {
     const fields = ["long", "x".repeat(100_000), "binary", "\xff".repeat(100_000)];
     const decoder = createDecoder({ maxTableSize: 0, maxListSize: 1_000_000 });
     expect(decoder.decode(createEncoder().encode(fields))).toEqual(fields);
@@ -70,16 +70,16 @@ describe("SETTINGS_HEADER_TABLE_SIZE", () => {
     return [toHex(encoder.encode([])), toHex(encoder.encode([]))];
   };
 
-  test("is answered at the beginning of the next block, once", () => {
+  test("sends one table size update at the start of the next block", () => {
     expect(sizes(0)).toEqual(["20", ""]);
     expect(sizes(256)).toEqual(["3fe101", ""]);
   });
 
-  test("that is as it was needs no answer", () => {
+  test("sends no table size update if the size is unchanged", () => {
     expect(sizes(4_096)).toEqual(["", ""]);
   });
 
-  test("that is more than we want is used so far", () => {
+  test("caps the table size at maxTableSize", () => {
     expect(sizes(2 ** 32 - 1)).toEqual(["", ""]);
     const encoder = createEncoder({ maxTableSize: 10_000 });
     encoder.setMaxTableSize(2 ** 32 - 1);
@@ -87,21 +87,21 @@ describe("SETTINGS_HEADER_TABLE_SIZE", () => {
     expect(toHex(encoder.encode([]))).toBe("3ff14d");
   });
 
-  test("that went down and up is answered with the smallest and the last", () => {
+  test("sends the smallest and the final size after several changes", () => {
     expect(sizes(0, 4_096)).toEqual(["203fe11f", ""]);
     expect(sizes(200, 100, 300, 256)).toEqual(["3f453fe101", ""]);
   });
 
-  test("is less from the start, when we want less", () => {
+  test("sends an initial table size update if maxTableSize is below the default", () => {
     expect(toHex(createEncoder({ maxTableSize: 0 }).encode([]))).toBe("20");
   });
 
-  test("evicts what does not fit any more, at both ends", () => {
+  test("evicts entries in both the encoder and the decoder when the table shrinks", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     decoder.decode(encoder.encode(request("/a/B")));
     encoder.setMaxTableSize(48 + 60);
     encoder.setMaxTableSize(4_096);
-    // The newest: user-agent and content-type.
+    // Only the newest entries remain: user-agent and content-type.
     expect(encoder.table.length).toBe(2);
     expect(decoder.decode(encoder.encode(["te", "trailers"]))).toEqual(["te", "trailers"]);
     expect([decoder.table.length, decoder.table.size]).toEqual([encoder.table.length, encoder.table.size]);
@@ -109,7 +109,7 @@ describe("SETTINGS_HEADER_TABLE_SIZE", () => {
 });
 
 describe("prepared fields", () => {
-  test("are the same octets from the third block on", () => {
+  test("reuses the encoded block from the third request on", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     const blocks = Array.from({ length: 5 }, () => encoder.encodePrepared(prepared));
@@ -121,7 +121,7 @@ describe("prepared fields", () => {
     expect(toHex(blocks[2] as Uint8Array)).toBe("8386c2c1c0bfbe");
   });
 
-  test("are encoded anew when an entry came in front of theirs", () => {
+  test("re-encodes prepared fields when a new entry shifts their indexes", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const [one, other] = [prepareFields(request("/a/B")), prepareFields(request("/a/C"))];
     for (const prepared of [one, one, one, other, one, other, one, one, other]) {
@@ -131,7 +131,7 @@ describe("prepared fields", () => {
     expect(encoder.encodePrepared(other)).toBe(encoder.encodePrepared(other));
   });
 
-  test("have others behind them, and are good afterwards, unless these were indexed", () => {
+  test("encodes prepared fields followed by additional fields, indexed or not", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     const rests = [["grpc-timeout", "1S"], ["te", "else"], ["authorization", "x".repeat(500)], ["te", "else"], []];
@@ -140,7 +140,7 @@ describe("prepared fields", () => {
     }
   });
 
-  test("are encoded anew after a change of the table's size, even one that evicts nothing", () => {
+  test("re-encodes prepared fields after a table size change, even if nothing is evicted", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     for (const size of [4_096, 4_096, 4_096, 2_000, 2_000, 2_000, 0, 0, 0, 4_096, 4_096, 4_096]) {
@@ -150,10 +150,10 @@ describe("prepared fields", () => {
     }
   });
 
-  test("are right on two connections", () => {
+  test("encodes the same prepared fields correctly on two connections", () => {
     const prepared = prepareFields(request("/a/B"));
     const ends = [1, 2].map(() => ({ encoder: createEncoder(), decoder: decoderOf() }));
-    // With another entry, the same indexes mean something else there.
+    // An extra entry shifts the indexes on the second connection.
     ends[1]?.decoder.decode(ends[1].encoder.encode(["te", "else"]));
     for (let i = 0; i < 10; i++) {
       for (const { encoder, decoder } of i % 4 === 0 ? ends.toReversed() : ends) {

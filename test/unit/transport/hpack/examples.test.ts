@@ -7,7 +7,7 @@ import { readInteger, writeInteger } from "../../../../src/transport/http2/hpack
 import { fieldsOf, huffmanRequests, huffmanResponses, plainRequests, plainResponses } from "./appendix-c.ts";
 import { hex, toHex } from "./hex.ts";
 
-/** As the RFC prints it. */
+/** Formats the table as the RFC does. */
 function print(table: DynamicTableView): string[] {
   return Array.from({ length: table.length }, (_, i) => {
     const { name, value } = table.get(i) ?? { name: "", value: "" };
@@ -20,7 +20,7 @@ describe("RFC 7541 Appendix C", () => {
     ["C.1.1", 10, 5, "0a"],
     ["C.1.2", 1337, 5, "1f9a0a"],
     ["C.1.3", 42, 8, "2a"],
-  ] as const)("%s: the integer %i with a prefix of %i bits", ([, value, prefixBits, dump]) => {
+  ] as const)("%s: encodes and decodes the integer %i with a %i-bit prefix", ([, value, prefixBits, dump]) => {
     const bytes = new Uint8Array(8);
     expect(toHex(bytes.subarray(0, writeInteger(bytes, 0, 0, prefixBits, value)))).toBe(dump);
     expect(readInteger({ bytes: hex(dump), at: 0, end: dump.length / 2 }, prefixBits)).toBe(value);
@@ -31,7 +31,7 @@ describe("RFC 7541 Appendix C", () => {
     ["C.2.2", "040c 2f73 616d 706c 652f 7061 7468", ":path: /sample/path", 0],
     ["C.2.3", "1008 7061 7373 776f 7264 0673 6563 7265 74", "password: secret", 0],
     ["C.2.4", "82", ":method: GET", 0],
-  ] as const)("%s: %s", ([, dump, field, tableSize]) => {
+  ] as const)("%s: decodes %s", ([, dump, field, tableSize]) => {
     const decoder = createDecoder({ maxTableSize: 4_096, maxListSize: 1_000 });
     expect(decoder.decode(hex(dump))).toEqual(fieldsOf(field));
     expect(decoder.table.size).toBe(tableSize);
@@ -42,7 +42,7 @@ describe("RFC 7541 Appendix C", () => {
     ["C.4", 4_096, huffmanRequests],
     ["C.5", 256, plainResponses],
     ["C.6", 256, huffmanResponses],
-  ] as const)("%s, decoded with a table of %i octets", ([, maxTableSize, examples]) => {
+  ] as const)("%s: decodes the examples with a table of %i bytes", ([, maxTableSize, examples]) => {
     const decoder = createDecoder({ maxTableSize, maxListSize: 1_000 });
     for (const { dump, fields, table, tableSize } of examples) {
       expect(decoder.decode(hex(dump))).toEqual(fieldsOf(fields));
@@ -51,7 +51,7 @@ describe("RFC 7541 Appendix C", () => {
     }
   });
 
-  test("C.4, encoded", () => {
+  test("C.4: encodes the requests with Huffman coding", () => {
     const encoder = createEncoder({ indexed: new Set([":authority", "cache-control", "custom-key"]) });
     for (const { dump, fields, table, tableSize } of huffmanRequests) {
       expect(toHex(encoder.encode(fieldsOf(fields)))).toBe(toHex(hex(dump)));
@@ -60,7 +60,7 @@ describe("RFC 7541 Appendix C", () => {
     }
   });
 
-  test("C.2.3, encoded: in Huffman code where that is shorter", () => {
+  test("C.2.3: encodes a never-indexed field, with Huffman coding where it is shorter", () => {
     const encoder = createEncoder({ neverIndexed: new Set(["password"]) });
     expect(toHex(encoder.encode(["password", "secret"]))).toBe("1086ac684783d9278441496153");
   });

@@ -8,7 +8,7 @@ import { indexedNames, randomList } from "./lists.ts";
 
 const blocks = Number(process.env["HPACK_FUZZ"] ?? 200_000);
 
-/** What an encoder made, with some of it changed, or nothing that any encoder would make. */
+/** Returns a randomly mutated copy of a valid block, or random bytes. */
 function mutated(random: Random, block: Uint8Array): Uint8Array {
   if (random.below(10) === 0) {
     return Uint8Array.from({ length: random.below(40) }, () => random.below(256));
@@ -44,12 +44,14 @@ function check(decoder: Decoder, maxTableSize: number): void {
     size += listSize([table.get(i)?.name ?? "", table.get(i)?.value ?? ""]);
   }
   if (table.size !== size || size > table.maxSize || table.maxSize > maxTableSize) {
-    throw new Error(`a table of ${size} octets, said to be ${table.size}, of ${table.maxSize}, of ${maxTableSize}`);
+    throw new Error(
+      `invalid table size: computed ${size}, reported ${table.size}, maximum ${table.maxSize}, limit ${maxTableSize}`,
+    );
   }
 }
 
-describe("blocks that no encoder made", () => {
-  test(`${blocks.toLocaleString("en")} end in fields or in an HpackError`, { timeout: 60_000 + blocks }, () => {
+describe("malformed HPACK blocks", () => {
+  test(`decodes ${blocks.toLocaleString("en")} blocks or throws HpackError`, { timeout: 60_000 + blocks }, () => {
     const random = seeded(Number(process.env["SEED"] ?? 1));
     const outcomes = { fields: 0, COMPRESSION_ERROR: 0, LIST_TOO_LARGE: 0 };
     for (let done = 0; done < blocks; ) {
@@ -58,7 +60,7 @@ describe("blocks that no encoder made", () => {
       const decoder = createDecoder({ maxTableSize, maxListSize });
       const encoder = createEncoder({ indexed: indexedNames, maxTableSize });
       let good = encoder.encode(randomList(random, 4));
-      // Some blocks, or until the decoder takes none any more.
+      // Decode up to 50 blocks, or stop when a failure makes the decoder unusable.
       for (let last = done + 50, failed = false; done < last && !failed; done++) {
         if (random.below(4) === 0) {
           good = encoder.encode(randomList(random, 4));
@@ -68,7 +70,7 @@ describe("blocks that no encoder made", () => {
           const fields = decoder.decode(block);
           outcomes.fields++;
           if (fields.length % 2 !== 0 || listSize(fields) > maxListSize) {
-            throw new Error(`${fields.length} names and values of ${listSize(fields)} octets`);
+            throw new Error(`invalid header list: ${fields.length} strings, ${listSize(fields)} bytes`);
           }
         } catch (error) {
           if (!(error instanceof HpackError)) {
@@ -80,11 +82,11 @@ describe("blocks that no encoder made", () => {
         check(decoder, maxTableSize);
       }
     }
-    // It tried something.
+    // Each outcome must occur often enough for the run to be meaningful.
     expect(Math.min(...Object.values(outcomes))).toBeGreaterThan(blocks / 100);
   });
 
-  test("every beginning of a block ends in fields or in an HpackError", () => {
+  test("decodes every prefix of a block or throws HpackError", () => {
     const random = seeded(2);
     for (let round = 0; round < 200; round++) {
       const block = createEncoder().encode(randomList(random, 4));

@@ -1,4 +1,4 @@
-/** The octets of a hex dump as RFC 7541 prints it, spaces and all. */
+/** Parses a hex dump in the format of RFC 7541, ignoring whitespace. */
 export function hex(dump: string): Uint8Array {
   return Uint8Array.from(dump.match(/[0-9a-f]{2}/g) ?? [], (octet) => Number.parseInt(octet, 16));
 }

@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 
-/** As much of HTTP/2 as exchanges header blocks with node:http2 (nghttp2), on a plain socket. No frame of it is long. */
+/** A minimal HTTP/2 peer that exchanges header blocks with node:http2 (nghttp2). Supports only small frames. */
 export interface Http2Peer {
   send(type: number, flags: number, streamId: number, payload: Uint8Array | readonly number[]): void;
-  /** The next HEADERS. */
+  /** Waits for the next HEADERS frame. */
   headers(): Promise<{ streamId: number; block: Uint8Array }>;
   /** Called with the value of SETTINGS_HEADER_TABLE_SIZE in a SETTINGS frame, before it is acknowledged. */
   onTableSize: (size: number) => void;
@@ -57,7 +57,7 @@ export function createHttp2Peer(socket: Socket, { skip = 0 }: { skip?: number } 
       const padding = flags & 0x8 ? (payload[0] as number) : 0;
       const from = (flags & 0x8 ? 1 : 0) + (flags & 0x20 ? 5 : 0);
       if (!(flags & 0x4)) {
-        throw new Error("the block goes on in a CONTINUATION");
+        throw new Error("CONTINUATION frames are not supported");
       }
       arrived.push({ streamId, block: payload.subarray(from, payload.length - padding) });
     } else if (type === frame.settings && !(flags & 1)) {

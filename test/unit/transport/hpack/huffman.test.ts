@@ -13,10 +13,10 @@ function encoded(text: string): Uint8Array {
 
 const decoded = (bytes: Uint8Array, maxLength = 100_000) => huffmanDecode(bytes, 0, bytes.length, maxLength);
 
-describe("the code of RFC 7541 Appendix B", () => {
+describe("the Huffman code of RFC 7541 Appendix B", () => {
   const { codes, lengths } = huffmanCode();
 
-  test("is the one printed there, at the places where the lengths change", () => {
+  test("matches the RFC for a symbol of each code length", () => {
     const printed: [symbol: string, code: number, length: number][] = [
       ["0", 0x0, 5],
       ["t", 0x9, 5],
@@ -49,13 +49,13 @@ describe("the code of RFC 7541 Appendix B", () => {
     expect([codes[endOfString], lengths[endOfString]]).toEqual([0x3fffffff, 30]);
   });
 
-  test("is complete: every series of bits is the beginning of codes", () => {
+  test("is a complete prefix code", () => {
     expect(lengths.reduce((sum, length) => sum + 2 ** -length, 0)).toBe(1);
   });
 });
 
-describe("strings in Huffman code", () => {
-  test("are decoded to what was encoded, whatever octets they have", async () => {
+describe("Huffman-coded strings", () => {
+  test("round-trips arbitrary bytes", async () => {
     const octets = fc.constantFrom(127, 255).chain((max) => fc.uint8Array({ max, maxLength: 600, size: "max" }));
     const property = fc.property(octets, (codes) => {
       const text = String.fromCharCode(...codes);
@@ -66,31 +66,31 @@ describe("strings in Huffman code", () => {
     await check(property, 2_000);
   });
 
-  test("may be padded with up to seven ones", () => {
+  test("accepts up to seven bits of padding", () => {
     expect(toHex(encoded("a"))).toBe("1f");
     expect(decoded(hex("1f"))).toBe("a");
     // Eight codes of five bits: no padding.
     expect(toHex(encoded("aaaaaaaa"))).toBe("18c6318c63");
     expect(decoded(hex("18c6318c63"))).toBe("aaaaaaaa");
-    // 5, 10 and 10 bits: seven of padding.
+    // Codes of 5, 10 and 10 bits leave seven bits of padding.
     expect(encoded("a!!").at(-1)).toBe(0x7f);
     expect(decoded(encoded("a!!"))).toBe("a!!");
     expect(decoded(hex(""))).toBe("");
   });
 
   test.for([
-    ["padding of eight ones", "1fff"],
-    ["nothing but eight ones", "ff"],
+    ["eight bits of padding", "1fff"],
+    ["a full byte of padding without a symbol", "ff"],
     ["padding of zeros", "18"],
-    ["padding with a zero in it", "1e"],
-    ["end of string", "3fffffff"],
-    ["end of string behind a symbol", "1fffffffff"],
-    ["a beginning of a long code", "1ffffe"],
-  ] as const)("are refused with %s", ([, dump]) => {
+    ["padding that contains a zero", "1e"],
+    ["the EOS symbol", "3fffffff"],
+    ["the EOS symbol after another symbol", "1fffffffff"],
+    ["a truncated long code", "1ffffe"],
+  ] as const)("rejects %s", ([, dump]) => {
     expect(() => decoded(hex(dump))).toThrow(HpackError);
   });
 
-  test("are not made longer than wanted", () => {
+  test("returns undefined if the decoded string exceeds maxLength", () => {
     const bytes = encoded("a".repeat(1_000));
     expect(decoded(bytes, 1_000)).toBe("a".repeat(1_000));
     expect(decoded(bytes, 999)).toBeUndefined();

@@ -13,7 +13,7 @@ import { hex } from "./hex.ts";
 const read = (dump: string, prefixBits: number) =>
   readInteger({ bytes: hex(dump), at: 0, end: hex(dump).length }, prefixBits);
 
-test("integers are read as they were written, with every prefix, and leave the bits above it alone", async () => {
+test("round-trips integers with every prefix size and preserves the bits above the prefix", async () => {
   const bytes = new Uint8Array(16);
   const edge = fc.tuple(fc.nat(28), fc.nat(2)).map(([bits, more]) => Math.min(2 ** bits + more - 1, maxInteger));
   const values = fc.oneof(fc.nat(300), edge, fc.nat(maxInteger), fc.constant(maxInteger));
@@ -28,17 +28,17 @@ test("integers are read as they were written, with every prefix, and leave the b
   await check(property, 20_000);
 });
 
-test("zeros behind the last octet that counts are allowed (RFC 7541 §5.1), within the limit", () => {
+test("accepts trailing zero continuation bytes within the length limit (RFC 7541 §5.1)", () => {
   expect(read("1f80808000", 5)).toBe(31);
 });
 
 test.for([
-  ["nothing", ""],
-  ["a prefix that goes on", "1f"],
-  ["an octet that goes on", "1f80"],
-  ["more octets than any number of ours has", "1f8080808000"],
-  ["a number beyond 32 bits", "1fffffffffff0f"],
-  ["octets without end", `1f${"ff".repeat(1_000)}`],
-] as const)("%s is no integer", ([, dump]) => {
+  ["empty input", ""],
+  ["a full prefix without a continuation byte", "1f"],
+  ["a truncated continuation", "1f80"],
+  ["too many continuation bytes", "1f8080808000"],
+  ["a value above 32 bits", "1fffffffffff0f"],
+  ["an endless continuation", `1f${"ff".repeat(1_000)}`],
+] as const)("rejects %s when reading an integer", ([, dump]) => {
   expect(() => read(dump, 5)).toThrow(HpackError);
 });

@@ -1,6 +1,6 @@
 import type { Random } from "../../support/random.ts";
 
-/** Names that the tests let an encoder index, beside those it knows. */
+/** Header names that the tests configure the encoder to index. */
 export const indexedNames: ReadonlySet<string> = new Set([":path", "te", "x-repeats", "x-also", "content-type"]);
 
 const names = [
@@ -9,7 +9,7 @@ const names = [
 ];
 const values = ["", "/", "trailers", "application/grpc", "gzip, deflate", "/danube.ProducerService/SendMessage", "1S"];
 
-/** A value of any octets but those that HTTP does not allow in one (RFC 9113 §8.2.1): nghttp2 drops fields with them. */
+/** Returns a value without the bytes that RFC 9113 §8.2.1 forbids, because nghttp2 drops such fields. */
 export function randomValue(random: Random): string {
   if (random.below(3) > 0) {
     return random.pick(values);

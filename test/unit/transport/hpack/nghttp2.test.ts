@@ -13,8 +13,8 @@ import { type Random, seeded } from "../../support/random.ts";
 import { createHttp2Peer, frame, preface, whole } from "./http2-peer.ts";
 import { indexedNames, randomValue } from "./lists.ts";
 
-// Another implementation at the other end: nghttp2, of node:http2, indexes nearly everything, evicts, and refuses blocks
-// that do not begin with the size update it waits for.
+// Tests HPACK against nghttp2, via node:http2. It indexes nearly every field, evicts entries, and rejects blocks that
+// do not start with an expected table size update.
 
 const rounds = 300;
 const open: { close(): void }[] = [];
@@ -24,7 +24,7 @@ afterEach(() => {
   }
 });
 
-/** No name twice: node:http2 would join the values, or take only one. */
+/** Names are unique, because node:http2 joins or drops repeated headers. */
 function randomHeaders(random: Random): Record<string, string> {
   const names = ["x-repeats", "x-also", "x-varies", "authorization", "user-agent", "x-a-long-name-bin"];
   return Object.fromEntries(
@@ -34,7 +34,7 @@ function randomHeaders(random: Random): Record<string, string> {
 
 const flat = (headers: Record<string, string>) => Object.entries(headers).flat();
 
-/** Without what node:http2 adds. */
+/** Removes fields by name, such as those that node:http2 adds. */
 function without(fields: readonly string[], ...names: string[]): string[] {
   return fields.filter((_, i) => !names.includes(fields[i - (i % 2)] as string));
 }
@@ -45,8 +45,8 @@ async function listening(server: { listen(port: number): unknown; address(): unk
   return (server.address() as AddressInfo).port;
 }
 
-describe("as the client of nghttp2", () => {
-  /** Requests by our encoder, answers for our decoder, and the sizes of both tables change. */
+describe("with an nghttp2 server", () => {
+  /** Encodes requests and decodes responses while both table sizes change randomly. */
   async function exchange(theirSizes: readonly number[], ourSizes: readonly number[]): Promise<void> {
     const random = seeded(theirSizes.length + ourSizes.length);
     const server = http2.createServer({ settings: { headerTableSize: theirSizes[0] as number } });
@@ -88,14 +88,15 @@ describe("as the client of nghttp2", () => {
     }
   }
 
-  test("both tables of 4,096 octets", () => exchange([4_096], [4_096]));
-  test("no table of ours", () => exchange([4_096], [0]));
-  test("no table of theirs", () => exchange([0], [4_096]));
-  test("tables that are too small for what is said", () => exchange([128], [128]));
-  test("tables whose sizes change", () => exchange([4_096, 0, 100, 65_536, 300], [4_096, 0, 100, 65_536, 300]));
+  test("exchanges headers with 4,096-byte tables", () => exchange([4_096], [4_096]));
+  test("exchanges headers if the client disables its table", () => exchange([4_096], [0]));
+  test("exchanges headers if the server disables its table", () => exchange([0], [4_096]));
+  test("exchanges headers that do not fit in the tables", () => exchange([128], [128]));
+  test("exchanges headers while the table sizes change", () =>
+    exchange([4_096, 0, 100, 65_536, 300], [4_096, 0, 100, 65_536, 300]));
 });
 
-describe("as the server of nghttp2", () => {
+describe("with an nghttp2 client", () => {
   async function exchange(theirSizes: readonly number[], ourSizes: readonly number[]): Promise<void> {
     const random = seeded(theirSizes.length + ourSizes.length);
     const server = createServer();
@@ -109,7 +110,7 @@ describe("as the server of nghttp2", () => {
     const peer = createHttp2Peer(socket, { skip: preface.length });
     const encoder = createEncoder({ indexed: indexedNames });
     peer.onTableSize = encoder.setMaxTableSize;
-    // What nghttp2 sends before it has our SETTINGS is made for a table of the default size.
+    // Until it receives the server's SETTINGS, nghttp2 encodes for the default table size.
     const decoder = createDecoder({ maxTableSize: Math.max(4_096, ...ourSizes), maxListSize: 100_000 });
     peer.tableSize(ourSizes[0] as number);
 
@@ -131,12 +132,13 @@ describe("as the server of nghttp2", () => {
     }
   }
 
-  test("both tables of 4,096 octets", () => exchange([4_096], [4_096]));
-  test("no tables", () => exchange([0], [0]));
-  test("tables that are too small for what is said", () => exchange([128], [128]));
-  test("tables whose sizes change", () => exchange([4_096, 0, 100, 65_536, 300], [4_096, 0, 100, 65_536, 300]));
+  test("exchanges client headers with 4,096-byte tables", () => exchange([4_096], [4_096]));
+  test("exchanges client headers with both tables disabled", () => exchange([0], [0]));
+  test("exchanges client headers that do not fit in the tables", () => exchange([128], [128]));
+  test("exchanges client headers while the table sizes change", () =>
+    exchange([4_096, 0, 100, 65_536, 300], [4_096, 0, 100, 65_536, 300]));
 
-  test("values of all octets in Huffman code", async () => {
+  test("decodes Huffman-coded values with every nonzero byte", async () => {
     const server = createServer();
     const port = await listening(server);
     const client = http2.connect(`http://127.0.0.1:${port}`);
@@ -146,7 +148,7 @@ describe("as the server of nghttp2", () => {
     peer.tableSize(0);
     const decoder = createDecoder({ maxTableSize: 4_096, maxListSize: 100_000 });
     for (let octet = 1; octet < 256; octet++) {
-      // Enough of short codes that the whole is in Huffman code.
+      // Enough short codes for nghttp2 to choose Huffman coding.
       const value = `aaaaaaaaaaaaaaaa${String.fromCharCode(octet)}aaaaaaaaaaaaaaaa`;
       client.request({ ":path": "/", "x-value": value }, { endStream: true }).on("error", () => {});
       expect(decoder.decode((await peer.headers()).block).slice(-2)).toEqual(["x-value", value]);

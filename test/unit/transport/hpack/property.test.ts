@@ -8,8 +8,8 @@ import { indexedNames, randomList } from "./lists.ts";
 
 const entries = (table: DynamicTableView) => Array.from({ length: table.length }, (_, i) => table.get(i));
 
-describe("whatever is encoded", () => {
-  test("is decoded to the same, and both tables stay equal, while sizes change", async () => {
+describe("random header lists", () => {
+  test("round-trips headers and keeps both tables in sync while their sizes change", async () => {
     const property = fc.property(choices, (replay) => {
       const random = replay();
       const limit = random.pick([0, 50, 256, 4_096, 10_000]);

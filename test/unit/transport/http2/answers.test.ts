@@ -16,8 +16,8 @@ import {
 } from "./frames.ts";
 import { body, harness } from "./harness.ts";
 
-describe("an answer", () => {
-  test("in fields, bytes and trailers", () => {
+describe("responses", () => {
+  test("delivers headers, data and trailers", () => {
     const { call, feed, connection } = harness();
     const one = call();
     feed(headers(1, ok), data(1, "abc"), data(1, "de"), headers(1, good, true));
@@ -26,7 +26,7 @@ describe("an answer", () => {
     expect(connection.load()).toBe(0);
   });
 
-  test("with more distinct field names than the cache of valid names holds", () => {
+  test("validates header names after the cache of valid names is full", () => {
     const { call, feed } = harness();
     for (let i = 0; i < 1_010; i++) {
       const one = call();
@@ -38,14 +38,14 @@ describe("an answer", () => {
     expect(invalid.events).toEqual(["failed malformed 1"]);
   });
 
-  test("of nothing but trailers", () => {
+  test("delivers a trailers-only response", () => {
     const { call, feed } = harness();
     const one = call();
     feed(headers(1, [...ok, "grpc-status", "5"], true));
     expect(one.events).toEqual([`headers ${ok.join(" ")} grpc-status 5 end`]);
   });
 
-  test("that ends with its bytes, or with none", () => {
+  test("delivers END_STREAM on a DATA frame, even an empty one", () => {
     const { call, feed } = harness();
     const [one, other] = [call(), call()];
     feed(headers(1, ok), data(1, "abc", true), headers(3, ok), data(3, "", true));
@@ -53,7 +53,7 @@ describe("an answer", () => {
     expect(other.events.slice(1)).toEqual(["data 0 end"]);
   });
 
-  test("behind interim ones", () => {
+  test("skips interim responses", () => {
     const { call, feed } = harness();
     const one = call();
     feed(headers(1, [":status", "100"]), headers(1, [":status", "103", "link", "x"]), answer(1));
@@ -61,7 +61,7 @@ describe("an answer", () => {
     expect(one.events[0]).toBe(`headers ${ok.join(" ")}`);
   });
 
-  test("that is complete before its request: the rest of that is not sent", () => {
+  test("stops sending a request when its response is complete", () => {
     const { connection, call, feed, sent } = harness();
     const one = call(Uint8Array.of(1), { more: true });
     const big = call(new Uint8Array(100_000));
@@ -74,7 +74,7 @@ describe("an answer", () => {
     expect(big.events).toEqual([`headers ${ok.join(" ")} grpc-status 9 end`]);
   });
 
-  test("that begins before its request is complete", () => {
+  test("delivers a response that starts before the request is complete", () => {
     const { connection, call, feed, sent } = harness();
     const one = call(Uint8Array.of(1), { more: true });
     feed(headers(1, ok), data(1, "a"));
@@ -85,8 +85,8 @@ describe("an answer", () => {
   });
 });
 
-describe("what means nothing", () => {
-  test("frames of unknown types, on any stream, of any flags and length; PRIORITY; unknown flags", () => {
+describe("ignored input", () => {
+  test("ignores unknown frame types, unknown flags and PRIORITY frames", () => {
     const { call, feed, sent, connection } = harness();
     const one = call();
     sent();
@@ -104,14 +104,14 @@ describe("what means nothing", () => {
     expect(body(one)).toBe("x");
   });
 
-  test("the priority in HEADERS", () => {
+  test("ignores the priority fields of a HEADERS frame", () => {
     const { call, feed } = harness();
     const one = call();
     feed(frame(HEADERS, 4 | 32 | 1, 1, [0x80, 0, 0, 1, 5, ...headers(1, ok).subarray(9)]));
     expect(one.events).toEqual([`headers ${ok.join(" ")} end`]);
   });
 
-  test("padding, also all of a frame, and the priority before it", () => {
+  test("strips padding from HEADERS and DATA frames, including padding-only frames", () => {
     const { call, feed } = harness();
     const one = call();
     const padded = (type: number, flags: number, content: ArrayLike<number>, by: number) =>
@@ -129,7 +129,7 @@ describe("what means nothing", () => {
 });
 
 describe("CONTINUATION", () => {
-  test("of the peer: a block in pieces, some of them empty; END_STREAM is that of its HEADERS", () => {
+  test("reassembles a header block and applies the END_STREAM flag of its HEADERS frame", () => {
     const { call, feed } = harness();
     const one = call();
     const octets = headers(1, [...ok, "x-long", "y".repeat(40_000)]).subarray(9);
@@ -142,7 +142,7 @@ describe("CONTINUATION", () => {
     expect(one.events[0]).toMatch(/^headers :status 200 .* x-long y{40000} end$/);
   });
 
-  test("of ours: a block larger than the peer's frames, at once and with nothing between", () => {
+  test("splits a header block that exceeds the maximum frame size into contiguous frames", () => {
     const { call, frames, feed } = harness();
     const block = Uint8Array.from({ length: 40_000 }, (_, i) => i);
     call(Uint8Array.of(1), { head: block });

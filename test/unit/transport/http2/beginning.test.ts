@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { answer, brief, data, goaway, headers, ok, ping, settings, settingsAck } from "./frames.ts";
 import { harness } from "./harness.ts";
 
-test("we begin with the preface, our settings and the connection's window, before anything came", () => {
+test("sends the preface, SETTINGS and a connection WINDOW_UPDATE before receiving anything", () => {
   const { frames, told } = harness({ streamWindow: 70_000, connectionWindow: 100_000 }, false);
   const sent = frames();
   expect(sent.map(brief)).toEqual(["SETTINGS", "WINDOW 0 34465"]);
@@ -16,7 +16,7 @@ test("we begin with the preface, our settings and the connection's window, befor
   expect(told).toEqual([]);
 });
 
-test("a request goes out without waiting for the peer's settings", () => {
+test("sends a request without waiting for the peer's SETTINGS", () => {
   const { call, sent, feed, told } = harness({}, false);
   const one = call(Uint8Array.of(1, 2));
   expect(sent()).toEqual(["SETTINGS", "WINDOW 0 16711681", "HEADERS 1 1", "DATA 1 2 end"]);
@@ -26,7 +26,7 @@ test("a request goes out without waiting for the peer's settings", () => {
   expect(one.events.at(-1)).toBe("headers grpc-status 0 end");
 });
 
-test("requests have odd numbers, one after the other; one without a body ends with its fields", () => {
+test("assigns consecutive odd stream IDs, and ends a request without a body on HEADERS", () => {
   const { call, sent } = harness();
   call();
   call(Uint8Array.of(1));
@@ -34,7 +34,7 @@ test("requests have odd numbers, one after the other; one without a body ends wi
   expect(sent()).toEqual(["HEADERS 1 1 end", "HEADERS 3 1", "DATA 3 1 end", "HEADERS 5 1"]);
 });
 
-test("a body that comes piece by piece, and its end", () => {
+test("streams a request body in chunks and ignores writes after its end", () => {
   const { connection, call, sent } = harness();
   const one = call(undefined, { more: true });
   connection.write(one.stream, Uint8Array.of(1, 2, 3), false);
@@ -48,7 +48,7 @@ test("a body that comes piece by piece, and its end", () => {
   expect([one.events, other.events]).toEqual([["drain"], ["drain"]]);
 });
 
-test("settings are acknowledged, each before what is sent by them, and acknowledgements are not", () => {
+test("acknowledges SETTINGS before sending frames that use them, and does not acknowledge an ack", () => {
   const { feed, sent, call, told } = harness({}, false);
   feed(settings([1, 0]));
   call();
@@ -58,13 +58,13 @@ test("settings are acknowledged, each before what is sent by them, and acknowled
   expect(told).toEqual(["table 0", "begin", "table 4096"]);
 });
 
-test("HEADER_TABLE_SIZE twice in one frame: the encoder is told of both, the smaller one matters", () => {
+test("passes both values to the encoder if HEADER_TABLE_SIZE occurs twice in one frame", () => {
   const { feed, told } = harness();
   feed(settings([1, 10], [1, 4_096]));
   expect(told).toEqual(["table 10", "table 4096"]);
 });
 
-test("a PING is answered with its bytes, and the answer to one of ours is not", () => {
+test("acknowledges a PING with its payload, and does not respond to a PING ack", () => {
   const { connection, feed, frames } = harness();
   feed(ping([8, 7, 6, 5, 4, 3, 2, 1]));
   const [pong] = frames();
@@ -76,8 +76,8 @@ test("a PING is answered with its bytes, and the answer to one of ours is not", 
   expect(frames()).toEqual([]);
 });
 
-describe("the end of the connection", () => {
-  test("without a cause: calls are lost, those that waited were never sent, and nothing goes out", () => {
+describe("connection close", () => {
+  test("fails open calls as lost and queued calls as refused, and sends nothing more", () => {
     const { connection, call, feed, told, socket, sent } = harness();
     feed(settings([3, 1]));
     const [one, waiting] = [call(), call()];
@@ -97,7 +97,7 @@ describe("the end of the connection", () => {
     expect([one.events, waiting.events, told]).toEqual([["failed lost"], ["failed refused"], ["end Error"]]);
   });
 
-  test("ended by the peer, within a frame: calls are lost, with the cause", () => {
+  test("fails calls as lost, with the cause, if the peer closes in the middle of a frame", () => {
     const { connection, call, feed, told } = harness();
     const one = call();
     feed(headers(1, ok), data(1, "abc").subarray(0, 10));
@@ -109,7 +109,7 @@ describe("the end of the connection", () => {
     expect(told).toEqual(["end Error"]);
   });
 
-  test("what is told to one call may cancel others: they are told nothing", () => {
+  test("does not notify calls that another call's failure handler cancels", () => {
     const { connection, call } = harness();
     const others: ReturnType<typeof call>[] = [];
     connection.request(Uint8Array.of(0x82), undefined, false, {

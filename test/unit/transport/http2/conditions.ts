@@ -9,7 +9,7 @@ export const FRAME_SIZE = 6;
 export const COMPRESSION = 9;
 export const CALM = 11;
 
-/** A connection with streams in all conditions. */
+/** Creates a connection with a stream in each state. */
 export function busy(): Harness & { calls: Call[] } {
   const all = harness();
   const calls = Array.from({ length: 5 }, () => all.call());

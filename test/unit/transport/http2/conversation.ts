@@ -19,11 +19,11 @@ import {
   windowUpdate,
 } from "./frames.ts";
 
-/** What a good server says to calls on streams 1, 3, …: frames, those of different streams mixed, in any lawful order. */
+/** Generates valid server frames for calls on streams 1, 3, …, with the streams interleaved randomly. */
 export function conversation(random: Random, calls: number): Uint8Array[] {
   const streams = Array.from({ length: calls }, (_, i) => answerOf(random, 2 * i + 1));
   const frames = [settings(...randomSettings(random)), settingsAck];
-  // §6.8: in two steps.
+  // Graceful shutdown sends two GOAWAY frames (RFC 9113 §6.8).
   let goes = false;
   for (
     let left = streams.filter((one) => one.length > 0);
@@ -57,7 +57,7 @@ function randomSettings(random: Random): [number, number][] {
   return all.filter(([id]) => (id < 256 ? random.below(3) === 0 : false));
 }
 
-/** A message of gRPC, and what may come with a status. */
+/** A gRPC message, and fields that can accompany a status. */
 const message = [0, 0, 0, 0, 2, 8, 7];
 const words = [
   [],
@@ -67,7 +67,7 @@ const words = [
   ["grpc-status-details-bin", "?"],
 ];
 
-/** The frames of an answer, in groups that belong together. */
+/** Generates the frames of a response, in groups that must stay contiguous. */
 function answerOf(random: Random, id: number): Uint8Array[][] {
   const kind = random.below(10);
   if (kind === 0) {
@@ -109,7 +109,7 @@ function chatter(random: Random, calls: number): Uint8Array {
   ])();
 }
 
-/** Some of it changed: frames lost, doubled, in another order, made up, and bits and bytes anywhere. */
+/** Randomly drops, duplicates, reorders, inserts and corrupts frames. */
 export function mutated(random: Random, frames: Uint8Array[]): Uint8Array[] {
   const all: Uint8Array[] = frames.map((bytes) => bytes.slice());
   for (let change = 1 + random.below(3); change > 0; change--) {
@@ -151,7 +151,7 @@ function madeUp(random: Random): Uint8Array {
   return frame(random.below(11), random.below(256), random.pick([0, 1, 2, 3, 5, 7, 101]), payload);
 }
 
-/** The same bytes, cut anywhere. */
+/** Splits bytes into chunks of random size. */
 export function* cut(random: Random, bytes: Uint8Array): Generator<Uint8Array> {
   const most = random.pick([1, 3, 20, 200, 5_000, bytes.length + 1]);
   for (let at = 0; at < bytes.length; ) {

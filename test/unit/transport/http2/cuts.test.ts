@@ -4,7 +4,7 @@ import { conversation, cut, mutated } from "./conversation.ts";
 import { brief, join } from "./frames.ts";
 import { harness } from "./harness.ts";
 
-/** Everything that a connection tells and sends when the peer says this. */
+/** Returns everything that a connection emits and sends after receiving these chunks. */
 function told(chunks: Iterable<Uint8Array>): unknown {
   const { connection, call, frames, told } = harness({}, false);
   const calls = [call(), call(new Uint8Array(100_000)), call(new Uint8Array(10), { more: true }), call()];
@@ -25,7 +25,7 @@ const bad = good.map((frames, i) => mutated(seeded(1_000 + i), frames));
 test.each([
   ["good", good],
   ["bad", bad],
-])("a %s conversation is the same one, byte by byte, at once, and in any pieces", (_, conversations) => {
+])("handles %s input identically for any chunking", (_, conversations) => {
   conversations.forEach((frames, i) => {
     const bytes = join(...frames);
     const whole = told(frames.length === 0 ? [] : [bytes]);
@@ -36,7 +36,7 @@ test.each([
   });
 });
 
-test("cut in two at every place", () => {
+test("handles input identically when it is split in two at any offset", () => {
   const bytes = join(...conversation(seeded(7), 4));
   const whole = told([bytes]);
   for (let at = 0; at <= bytes.length; at++) {
@@ -44,7 +44,7 @@ test("cut in two at every place", () => {
   }
 });
 
-test("good conversations leave nothing open, and the connection as it was", () => {
+test("valid input completes every stream without a connection error", () => {
   good.forEach((frames, i) => {
     const { load, told: words, sent } = told([join(...frames)]) as { load: number; told: string[]; sent: string[] };
     expect(load, `conversation ${i}`).toBe(0);

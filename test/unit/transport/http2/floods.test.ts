@@ -18,24 +18,24 @@ import {
 } from "./frames.ts";
 import { harness } from "./harness.ts";
 
-describe("a flood", () => {
+describe("flood protection", () => {
   const kinds: [name: string, bytes: Uint8Array][] = [
     ["PING", ping()],
-    ["answers to PINGs that nobody sent", ping(new Uint8Array(8), true)],
+    ["unsolicited PING acks", ping(new Uint8Array(8), true)],
     ["SETTINGS", settings()],
-    ["acknowledgements", settingsAck],
+    ["SETTINGS acks", settingsAck],
     ["PRIORITY", priority(1)],
     ["unknown frames", frame(0x99, 0, 0, u32(1))],
     ["empty DATA", data(7, "")],
     ["padding", frame(DATA, 8, 7, [0])],
-    ["interim answers", headers(1, [":status", "103"])],
-    ["RST_STREAM of a stream that is over", rst(3, 0)],
-    ["WINDOW_UPDATE of a stream that is over", windowUpdate(3, 1)],
-    ["empty DATA of a stream that was given up", data(9, "")],
-    ["HEADERS of a stream that was given up", headers(9, ok)],
+    ["interim responses", headers(1, [":status", "103"])],
+    ["RST_STREAM on a closed stream", rst(3, 0)],
+    ["WINDOW_UPDATE on a closed stream", windowUpdate(3, 1)],
+    ["empty DATA on a cancelled stream", data(9, "")],
+    ["HEADERS on a cancelled stream", headers(9, ok)],
   ];
 
-  test.each(kinds)("of %s ends the connection with ENHANCE_YOUR_CALM", (_, bytes) => {
+  test.each(kinds)("closes the connection with ENHANCE_YOUR_CALM on a flood of %s", (_, bytes) => {
     const { feed, calls, frames, told, socket } = busy();
     const many = join(...Array(100).fill(bytes));
     let fed = 0;
@@ -50,7 +50,7 @@ describe("a flood", () => {
     expect(calls[0]?.events.at(-1)).toBe("failed malformed");
   });
 
-  test.each(kinds)("a few of %s every second, for days, are none", (_, bytes) => {
+  test.each(kinds)("tolerates a sustained low rate of %s", (_, bytes) => {
     const { feed, clock, connection } = busy();
     for (let i = 0; i < 30_000; i++) {
       clock.ms += 10;
@@ -59,7 +59,7 @@ describe("a flood", () => {
     expect(connection.takesRequests()).toBe(true);
   });
 
-  test("a PING for each DATA of ours, and a reset and an update for each stream, are none either", () => {
+  test("tolerates a PING per DATA frame, and a reset and window updates per stream", () => {
     const { feed, call, connection } = harness();
     for (let id = 1; id < 60_000; id += 2) {
       call(Uint8Array.of(1));
@@ -74,9 +74,9 @@ describe("a flood", () => {
     expect(more).toBeLessThanOrEqual(10_003);
   });
 
-  // 100,000 updates, 20,000 streams: to look at each would take minutes.
+  // Scanning 20,000 streams for each of 100,000 updates would take minutes.
   const limit = { timeout: 60_000 };
-  test("of updates by 1 of the connection does not make us look at each stream that has no window", limit, () => {
+  test("does not scan blocked streams on each connection WINDOW_UPDATE", limit, () => {
     const { feed, call, frames } = harness();
     feed(settings([4, 0]));
     const body = new Uint8Array(10);

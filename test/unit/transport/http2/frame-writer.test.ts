@@ -3,7 +3,7 @@ import { createFrameWriter } from "../../../../src/transport/http2/frame-writer.
 import { seeded } from "../../support/random.ts";
 import { join, parse } from "./frames.ts";
 
-test("a socket that looks at what it was given only when it takes it finds all as it was written", () => {
+test("does not reuse a buffer until the socket has consumed it", () => {
   const random = seeded(11);
   const given: Uint8Array[] = [];
   const buffers = new Set<ArrayBufferLike>();
@@ -32,7 +32,7 @@ test("a socket that looks at what it was given only when it takes it finds all a
       for (const flush of scheduled.splice(0)) {
         flush();
       }
-      // Mostly it keeps up.
+      // The socket usually keeps up.
       for (let left = random.below(given.length > 10 ? 20 : 3); left > 0; left--) {
         take();
       }
@@ -45,6 +45,6 @@ test("a socket that looks at what it was given only when it takes it finds all a
   const { frames } = parse(join(...got));
   expect(frames.map(({ id, payload }) => [id, payload.length])).toEqual(written);
   expect(frames.every(({ id, payload }) => payload.every((byte) => byte === (id & 255)))).toBe(true);
-  // Of 15 MB, in arenas of 64 KiB.
+  // About 15 MB was written, in arenas of 64 KiB.
   expect(buffers.size).toBeLessThan(150);
 });

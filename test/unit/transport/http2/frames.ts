@@ -1,4 +1,4 @@
-// Frames, written and read by hand from RFC 9113, so that the mistakes of the code are not made here once more.
+// An independent implementation of RFC 9113 framing, so that the tests do not share bugs with the code under test.
 
 export interface Frame {
   type: number;
@@ -63,7 +63,7 @@ export const priority = (id: number): Uint8Array => frame(PRIORITY, 0, id, [0, 0
 export const headers = (id: number, fields: string[], end = false): Uint8Array =>
   frame(HEADERS, END_HEADERS | (end ? END_STREAM : 0), id, block(fields));
 
-/** Fields as literals that go into no table, without Huffman code (RFC 7541 §6.2.2). */
+/** Encodes fields as literals without indexing or Huffman coding (RFC 7541 §6.2.2). */
 export function block(fields: string[]): Uint8Array {
   return join(...fields.map((octets, i) => [...(i % 2 === 0 ? [0] : []), ...length(octets.length), ...text(octets)]));
 }
@@ -84,7 +84,7 @@ function length(value: number): number[] {
 export const ok: string[] = [":status", "200", "content-type", "application/grpc"];
 export const good: string[] = ["grpc-status", "0"];
 
-/** A whole answer to a unary call. */
+/** A complete response to a unary call. */
 export const answer = (id: number, body: Bytes | string = "answer"): Uint8Array =>
   join(headers(id, ok), data(id, body), headers(id, good, true));
 
@@ -96,7 +96,7 @@ export function latin1(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
 }
 
-/** The frames in `bytes`, and what is left behind the last whole one. */
+/** Returns the complete frames in `bytes` and the remaining bytes. */
 export function parse(bytes: Uint8Array): { frames: Frame[]; rest: Uint8Array } {
   const frames: Frame[] = [];
   let at = 0;
@@ -115,7 +115,7 @@ export function parse(bytes: Uint8Array): { frames: Frame[]; rest: Uint8Array } 
 
 const names = ["DATA", "HEADERS", "PRIORITY", "RST", "SETTINGS", "PUSH", "PING", "GOAWAY", "WINDOW", "CONT"];
 
-/** A frame in short: `DATA 1 5 end`, `RST 1 8`, `GOAWAY 1`. */
+/** Summarizes a frame, such as `DATA 1 5 end`, `RST 1 8` or `GOAWAY 1`. */
 export function brief({ type, flags, id, payload }: Frame): string {
   const end = (type === DATA || type === HEADERS) && flags & END_STREAM ? " end" : "";
   const name = names[type] ?? `type ${type}`;

@@ -4,11 +4,11 @@ import { conversation, cut, mutated } from "./conversation.ts";
 import { join } from "./frames.ts";
 import { type Call, type Harness, harness } from "./harness.ts";
 
-// H2_FUZZ: how many streams of bytes; H2_FUZZ_SEED: the first of them.
+// H2_FUZZ sets the number of inputs, and H2_FUZZ_SEED the first seed.
 const rounds = Number(process.env["H2_FUZZ"] ?? 10_000);
 const firstSeed = Number(process.env["H2_FUZZ_SEED"] ?? 0);
 
-/** Calls of all kinds, and what their callers do while the peer speaks. */
+/** Starts random calls. `act` performs a random caller action between received chunks. */
 function callers(random: Random, { call, connection, socket, clock }: Harness) {
   const bodies = [undefined, new Uint8Array(0), new Uint8Array(10), new Uint8Array(3_000), new Uint8Array(150_000)];
   const calls = Array.from({ length: 1 + random.below(5) }, () => {
@@ -37,7 +37,7 @@ function callers(random: Random, { call, connection, socket, clock }: Harness) {
   };
 }
 
-/** How often a call was told that it is over, and whether anything came behind that. */
+/** Checks that a call ended exactly once (at most once if cancelled) and had no events afterwards. */
 function checkEnd({ events, stream }: Call, cancelled: boolean): void {
   const ends = events.filter((text) => text.startsWith("failed ") || text.endsWith(" end"));
   if (cancelled ? ends.length > 1 : ends.length !== 1) {
@@ -45,14 +45,14 @@ function checkEnd({ events, stream }: Call, cancelled: boolean): void {
   }
   const after = events.slice(events.indexOf(ends[0] ?? "") + 1);
   if (ends.length > 0 && after.length > 0) {
-    throw new Error(`after its end a call was told: ${after.join("; ")}`);
+    throw new Error(`a call had events after it ended: ${after.join("; ")}`);
   }
   if (!stream.done) {
-    throw new Error("a stream that is not done");
+    throw new Error("the stream is still open");
   }
 }
 
-/** What one peer says, and what becomes of it. */
+/** Runs one random input against a connection. */
 function run(seed: number): { ended: boolean; answers: number } {
   const random = seeded(seed);
   const all = harness({ streamWindow: random.pick([2_048, 1 << 20]) }, false);
@@ -80,7 +80,7 @@ function run(seed: number): { ended: boolean; answers: number } {
   return { ended, answers: calls.filter(({ it }) => it.events.at(-1)?.endsWith(" end")).length };
 }
 
-test(`${rounds} streams of bytes, most of them wrong: every call comes to an end, once, and nothing is thrown`, {
+test(`ends every call once and never throws on ${rounds} mostly malformed inputs`, {
   timeout: 300_000 + rounds * 10,
 }, () => {
   let answers = 0;
@@ -94,7 +94,7 @@ test(`${rounds} streams of bytes, most of them wrong: every call comes to an end
       throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
     }
   }
-  // That it is about something: a good part is taken, and a good part refused.
+  // The run is meaningful only if enough inputs are accepted and enough are rejected.
   expect(answers / rounds).toBeGreaterThan(0.3);
   expect(endedByRule / rounds).toBeGreaterThan(0.2);
 });

@@ -9,10 +9,10 @@ import type { HpackError } from "../../../../src/transport/http2/hpack/hpack-err
 import type { Stream } from "../../../../src/transport/http2/stream.ts";
 import { brief, type Frame, join, latin1, parse, prefaceText, settings, settingsAck } from "./frames.ts";
 
-/** A request as a test sees it. Its header block is what the test says, not HPACK. */
+/** A request under test. Its header block is arbitrary bytes, not HPACK. */
 export interface Call {
   stream: Stream<Uint8Array>;
-  /** What was told, in order; DATA that follows DATA is joined to it. */
+  /** The events of the call, in order. */
   events: string[];
   received: Uint8Array[];
   failure: StreamFailure | undefined;
@@ -20,28 +20,28 @@ export interface Call {
 
 export interface Harness {
   connection: Http2Connection<Uint8Array>;
-  /** The peer sends. */
+  /** Delivers bytes from the peer. */
   feed(...bytes: Uint8Array[]): void;
-  /** What we sent since it was asked last. */
+  /** Returns the frames sent since the last call. */
   frames(): Frame[];
-  /** The same, in short. */
+  /** Like `frames`, but returns summaries. */
   sent(): string[];
-  /** A request: `undefined` for a body that comes piece by piece. */
+  /** Starts a request. With `more`, the body continues in later writes. */
   call(body?: Uint8Array | undefined, options?: { more?: boolean; head?: Uint8Array; consume?: boolean }): Call;
-  /** What the connection told of itself: begin, draining, end, table sizes. */
+  /** Connection events: begin, draining, end and table sizes. */
   told: string[];
   clock: { ms: number };
-  /** Lets so many milliseconds pass, and what was to be done after them be done. */
+  /** Advances the clock by `ms` and runs the timers that are due. */
   wait(ms: number): void;
-  /** How much is to be done later. */
+  /** Number of pending timers. */
   delayed(): number;
-  /** What `write` gives: whether the socket takes more. */
+  /** `takes` is the return value of `write`: whether the socket accepts more data. */
   socket: { takes: boolean; ended: number; bytes: number };
 }
 
 const head: Uint8Array = Uint8Array.of(0x82);
 
-/** A connection, and its peer in the hands of the test. `greeted`: the peer's SETTINGS have come, and ours were read. */
+/** Creates a connection whose peer the test controls. `greeted`: start after the SETTINGS exchange. */
 export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {}, greeted = true): Harness {
   const decoder = createDecoder({ maxTableSize: 0, maxListSize: 1 << 16 });
   const scheduled: (() => void)[] = [];
@@ -99,12 +99,12 @@ export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {
       work();
     }
     let bytes = join(rest, ...written);
-    // Not before: what goes out is looked at as late as a socket may look.
+    // Clear only after reading, so that the bytes are read as late as a real socket may read them.
     written.length = 0;
     if (!begun && bytes.length >= prefaceText.length) {
       begun = true;
       if (latin1(bytes.subarray(0, prefaceText.length)) !== prefaceText) {
-        throw new Error("no preface");
+        throw new Error("missing connection preface");
       }
       bytes = bytes.slice(prefaceText.length);
     }
@@ -162,5 +162,5 @@ export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {
   };
 }
 
-/** The body of a call's answer. */
+/** Returns the response body of a call. */
 export const body = (call: Call): string => latin1(join(...call.received));

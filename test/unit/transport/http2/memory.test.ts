@@ -17,7 +17,7 @@ import {
 } from "./frames.ts";
 import { type Harness, harness } from "./harness.ts";
 
-/** Calls that end in every way there is while the connection lives on. */
+/** Makes 1,000 calls that end in every possible way while the connection stays open. */
 function thousand({ connection, call, feed, frames, wait }: Harness, from: number, streams: WeakRef<object>[]): number {
   const random = seeded(from);
   let id = from;
@@ -41,7 +41,7 @@ function thousand({ connection, call, feed, frames, wait }: Harness, from: numbe
     connection.cancel(one.stream);
     feed(windowUpdate(0, 500));
   }
-  // The peer reads, and acknowledges what it is asked for, until none waits to be reset.
+  // The peer reads and acknowledges SETTINGS until no resets are pending.
   while (frames().some(({ type }) => type === SETTINGS || type === RST_STREAM)) {
     feed(settingsAck);
     wait(1_000);
@@ -49,8 +49,8 @@ function thousand({ connection, call, feed, frames, wait }: Harness, from: numbe
   return id;
 }
 
-test("a connection that lives on keeps nothing of the calls that are over", async () => {
-  // The stream's window is small, and so is the peer's: some calls wait for one until their end.
+test("a long-lived connection does not retain finished streams", async () => {
+  // Both sides have small stream windows, so some calls are still blocked when they end.
   const all = harness({ streamWindow: 16_384 });
   all.feed(settings([4, 100]));
   const streams: WeakRef<object>[] = [];
@@ -64,7 +64,7 @@ test("a connection that lives on keeps nothing of the calls that are over", asyn
   expect(streams.filter((stream) => stream.deref()).length).toBeLessThan(5);
 });
 
-test("streams that were given up are remembered only so long, and then so many", () => {
+test("tracks cancelled streams until they end, up to a maximum count", () => {
   const givenUp = createGivenUp(100);
   const add = (id: number) => givenUp.add({ id, credit: 10, gotHeaders: false });
   add(1);

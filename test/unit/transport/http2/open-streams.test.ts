@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { createOpenStreams } from "../../../../src/transport/http2/open-streams.ts";
 import { seeded } from "../../support/random.ts";
 
-test("is a Map of streams whose numbers grow, in 200,000 steps: many at once, few, and some that stay for long", () => {
+test("the table of open streams behaves like a Map over 200,000 random operations", () => {
   const random = seeded(9);
   const streams = createOpenStreams<{ id: number }>();
   const right = new Map<number, { id: number }>();
@@ -15,7 +15,7 @@ test("is a Map of streams whose numbers grow, in 200,000 steps: many at once, fe
       streams.add(stream);
       right.set(stream.id, stream);
     } else {
-      // Mostly one of the oldest; one in ten thousand stays.
+      // Usually delete one of the oldest streams. IDs that are 1 modulo 10,000 stay open.
       const ids = right.keys();
       let id = ids.next().value as number;
       for (let skip = random.below(4); skip > 0; skip--) {

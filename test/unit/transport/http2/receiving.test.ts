@@ -2,10 +2,10 @@ import { describe, expect, test } from "vitest";
 import { DATA, data, frame, good, headers, ok } from "./frames.ts";
 import { harness } from "./harness.ts";
 
-describe("what we take", () => {
+describe("inbound flow control", () => {
   const kib = new Uint8Array(1_024);
 
-  test("of a stream is what its reader takes: no credit for what is not consumed", () => {
+  test("grants stream credit only for consumed data", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 65_536 });
     const slow = call(undefined, { consume: false });
     sent();
@@ -22,7 +22,7 @@ describe("what we take", () => {
     expect(sent()).toEqual(["RST 1 3"]);
   });
 
-  test("a stream that nobody reads does not stall others", () => {
+  test("an unread stream does not stall other streams", () => {
     const { call, feed, sent } = harness({ streamWindow: 65_536, connectionWindow: 100_000 });
     const slow = call(undefined, { consume: false });
     const quick = call();
@@ -32,13 +32,13 @@ describe("what we take", () => {
     }
     const updates = sent().filter((text) => text.startsWith("WINDOW 0"));
     const given = updates.reduce((sum, text) => sum + Number(text.split(" ")[2]), 0);
-    // Whatever the peer may have under way, it has half of the connection's window at least.
+    // The peer always has at least half of the connection window available.
     expect(64 + 1_000 - given / 1_024).toBeLessThan(50_000 / 1_024);
     expect([slow.failure, quick.failure]).toEqual([undefined, undefined]);
     expect(quick.received).toHaveLength(1_000);
   });
 
-  test("padding counts, and is given back though nobody reads it", () => {
+  test("counts padding against the window and returns its credit automatically", () => {
     const { call, feed, sent } = harness({ streamWindow: 65_536 });
     const one = call();
     sent();
@@ -50,7 +50,7 @@ describe("what we take", () => {
     expect(one.events.slice(1)).toEqual(["data 1", "headers grpc-status 0 end"]);
   });
 
-  test("of streams that are given up goes on counting for the connection", () => {
+  test("counts data on cancelled streams against the connection window", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 65_536, connectionWindow: 100_000 });
     const one = call();
     connection.cancel(one.stream);
@@ -60,7 +60,7 @@ describe("what we take", () => {
     expect(one.events).toEqual([]);
   });
 
-  test("no credit for a stream that is over", () => {
+  test("grants no credit for a closed stream", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 2_048 });
     const one = call(undefined, { consume: false });
     sent();
@@ -69,7 +69,7 @@ describe("what we take", () => {
     expect(sent()).toEqual([]);
   });
 
-  test("an answer of many megabytes, in the smallest and the largest frames", () => {
+  test("receives a multi-megabyte response in minimum-size and maximum-size frames", () => {
     const { call, feed, sent } = harness();
     const one = call();
     feed(headers(1, ok));

@@ -2,7 +2,9 @@ import { describe, expect, test } from "vitest";
 import { answer, goaway, RST_STREAM, rst, SETTINGS, settings, settingsAck } from "./frames.ts";
 import { type Call, type Harness, harness } from "./harness.ts";
 
-/** The streams that were reset, and how often the peer was asked whether it has read that. */
+/**
+ * Returns the streams that were reset, and the number of SETTINGS frames sent to confirm that the peer read the resets.
+ */
 function resetsOf({ frames }: Harness): { reset: number[]; asked: number } {
   const sent = frames();
   return {
@@ -20,15 +22,15 @@ function begin(greeted = true) {
 
 const idsOf = (calls: Call[]) => calls.map(({ stream }) => stream.id);
 
-describe("calls that are given up", () => {
-  test("are reset at once, while they are few", () => {
+describe("cancelled calls", () => {
+  test("resets a small number of streams immediately", () => {
     const { call, cancel, resets } = begin();
     const calls = call(15);
     cancel(calls);
     expect(resets()).toEqual({ reset: idsOf(calls), asked: 0 });
   });
 
-  test("are reset at once, when a later one was answered: the peer has come to them", () => {
+  test("resets streams immediately once the peer has responded on a later stream", () => {
     const { call, cancel, resets, feed } = begin();
     const calls = call(41);
     cancel(calls.slice(0, 40));
@@ -37,7 +39,7 @@ describe("calls that are given up", () => {
     expect(resets().reset).toEqual(idsOf(calls).slice(16, 40));
   });
 
-  test("are reset 16 at a time otherwise, a second after the peer has read of those before", () => {
+  test("resets 16 streams at a time, one second after the peer confirms the previous batch", () => {
     const { call, cancel, resets, feed, wait, connection } = begin();
     const calls = call(40);
     cancel(calls);
@@ -59,7 +61,7 @@ describe("calls that are given up", () => {
     expect([...first.reset, ...second.reset, ...third.reset]).toEqual(idsOf(calls));
   });
 
-  test("are not taken for read because of SETTINGS that were sent before", () => {
+  test("does not treat the ack of earlier SETTINGS as confirmation of a batch", () => {
     const { call, cancel, resets, feed, wait } = begin(false);
     cancel(call(40));
     expect(resets()).toMatchObject({ reset: { length: 16 }, asked: 2 });
@@ -71,7 +73,7 @@ describe("calls that are given up", () => {
     expect(resets().reset).toHaveLength(16);
   });
 
-  test("are not reset when their answers come first, which nobody is told", () => {
+  test("does not reset or notify a cancelled stream whose response arrives first", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(40);
     cancel(calls);
@@ -82,7 +84,7 @@ describe("calls that are given up", () => {
     expect(calls.flatMap(({ events }) => events).filter((event) => event !== "drain")).toEqual([]);
   });
 
-  test("are reset 200 at once and 30 a second, by themselves, also when the peer has come to them", () => {
+  test("limits resets to a burst of 200 and 30 per second, even for streams that the peer has seen", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(1_001);
     feed(answer(2_001));
@@ -95,13 +97,13 @@ describe("calls that are given up", () => {
     expect(resets().reset).toHaveLength(200);
   });
 
-  test("keep their places, where the peer gives few, until they are reset or answered", () => {
+  test("counts cancelled streams against the stream limit until they are reset or complete", () => {
     const { call, cancel, resets, feed, wait } = begin();
     feed(settings([3, 20]));
     const opened = (calls: Call[]) => calls.filter(({ stream }) => stream.id > 0).length;
     cancel(call(20));
     expect(resets().reset).toHaveLength(16);
-    // 4 are not reset yet.
+    // Four streams have not been reset yet.
     const calls = call(20);
     expect(opened(calls)).toBe(16);
     feed(rst(39, 8));
@@ -111,7 +113,7 @@ describe("calls that are given up", () => {
     expect([opened(calls), resets().reset]).toEqual([20, [33, 35, 37]]);
   });
 
-  test("do not keep a connection that the peer takes its leave of", () => {
+  test("pending resets do not keep a connection open after GOAWAY", () => {
     const { call, cancel, feed, told, socket, connection } = begin();
     const calls = call(40);
     feed(goaway(79));
@@ -121,7 +123,7 @@ describe("calls that are given up", () => {
     expect([socket.ended, connection.load()]).toEqual([1, 0]);
   });
 
-  test("are not looked at again when the connection has ended", () => {
+  test("clears the reset timer when the connection closes", () => {
     const { call, cancel, connection, delayed } = begin();
     cancel(call(40));
     expect(delayed()).toBe(1);
@@ -129,7 +131,7 @@ describe("calls that are given up", () => {
     expect(delayed()).toBe(0);
   });
 
-  test("take no more memory than 10,000 of them, where the peer neither reads nor answers", () => {
+  test("keeps at most 10,000 pending resets if the peer is unresponsive", () => {
     const { call, cancel, resets, feed, wait } = begin();
     cancel(call(25_000));
     expect(resets().reset).toHaveLength(15_000);
@@ -138,7 +140,7 @@ describe("calls that are given up", () => {
     expect(resets().reset).toHaveLength(16);
   });
 
-  test("make room for one that takes the last number of all: the next one is refused", () => {
+  test("refuses the next call after a deferred reset frees a slot for the last stream ID", () => {
     const { connection, call, feed, wait, frames } = harness({ firstStreamId: 2 ** 31 - 1 - 2 * 201 });
     feed(settings([3, 1]));
     for (let i = 0; i < 201; i++) {

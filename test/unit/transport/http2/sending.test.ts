@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { brief, DATA, type Frame, join, settings, windowUpdate } from "./frames.ts";
 import { type Harness, harness } from "./harness.ts";
 
-/** The bytes of DATA that went out, by stream. */
+/** Returns the number of DATA bytes sent on each stream. */
 function dataIn(frames: Frame[]): Record<number, number> {
   const sizes: Record<number, number> = {};
   for (const { type, id, payload } of frames) {
@@ -15,8 +15,8 @@ function dataIn(frames: Frame[]): Record<number, number> {
 
 const numbered = (length: number) => Uint8Array.from({ length }, (_, i) => i * 7 + (i >> 8));
 
-describe("what we send", () => {
-  test("is no more than 65,535 bytes until the peer opens the window of stream and connection, in whole frames", () => {
+describe("outbound flow control", () => {
+  test("sends at most 65,535 bytes until the peer grows the stream and connection windows", () => {
     const { call, frames, feed } = harness();
     const bytes = numbered(200_000);
     call(bytes);
@@ -35,7 +35,7 @@ describe("what we send", () => {
     expect(join(...sent.slice(1).map(({ payload }) => payload))).toEqual(bytes);
   });
 
-  test("a stream without a window does not stall others, and the connection's goes round", () => {
+  test("shares the connection window round-robin, and a blocked stream does not stall others", () => {
     const { call, frames, feed } = harness();
     feed(settings([4, 100]));
     const stalled = call(numbered(1_000));
@@ -52,7 +52,7 @@ describe("what we send", () => {
     expect(stalled.failure).toBeUndefined();
   });
 
-  test("INITIAL_WINDOW_SIZE up and down moves the windows of open streams, below zero too", () => {
+  test("applies INITIAL_WINDOW_SIZE changes to open streams, even if a window becomes negative", () => {
     const { call, frames, feed } = harness();
     feed(windowUpdate(0, 1_000_000));
     call(numbered(100_000));
@@ -70,7 +70,7 @@ describe("what we send", () => {
     expect(dataIn(frames())).toEqual({ 1: 10, 3: 10 });
   });
 
-  test("the largest windows and frames that there are", () => {
+  test("supports the maximum window and frame sizes", () => {
     const { connection, call, feed, frames } = harness();
     feed(settings([4, 2 ** 31 - 1], [5, 2 ** 24 - 1], [2, 0]), windowUpdate(0, 2 ** 31 - 1 - 65_535));
     call(numbered(300_000));
@@ -79,7 +79,7 @@ describe("what we send", () => {
     expect(connection.takesRequests()).toBe(true);
   });
 
-  test("an end without bytes needs no window", () => {
+  test("sends an empty END_STREAM frame even if the window is 0", () => {
     const { connection, call, frames, feed } = harness();
     feed(settings([4, 0]));
     const one = call(undefined, { more: true });
@@ -87,7 +87,7 @@ describe("what we send", () => {
     expect(frames().map(brief).slice(-1)).toEqual(["DATA 1 0 end"]);
   });
 
-  test("MAX_FRAME_SIZE up and down, and never more than is good for others", () => {
+  test("follows MAX_FRAME_SIZE changes, but caps DATA frames at 64 KiB", () => {
     const { call, frames, feed } = harness();
     feed(windowUpdate(0, 10_000_000), settings([4, 1_000_000], [5, 20_000]));
     call(numbered(50_000));
@@ -100,7 +100,7 @@ describe("what we send", () => {
     expect(frames().slice(2).map(brief)).toEqual(["DATA 5 16384", "DATA 5 3616 end"]);
   });
 
-  test("a peer that grants no window: nothing is copied or sent meanwhile, and what is given up is let go", () => {
+  test("sends nothing while stream windows are 0, and drops the data of cancelled calls", () => {
     const { connection, call, frames, feed, socket } = harness();
     feed(settings([4, 0]));
     const bytes = numbered(100_000);
@@ -121,7 +121,7 @@ describe("what we send", () => {
   });
 });
 
-describe("a socket that takes no more", () => {
+describe("socket backpressure", () => {
   function full(): Harness {
     const all = harness();
     all.feed(windowUpdate(0, 1_000_000), settings([4, 1_000_000]));
@@ -130,7 +130,7 @@ describe("a socket that takes no more", () => {
     return all;
   }
 
-  test("gets no more DATA until it has drained; the calls go on then, in their order", () => {
+  test("pauses DATA until the socket drains, then resumes calls in order", () => {
     const { connection, call, frames, socket } = full();
     call(numbered(10));
     expect(dataIn(frames())).toEqual({ 1: 10 });
@@ -147,7 +147,7 @@ describe("a socket that takes no more", () => {
     ]);
   });
 
-  test("one that is cancelled meanwhile is not sent", () => {
+  test("does not send the data of a call that is cancelled while paused", () => {
     const { connection, call, frames } = full();
     call(numbered(10));
     frames();
@@ -158,13 +158,13 @@ describe("a socket that takes no more", () => {
     expect(frames().map(brief)).toEqual(["HEADERS 3 1", "RST 3 8"]);
   });
 
-  test("is asked again when it says so again", () => {
+  test("pauses again if the socket fills up after a drain", () => {
     const { connection, call, frames, feed } = full();
     feed(settings([5, 65_536]));
     frames();
     connection.drained();
     call(numbered(200_000));
-    // What fills the buffer is handed over before the turn ends.
+    // A full buffer is flushed before the end of the event loop turn.
     expect(dataIn(frames())[1]).toBeLessThanOrEqual(131_072);
     connection.drained();
     frames();
@@ -172,7 +172,7 @@ describe("a socket that takes no more", () => {
     expect(frames().at(-1)?.flags ?? 1).toBe(1);
   });
 
-  test("a writer is told when its bytes are on their way, and not before", () => {
+  test("notifies a writer only after its data has been sent", () => {
     const { connection, call, frames } = full();
     call(numbered(10));
     frames();

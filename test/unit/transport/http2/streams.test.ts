@@ -3,7 +3,7 @@ import { answer, data, goaway, good, headers, ok, rst, settings, windowUpdate } 
 import { harness } from "./harness.ts";
 
 describe("MAX_CONCURRENT_STREAMS", () => {
-  test("others wait, in order, and begin as those before them end, in whatever way", () => {
+  test("queues excess calls and starts them in order as open streams end", () => {
     const { connection, call, feed, sent } = harness();
     feed(settings([3, 2]));
     const calls = Array.from({ length: 6 }, (_, i) => call(Uint8Array.of(i)));
@@ -19,7 +19,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(sent()).toEqual(["RST 7 1", "HEADERS 11 1", "DATA 11 1 end"]);
   });
 
-  test("0, and up again; below what is open ends nothing", () => {
+  test("handles a limit of 0 and later increases without closing open streams", () => {
     const { call, feed, sent } = harness();
     const open = [call(), call()];
     feed(settings([3, 0]));
@@ -35,7 +35,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(open[1]?.failure).toBeUndefined();
   });
 
-  test("what is written to one that waits goes out when it begins; one that is cancelled leaves no trace", () => {
+  test("buffers writes to a queued call, and drops a queued call that is cancelled", () => {
     const { connection, call, feed, sent } = harness();
     feed(settings([3, 1]));
     call();
@@ -49,7 +49,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(given.events).toEqual([]);
   });
 
-  test("a stream that begins late has the window of that time", () => {
+  test("gives a queued stream the window size that applies when it starts", () => {
     const { call, feed, sent } = harness();
     feed(settings([3, 0]));
     call(new Uint8Array(100));
@@ -59,7 +59,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
 });
 
 describe("GOAWAY", () => {
-  test("in two steps: calls go on until the second names the last; those above it were refused", () => {
+  test("drains on the first GOAWAY, and refuses streams above the last ID of the second", () => {
     const { connection, call, feed, told, socket } = harness();
     const [one, two, three] = [call(), call(), call()];
     feed(goaway(2 ** 31 - 1));
@@ -76,7 +76,7 @@ describe("GOAWAY", () => {
     expect([told, socket.ended]).toEqual([["draining", "end "], 1]);
   });
 
-  test("with a code, and more behind it", () => {
+  test("reports the error code of a GOAWAY and ignores the frames after it", () => {
     const { call, feed, told } = harness();
     const one = call();
     feed(goaway(0, 11), goaway(0, 11), answer(1));
@@ -84,14 +84,14 @@ describe("GOAWAY", () => {
     expect(told).toEqual(["draining", "end "]);
   });
 
-  test("on a connection without calls ends it", () => {
+  test("closes an idle connection on GOAWAY", () => {
     const { feed, told, connection } = harness();
     feed(goaway(0));
     expect(told).toEqual(["draining", "end "]);
     expect(connection.takesRequests()).toBe(false);
   });
 
-  test("those that wait are refused, each told once, also when none is open", () => {
+  test("refuses each queued call once, even if no stream is open", () => {
     const { call, feed } = harness();
     feed(settings([3, 0]));
     const waiting = [call(), call(), call()];
@@ -99,7 +99,7 @@ describe("GOAWAY", () => {
     expect(waiting.map(({ events }) => events)).toEqual(Array(3).fill(["failed refused 0"]));
   });
 
-  test("with some open and some waiting, and none begins after it", () => {
+  test("refuses unprocessed and queued calls, and starts no stream after GOAWAY", () => {
     const { call, feed, sent } = harness();
     feed(settings([3, 2]));
     const calls = Array.from({ length: 4 }, () => call());
@@ -110,14 +110,14 @@ describe("GOAWAY", () => {
     expect(sent()).toEqual([]);
   });
 
-  test("a call that was answered in part, and is above the last stream, was begun all the same", () => {
+  test("fails a stream above the last ID as lost if its response has started", () => {
     const { call, feed } = harness();
     const one = call();
     feed(headers(1, ok), goaway(0));
     expect(one.events.at(-1)).toBe("failed lost 0");
   });
 
-  test("window updates for those that go on are taken", () => {
+  test("applies window updates to the remaining streams after GOAWAY", () => {
     const { call, feed, sent } = harness();
     call(new Uint8Array(70_000));
     sent();
@@ -133,7 +133,7 @@ describe("RST_STREAM", () => {
     [2, "reset"],
     [8, "reset"],
     [0xffff_ffff, "reset"],
-  ])("with code %d: %s, and the connection goes on", (code, kind) => {
+  ])("on code %d, fails the call as %s and keeps the connection open", (code, kind) => {
     const { connection, call, feed } = harness();
     const [one, other] = [call(), call()];
     feed(rst(1, code), answer(3));
@@ -142,14 +142,14 @@ describe("RST_STREAM", () => {
     expect([connection.takesRequests(), connection.load()]).toEqual([true, 0]);
   });
 
-  test("REFUSED_STREAM of one that has answered is a reset", () => {
+  test("treats REFUSED_STREAM after response headers as a reset", () => {
     const { call, feed } = harness();
     const one = call();
     feed(headers(1, ok), rst(1, 7));
     expect(one.events.at(-1)).toBe("failed reset 7");
   });
 
-  test("stops what was still to be sent", () => {
+  test("discards unsent data when the peer resets the stream", () => {
     const { call, feed, sent } = harness();
     call(new Uint8Array(100_000));
     sent();
@@ -158,8 +158,8 @@ describe("RST_STREAM", () => {
   });
 });
 
-describe("a call that is cancelled", () => {
-  test("is reset, once, and told nothing more, whatever was under way", () => {
+describe("cancellation", () => {
+  test("resets a cancelled stream once and ignores its in-flight frames", () => {
     const { connection, call, feed, sent, told } = harness();
     const [one, two, three, four] = [call(), call(), call(), call()];
     sent();
@@ -175,7 +175,7 @@ describe("a call that is cancelled", () => {
     expect(connection.takesRequests()).toBe(true);
   });
 
-  test("thousands at once, with all their answers under way", () => {
+  test("tolerates in-flight responses to thousands of cancelled streams", () => {
     const { connection, call, feed, sent } = harness();
     const calls = Array.from({ length: 12_000 }, () => call());
     for (const { stream } of calls) {
@@ -186,14 +186,14 @@ describe("a call that is cancelled", () => {
       feed(answer(stream.id));
     }
     expect(connection.takesRequests()).toBe(true);
-    // Of the first ones nothing is known any more.
+    // The oldest streams are no longer tracked.
     for (const { stream } of calls.slice(0, 1_000)) {
       feed(answer(stream.id));
     }
     expect(connection.takesRequests()).toBe(true);
   });
 
-  test("with a window of small pieces under way", () => {
+  test("tolerates many small in-flight DATA frames on a cancelled stream", () => {
     const { connection, call, feed } = harness();
     const one = call(undefined, { consume: false });
     feed(headers(1, ok));
@@ -205,7 +205,7 @@ describe("a call that is cancelled", () => {
   });
 });
 
-test("when the numbers of streams are used up, the last ones come to their end, and others are refused", () => {
+test("completes open streams and refuses new calls when stream IDs are exhausted", () => {
   const { connection, call, feed, sent, told } = harness({ firstStreamId: 2 ** 31 - 5 });
   feed(settings([3, 2]));
   const calls = Array.from({ length: 5 }, () => call(Uint8Array.of(1)));

@@ -4,10 +4,10 @@ import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createNodeSession, type NodeSession } from "../../../../src/transport/node/session.ts";
 
-describe("calls that are given up over node:http2", () => {
+describe("cancelled calls over node:http2", () => {
   let server: Http2Server;
   let session: NodeSession;
-  /** What the server was asked and has not answered, and what of that was reset. */
+  /** The streams that the server has received, and how many of them were reset. */
   let taken: ServerHttp2Stream[];
   let reset: number;
 
@@ -41,7 +41,7 @@ describe("calls that are given up over node:http2", () => {
 
   const calls = (count: number) => Promise.all(Array.from({ length: count }, call));
 
-  test("are reset 16 at a time, until the server has come to them", async () => {
+  test("resets 16 streams at a time until the server responds on a later stream", async () => {
     await serve();
     const given = await calls(100);
     const last = await call();
@@ -55,7 +55,7 @@ describe("calls that are given up over node:http2", () => {
     await expect.poll(() => reset).toBe(100);
   });
 
-  test("are over when their answers come first, which are read to their ends", async () => {
+  test("reads responses that arrive before the reset to the end, without resetting", async () => {
     await serve();
     const given = await calls(40);
     await expect.poll(() => taken.length).toBe(40);
@@ -69,7 +69,7 @@ describe("calls that are given up over node:http2", () => {
     expect(reset).toBe(16);
   });
 
-  test("never leave, if they had to wait for others", async () => {
+  test("never sends a queued call that is cancelled", async () => {
     await serve({ maxConcurrentStreams: 1 });
     const first = await call();
     await expect.poll(() => taken.length).toBe(1);

@@ -5,11 +5,11 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { createNodeTransport } from "../../../../src/transport/node/transport.ts";
 import { read } from "../../support/reading.ts";
 
-// The client makes the same call again a few times after the one, and looks for another broker after the other.
+// After "reset" the client retries the call a few times. After "lost" it looks for another broker.
 test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]>([
-  ["a call that is reset with CANCEL was broken off", "reset", (stream) => stream.close(8)],
-  ["a call that is reset with INTERNAL_ERROR was broken off", "reset", (stream) => stream.close(2)],
-  ["a call whose connection ends was lost", "lost", ({ session }) => session?.destroy()],
+  ["reports RST_STREAM with CANCEL as reset", "reset", (stream) => stream.close(8)],
+  ["reports RST_STREAM with INTERNAL_ERROR as reset", "reset", (stream) => stream.close(2)],
+  ["reports a closed connection as lost", "lost", ({ session }) => session?.destroy()],
 ])("%s", async (_, kind, end) => {
   const server = createServer();
   server.on("stream", (stream) => {
@@ -28,7 +28,7 @@ test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]
   }
 });
 
-describe("where connect-node's own session manager crashes or hangs", () => {
+describe("cases in which connect-node's session manager crashes or hangs", () => {
   const frame = (type: number, stream: number, payload: number[], flags = 0) =>
     Uint8Array.of(0, 0, payload.length, type, flags, 0, 0, 0, stream, ...payload);
   const uint32 = (value: number) => [0, 0, 0, value];

@@ -1,4 +1,4 @@
-// Answers as the gRPC conformance runner gives them (npm run conformance), which is not everywhere.
+// Reproduces responses of the gRPC conformance runner (npm run conformance), which is not always available.
 import { createServer, type Http2Server, type OutgoingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { create, toBinary } from "@bufbuild/protobuf";
@@ -30,7 +30,7 @@ afterEach(() => {
   server?.close();
 });
 
-/** A client of a server that answers every call alike. */
+/** Creates a transport to a server that returns the same response to every call. */
 async function clientOf({ header, body = [], trailer }: Answer): Promise<ConnectTransport> {
   server = createServer();
   server.on("stream", (stream) => {
@@ -50,7 +50,7 @@ async function clientOf({ header, body = [], trailer }: Answer): Promise<Connect
   return transport;
 }
 
-/** What a stream gives, and what it ends with. */
+/** Returns the messages of a stream and its failure, if any. */
 async function streamed(answer: Answer): Promise<{ messages: StreamMessage[]; failure: unknown }> {
   const messages: StreamMessage[] = [];
   try {
@@ -63,7 +63,7 @@ async function streamed(answer: Answer): Promise<{ messages: StreamMessage[]; fa
   }
 }
 
-/** What a unary call fails with. */
+/** Returns the failure of a unary call. */
 async function failureOf(answer: Answer): Promise<CallFailure> {
   const failure: unknown = await createClient(ProducerService, await clientOf(answer))
     .sendMessage({})
@@ -77,42 +77,42 @@ const message = Uint8Array.of(0, 0, 0, 0, bytes.length, ...bytes);
 const empty = new Uint8Array(5);
 const ok = { "grpc-status": "0" };
 
-describe("an answer that ends within a message", () => {
+describe("a truncated message", () => {
   const cuts: [name: string, body: Uint8Array[]][] = [
-    ["in its bytes", [message, message.subarray(0, -1)]],
+    ["in its body", [message, message.subarray(0, -1)]],
     ["in its prefix", [message, message.subarray(0, 3)]],
     ["after its prefix", [message, message.subarray(0, 5)]],
   ];
 
-  test.each(cuts)("%s: what came before is given, and the caller is not to blame", async (_, body) => {
+  test.each(cuts)("yields earlier messages, then fails as garbled if a message is truncated %s", async (_, body) => {
     const { messages, failure } = await streamed({ body, trailer: ok });
     expect(messages.map(({ requestId }) => requestId)).toEqual([7n]);
     expect(failure).toMatchObject({ name: "CallFailure", kind: "garbled" });
   });
 
-  test.each(cuts)("%s: what the broker says of it comes first", async (_, body) => {
+  test.each(cuts)("prefers the broker's error status if a message is truncated %s", async (_, body) => {
     const { failure } = await streamed({ body, trailer: { "grpc-status": "14", "grpc-message": "going" } });
     expect(failure).toMatchObject({ kind: "status", status: Code.Unavailable, message: "going" });
   });
 
-  test.each(cuts)("%s: and without a status it was lost", async (_, body) => {
+  test.each(cuts)("fails as lost if a message is truncated %s and there is no status", async (_, body) => {
     expect((await streamed({ body })).failure).toMatchObject({ kind: "lost" });
   });
 
-  test("of a unary call is no answer", async () => {
+  test("fails a unary call as garbled if its message is truncated", async () => {
     expect(await failureOf({ body: [empty.subarray(0, 4)], trailer: ok })).toMatchObject({ kind: "garbled" });
   });
 });
 
-test("messages may be cut anywhere between frames", async () => {
+test("reassembles messages that are split across frames at any offset", async () => {
   const body = [...message, ...message].map((byte) => Uint8Array.of(byte));
   const { messages, failure } = await streamed({ body, trailer: ok });
   expect(failure).toBeUndefined();
   expect(messages.map(({ requestId }) => requestId)).toEqual([7n, 7n]);
 });
 
-describe("a unary call's answer", () => {
-  test("that is an error has the metadata of header and trailer", async () => {
+describe("unary responses", () => {
+  test("merges headers and trailers into the metadata of an error", async () => {
     const failure = await failureOf({
       header: { "x-header": ["a", "b"] },
       trailer: { "grpc-status": 9, "x-trailer": "c" },
@@ -122,14 +122,14 @@ describe("a unary call's answer", () => {
   });
 
   test.each<[name: string, answer: Answer, code: Code]>([
-    ["of two messages", { body: [empty, empty], trailer: ok }, Code.Unimplemented],
-    ["of none", { trailer: ok }, Code.Unimplemented],
-    ["without a status", { body: [empty] }, Code.Internal],
-    ["with a status before its body", { header: { "grpc-status": 9 }, body: [empty] }, Code.Unknown],
-    ["with HTTP's 400", { header: { ":status": 400 } }, Code.Internal],
-    ["of another type", { header: { "content-type": "image/jpeg" } }, Code.Unknown],
-    ["in a coding that nobody asked for", { header: { "grpc-encoding": "foo" }, body: [empty] }, Code.Internal],
-  ])("%s is none, and not the broker's word", async (_, answer, code) => {
+    ["two messages", { body: [empty, empty], trailer: ok }, Code.Unimplemented],
+    ["no message", { trailer: ok }, Code.Unimplemented],
+    ["no status", { body: [empty] }, Code.Internal],
+    ["a body and a status only in the headers", { header: { "grpc-status": 9 }, body: [empty] }, Code.Unknown],
+    ["HTTP status 400", { header: { ":status": 400 } }, Code.Internal],
+    ["an unexpected content type", { header: { "content-type": "image/jpeg" } }, Code.Unknown],
+    ["an unknown encoding", { header: { "grpc-encoding": "foo" }, body: [empty] }, Code.Internal],
+  ])("fails without a broker status if the response has %s", async (_, answer, code) => {
     const failure = await failureOf(answer);
     expect(failure.kind).not.toBe("status");
     expect(failure.cause).toMatchObject({ name: "ConnectError", code });

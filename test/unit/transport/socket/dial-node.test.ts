@@ -23,7 +23,7 @@ async function listen(onSocket: (socket: Socket) => void): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** What a dialler tells, up to the end. */
+/** Dials `url` and returns the events up to the close. */
 function dial(url: string, act: (stream: ByteStream, told: string) => void = () => {}): Promise<string[]> {
   return new Promise((resolve) => {
     const told: string[] = [];
@@ -46,29 +46,29 @@ function dial(url: string, act: (stream: ByteStream, told: string) => void = () 
   });
 }
 
-test("nobody there: unreachable, told once", async () => {
+test("reports a closed port as unreachable, once", async () => {
   const url = await listen(() => {});
   await new Promise((resolve) => server.close(resolve));
   expect(await dial(url)).toEqual(["close unreachable"]);
 });
 
-test("destroyed by us: no failure of anybody's", async () => {
+test("closes without a failure after destroy()", async () => {
   const url = await listen(() => {});
   const told = await dial(url, (it, word) => word === "open" && it.destroy());
   expect(told).toEqual(["open", "close undefined"]);
 });
 
-test("a peer that closes, with words and without", async () => {
+test("delivers the remaining data and closes without a failure when the peer closes", async () => {
   const url = await listen((socket) => socket.end("bye"));
   expect(await dial(url)).toEqual(["open", "bytes bye", "close undefined"]);
 });
 
-test("a peer that breaks off", async () => {
+test("reports a TCP reset as lost", async () => {
   const url = await listen((socket) => socket.once("data", () => socket.resetAndDestroy()));
   expect(await dial(url, (it, word) => word === "open" && it.write(Buffer.from("x")))).toEqual(["open", "close lost"]);
 });
 
-test("a peer that says its last word and takes no more: what was still to be written holds nothing up", async () => {
+test("closes despite unsent data if the peer stops reading and ends the connection", async () => {
   const url = await listen((socket) => {
     socket.pause();
     setTimeout(() => socket.end("bye"), 50);
@@ -81,7 +81,7 @@ test("a peer that says its last word and takes no more: what was still to be wri
   expect(told).toEqual(["open", "bytes bye", "close undefined"]);
 });
 
-test("a writer is told when there is room again; what was written before the end still goes out", async () => {
+test("emits drain, and flushes data that was written before end()", async () => {
   let got = 0;
   const url = await listen((socket) => {
     socket.on("data", ({ length }) => (got += length));
@@ -99,7 +99,7 @@ test("a writer is told when there is room again; what was written before the end
   expect([told, got]).toEqual([["open", "drain", "close undefined"], 10_001_000]);
 });
 
-test("what came stays as it came, whatever comes after it", async () => {
+test("does not overwrite received chunks with later reads", async () => {
   const sent = Array.from({ length: 200 }, (_, i) => Buffer.alloc(5_000, i));
   const url = await listen(async (socket) => {
     for (const piece of sent) {
@@ -120,7 +120,7 @@ test("what came stays as it came, whatever comes after it", async () => {
   expect(Buffer.compare(Buffer.concat(chunks), Buffer.concat(sent))).toBe(0);
 });
 
-test("what is written may be changed as soon as it is taken, however slowly it is read", async () => {
+test("allows reuse of written buffers once isTaken() is true, even with a slow reader", async () => {
   const pieces = Array.from({ length: 300 }, (_, i) => new Uint8Array(20_000).fill(i));
   const wanted = Buffer.concat(pieces);
   const got: Buffer[] = [];
@@ -136,7 +136,7 @@ test("what is written may be changed as soon as it is taken, however slowly it i
     for (const [i, piece] of pieces.entries()) {
       stream.write(piece);
       if (i % 10 === 9) {
-        // Sometimes it is taken at once, and sometimes the reader is waited for.
+        // Vary whether the data is consumed immediately or has to wait for the reader.
         await new Promise((resolve) => setTimeout(resolve, i % 3));
       }
       if (stream.isTaken()) {
@@ -162,7 +162,7 @@ test("what is written may be changed as soon as it is taken, however slowly it i
   expect(Buffer.compare(Buffer.concat(got), wanted)).toBe(0);
 });
 
-test("a certificate that is none: untrusted, and nothing is thrown", async () => {
+test("reports an invalid client certificate as untrusted instead of throwing", async () => {
   const failures = await new Promise<unknown[]>((resolve) => {
     const told: unknown[] = [];
     dialNode(

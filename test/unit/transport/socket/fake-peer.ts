@@ -2,29 +2,29 @@ import type { CallFailure } from "../../../../src/transport/call-failure.ts";
 import type { ByteStreamListener, Dial } from "../../../../src/transport/dial/byte-stream.ts";
 import { brief, type Frame, join, parse, prefaceText, settings } from "../http2/frames.ts";
 
-/** One connection that was dialled, in the hands of the test. */
+/** A dialled connection that the test controls. */
 export interface FakeLine {
-  /** It stands; with `greet`, the peer's SETTINGS come at once. */
+  /** Opens the connection. With `greet`, the peer sends its SETTINGS immediately. */
   open(greet?: boolean): void;
-  /** The peer sends. */
+  /** Delivers bytes from the peer. */
   speak(...bytes: Uint8Array[]): void;
-  /** It is over. */
+  /** Closes the connection. */
   close(failure?: CallFailure): void;
-  /** What was sent on it since it was asked last. */
+  /** Returns the frames sent since the last call. */
   frames(): Frame[];
   sent(): string[];
-  /** What the session did with the socket: `end`, `destroy`, `ref`, `unref`. */
+  /** The socket operations that the session performed: `end`, `destroy`, `ref`, `unref`. */
   readonly done: string[];
 }
 
 export interface FakePeer {
   dial: Dial;
   readonly lines: FakeLine[];
-  /** The line that was dialled last, opened and greeted. */
+  /** Opens the most recently dialled connection and sends the peer's SETTINGS. */
   accept(): FakeLine;
 }
 
-/** What a session dials: sockets that do only what the test says. */
+/** Creates a fake dialler whose sockets the test controls. */
 export function fakePeer(): FakePeer {
   const lines: FakeLine[] = [];
   return {
@@ -88,5 +88,5 @@ function createLine(listener: ByteStreamListener) {
   return { line, stream };
 }
 
-/** Until what was scheduled in this turn has run. */
+/** Resolves after the work scheduled in this event loop turn has run. */
 export const turn = (): Promise<void> => new Promise<void>((resolve) => setImmediate(resolve));

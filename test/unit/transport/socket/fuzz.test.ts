@@ -11,11 +11,11 @@ import { conversation, cut, mutated } from "../http2/conversation.ts";
 import { join } from "../http2/frames.ts";
 import { fakePeer, turn } from "./fake-peer.ts";
 
-// Like ../http2/fuzz.test.ts, but through all of the transport, up to what a caller of it sees.
+// Like ../http2/fuzz.test.ts, but through the whole transport, checking the results that callers see.
 const rounds = Number(process.env["SOCKET_FUZZ"] ?? 1_000);
 const firstSeed = Number(process.env["SOCKET_FUZZ_SEED"] ?? 0);
 
-/** A transport, ours or Connect's, with calls on it. */
+/** Starts calls on either the native transport or the Connect transport. */
 function calls(random: Random, dial: Dial): { calls: Promise<unknown>[]; close(): void } {
   const header = new Headers();
   const request = new Uint8Array(5);
@@ -36,7 +36,7 @@ function calls(random: Random, dial: Dial): { calls: Promise<unknown>[]; close()
   return { calls: Array.from({ length: 4 }, () => random.pick([unary, streaming])()), close: transport.close };
 }
 
-/** What became of each call: "answered", or the kind of its failure. */
+/** Returns the outcome of each call: "answered" or the kind of its failure. */
 async function run(seed: number): Promise<string[]> {
   const random = seeded(seed);
   const { dial, lines } = fakePeer();
@@ -55,7 +55,7 @@ async function run(seed: number): Promise<string[]> {
     settled = true;
   });
   await turn();
-  // Calls that were refused come back, on this connection or another, and are told the same again.
+  // Refused calls are retried, on this connection or a new one, and receive random input again.
   for (let i = 0; i < 20 && !settled; i++) {
     const line = lines[i];
     line?.open(false);
@@ -72,7 +72,7 @@ async function run(seed: number): Promise<string[]> {
   return all;
 }
 
-test(`${rounds} streams of bytes, most of them wrong: every call is answered or fails`, {
+test(`settles every call on ${rounds} mostly malformed inputs`, {
   timeout: 60_000 + rounds * 50,
 }, async () => {
   const kinds: Record<string, number> = {};

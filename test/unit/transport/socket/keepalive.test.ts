@@ -7,7 +7,7 @@ import { start, type TestSession, whole } from "./test-session.ts";
 
 afterEach(() => void vi.useRealTimers());
 
-describe("a peer that is gone without a word", () => {
+describe("keepalive", () => {
   function watched() {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
     return start();
@@ -18,7 +18,7 @@ describe("a peer that is gone without a word", () => {
   };
   const pings = (line: FakeLine) => line.frames().filter(({ type }) => type === PING).length;
 
-  test("is asked after a second, and tried on another connection, which shows that the first one was forgotten", async () => {
+  test("pings after one second, and drops the connection if only a new one responds", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -43,14 +43,14 @@ describe("a peer that is gone without a word", () => {
     expect(lines).toHaveLength(3);
   });
 
-  test("one that was held up, and speaks on the new connection first, keeps its calls", async () => {
+  test("keeps the calls of a stalled peer that responds on the new connection first", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
     vi.advanceTimersByTime(1_500);
     const other = accept();
     vi.advanceTimersByTime(100);
-    // What came on both while this process was held up, too.
+    // Data arrives on both connections in the same turn, as it does after this process stalls.
     other.speak(ping(new Uint8Array(8), true));
     line.speak(answer(1));
     vi.advanceTimersByTime(60_000);
@@ -59,23 +59,26 @@ describe("a peer that is gone without a word", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("where it does not speak on another one either, its calls wait for it, for half a minute", async () => {
+  test("fails calls after 30 s if the peer does not respond on either connection", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
     vi.advanceTimersByTime(2_000);
-    // Accepted by the system, and nobody there.
+    // The operating system accepts the connection, but the server does not respond.
     lines[1]?.open(false);
     vi.advanceTimersByTime(27_500);
     expect([one.events, lines.length]).toEqual([[], 2]);
     vi.advanceTimersByTime(500);
-    expect(one.failure).toMatchObject({ kind: "lost", message: expect.stringMatching(/no sign of life/) });
+    expect(one.failure).toMatchObject({
+      kind: "lost",
+      message: expect.stringMatching(/did not respond to a keepalive ping/),
+    });
     expect(line.done).toContain("destroy");
     expect(lines[1]?.done).toContain("destroy");
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("one that cannot be reached is tried again, and no longer when it is heard", async () => {
+  test("redials a failed probe connection, and stops probing once the peer responds", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -92,7 +95,7 @@ describe("a peer that is gone without a word", () => {
     expect(lines).toHaveLength(3);
   });
 
-  test("what was written last may take its time on a slow line", async () => {
+  test("allows extra time for recently written data on a slow link", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept, new Uint8Array(140_000));
     line.speak(settings([4, 1 << 20]), windowUpdate(0, 1 << 20));
@@ -105,7 +108,7 @@ describe("a peer that is gone without a word", () => {
     expect(lines).toHaveLength(2);
   });
 
-  test("a broker that takes half a MiB before it says so is heard in time, at 128 KiB a second", async () => {
+  test("does not probe a broker that acknowledges every 512 KiB at 128 KiB/s", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept, new Uint8Array(1 << 20));
     line.speak(settings([4, 1 << 20]), windowUpdate(0, (1 << 20) - 65_535));
@@ -116,7 +119,7 @@ describe("a peer that is gone without a word", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("what the peer has taken is not waited for", async () => {
+  test("allows no extra time for data that the peer has acknowledged", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept, new Uint8Array(1 << 20));
     line.speak(settings([4, 1 << 20]), windowUpdate(0, (1 << 20) - 65_535));
@@ -126,7 +129,7 @@ describe("a peer that is gone without a word", () => {
     expect(lines).toHaveLength(2);
   });
 
-  test("calls that are given up early are waited for together", async () => {
+  test("accumulates the waiting time of calls that are cancelled early", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept);
     line.speak(answer(1));
@@ -142,7 +145,7 @@ describe("a peer that is gone without a word", () => {
     expect([pings(line), lines.length]).toEqual([1, 2]);
   });
 
-  test("one that answers is slow, and asked again after 20 s; one that nothing is expected of is not asked", async () => {
+  test("pings a slow but responsive peer every 20 s, and does not ping an idle connection", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -165,12 +168,12 @@ describe("a peer that is gone without a word", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("a process that slept looks at what came before it doubts", async () => {
+  test("reads pending data before it probes after the process was suspended", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
     vi.advanceTimersByTime(500);
-    // Late, and only once: then what came is read.
+    // The timer fires late and only once, and then the pending data is read.
     vi.setSystemTime(Date.now() + 60_000);
     vi.advanceTimersByTime(500);
     line.speak(ping(new Uint8Array(8), true), answer(1));
@@ -179,7 +182,7 @@ describe("a peer that is gone without a word", () => {
     expect([one.events, line.done.includes("destroy"), lines.length]).toEqual([whole, false, 1]);
   });
 
-  test("one that never stood is unreachable, also after others did", () => {
+  test("reports a connect timeout as unreachable, even after an earlier connection succeeded", () => {
     const { call, accept, lines } = watched();
     call();
     accept().speak(answer(1), goaway(1));
@@ -190,7 +193,7 @@ describe("a peer that is gone without a word", () => {
     expect(lines).toHaveLength(2);
   });
 
-  test("one that says that it is asked too often is left alone for twice as long, on its next connections too", async () => {
+  test("doubles the ping interval on later connections after each too_many_pings", async () => {
     const { call, accept } = watched();
     call();
     accept().speak(goaway(0, 0xb, "too_many_pings"));
@@ -213,7 +216,7 @@ describe("a peer that is gone without a word", () => {
     expect(pings(last)).toBe(0);
   });
 
-  test("one that calls for calm for another reason is asked as before", async () => {
+  test("keeps the ping interval after ENHANCE_YOUR_CALM for another reason", async () => {
     const { call, accept } = watched();
     call();
     accept().speak(goaway(0, 0xb, "too many resets"));
@@ -224,7 +227,7 @@ describe("a peer that is gone without a word", () => {
   });
 });
 
-test("what a broker said is known to the transports after the one that it was said to, and to no other broker's", () => {
+test("shares the ping interval between transports to the same broker only", () => {
   const quiets = createQuiets();
   quiets("http://a").double();
   quiets("http://a").double();

@@ -7,7 +7,7 @@ import { data, good, headers, join, ok, rst } from "../http2/frames.ts";
 import { type FakePeer, turn } from "./fake-peer.ts";
 import { message, outcome, short, start, startConnect } from "./test-unary.ts";
 
-// Our own way of a unary call, beside Connect's over a connection like it: the same answers are to mean the same.
+// The native unary call path must interpret each response as Connect does.
 
 const empty = new Uint8Array(5);
 const type = ["content-type", "application/grpc"];
@@ -19,53 +19,65 @@ const details = (base64: string) => ["grpc-status-details-bin", base64];
 const head = (...more: string[]) => [":status", "200", ...type, ...more];
 
 const answers: Answer[] = [
-  ["a good one", (id) => [headers(id, ok), data(id, message), headers(id, good, true)]],
+  ["a successful response", (id) => [headers(id, ok), data(id, message), headers(id, good, true)]],
   ["an empty message", (id) => [headers(id, ok), data(id, empty), headers(id, good, true)]],
   ["an error", (id) => [headers(id, head("x-header", "a", "x-header", "b")), headers(id, error, true)]],
-  ["an error and nothing else", (id) => [headers(id, head(...error), true)]],
-  ["an error behind a message", (id) => [headers(id, ok), data(id, message), headers(id, error, true)]],
-  ["an error behind two", (id) => [headers(id, ok), data(id, message), data(id, message), headers(id, error, true)]],
-  ["an error within a message", (id) => [headers(id, ok), data(id, message.subarray(0, 6)), headers(id, error, true)]],
-  ["flags", (id) => [headers(id, ok), data(id, join([0xfe], message.subarray(1))), headers(id, good, true)]],
-  ["a code that there is none of", (id) => [headers(id, head("grpc-status", "99"), true)]],
-  ["a status that is no number", (id) => [headers(id, ok), data(id, message), headers(id, ["grpc-status", "x"], true)]],
-  ["a status of two", (id) => [headers(id, ok), data(id, message), headers(id, [...good, ...good], true)]],
+  ["a trailers-only error", (id) => [headers(id, head(...error), true)]],
+  ["an error after a message", (id) => [headers(id, ok), data(id, message), headers(id, error, true)]],
+  [
+    "an error after two messages",
+    (id) => [headers(id, ok), data(id, message), data(id, message), headers(id, error, true)],
+  ],
+  [
+    "an error after a partial message",
+    (id) => [headers(id, ok), data(id, message.subarray(0, 6)), headers(id, error, true)],
+  ],
+  ["unknown flags", (id) => [headers(id, ok), data(id, join([0xfe], message.subarray(1))), headers(id, good, true)]],
+  ["an undefined status code", (id) => [headers(id, head("grpc-status", "99"), true)]],
+  ["a non-numeric status", (id) => [headers(id, ok), data(id, message), headers(id, ["grpc-status", "x"], true)]],
+  ["a duplicate status", (id) => [headers(id, ok), data(id, message), headers(id, [...good, ...good], true)]],
   ["two messages", (id) => [headers(id, ok), data(id, empty), data(id, empty), headers(id, good, true)]],
-  ["none", (id) => [headers(id, ok), headers(id, good, true)]],
-  ["none, and nothing else", (id) => [headers(id, head(...good), true)]],
+  ["no message", (id) => [headers(id, ok), headers(id, good, true)]],
+  ["a trailers-only success", (id) => [headers(id, head(...good), true)]],
   ["no status", (id) => [headers(id, ok), data(id, message, true)]],
   ["no status in the trailers", (id) => [headers(id, ok), data(id, message), headers(id, ["x", "y"], true)]],
-  ["nothing at all", (id) => [headers(id, ok, true)]],
-  ["an end within a message", (id) => [headers(id, ok), data(id, message.subarray(0, -1)), headers(id, good, true)]],
-  ["an end within a prefix", (id) => [headers(id, ok), data(id, message.subarray(0, 3)), headers(id, good, true)]],
-  ["a status before its body", (id) => [headers(id, head("grpc-status", "9")), data(id, empty), headers(id, [], true)]],
-  ["HTTP's 400", (id) => [headers(id, [":status", "400", ...type], true)]],
-  ["HTTP's 404 and a page", (id) => [headers(id, [":status", "404"]), data(id, "<html>", true)]],
-  ["HTTP's 503", (id) => [headers(id, [":status", "503", "content-type", "text/plain"], true)]],
-  ["HTTP's 204", (id) => [headers(id, [":status", "204"], true)]],
-  ["another type", (id) => [headers(id, [":status", "200", "content-type", "image/jpeg"], true)]],
-  ["no type", (id) => [headers(id, [":status", "200"]), data(id, message), headers(id, good, true)]],
+  ["headers without a status", (id) => [headers(id, ok, true)]],
+  ["a truncated message", (id) => [headers(id, ok), data(id, message.subarray(0, -1)), headers(id, good, true)]],
+  ["a truncated prefix", (id) => [headers(id, ok), data(id, message.subarray(0, 3)), headers(id, good, true)]],
+  ["a status before the body", (id) => [headers(id, head("grpc-status", "9")), data(id, empty), headers(id, [], true)]],
+  ["HTTP 400", (id) => [headers(id, [":status", "400", ...type], true)]],
+  ["HTTP 404 with an HTML body", (id) => [headers(id, [":status", "404"]), data(id, "<html>", true)]],
+  ["HTTP 503", (id) => [headers(id, [":status", "503", "content-type", "text/plain"], true)]],
+  ["HTTP 204", (id) => [headers(id, [":status", "204"], true)]],
+  ["an unexpected content type", (id) => [headers(id, [":status", "200", "content-type", "image/jpeg"], true)]],
+  ["no content type", (id) => [headers(id, [":status", "200"]), data(id, message), headers(id, good, true)]],
   ["gRPC-Web", (id) => [headers(id, [":status", "200", "content-type", "application/grpc-web"], true)]],
   ...["application/grpc+proto", "application/grpc;x=y", "Application/GRPC"].map(
     (other): Answer => [
-      `the type ${other}`,
+      `the content type ${other}`,
       (id) => [headers(id, [":status", "200", "content-type", other]), data(id, message), headers(id, good, true)],
     ],
   ),
-  ["no coding", (id) => [headers(id, head("grpc-encoding", "Identity")), data(id, message), headers(id, good, true)]],
-  ["compressed", (id) => [headers(id, ok), data(id, join([1], message.subarray(1))), headers(id, good, true)]],
+  [
+    "identity encoding",
+    (id) => [headers(id, head("grpc-encoding", "Identity")), data(id, message), headers(id, good, true)],
+  ],
+  [
+    "a compressed message",
+    (id) => [headers(id, ok), data(id, join([1], message.subarray(1))), headers(id, good, true)],
+  ],
   ["RST_STREAM", (id) => [rst(id, 2)]],
-  ["RST_STREAM behind fields", (id) => [headers(id, ok), rst(id, 8)]],
-  ["RST_STREAM behind a message", (id) => [headers(id, ok), data(id, message), rst(id, 0)]],
-  ["a broken rule", (id) => [headers(id, ["x", "y"])]],
+  ["RST_STREAM after headers", (id) => [headers(id, ok), rst(id, 8)]],
+  ["RST_STREAM after a message", (id) => [headers(id, ok), data(id, message), rst(id, 0)]],
+  ["an HTTP/2 protocol error", (id) => [headers(id, ["x", "y"])]],
 ];
 
-/** Looked at by Connect only: brokers send none. */
+/** Only Connect parses status details, which brokers do not send. */
 const withDetails: Answer[] = [
-  ["details that say nothing", (id) => [headers(id, head("grpc-status", "9", ...details("CAA=")), true)]],
-  ["details that are none", (id) => [headers(id, head(...error, ...details("%%")), true)]],
-  ["details that are cut off", (id) => [headers(id, head(...error, ...details("CAkSA2E=")), true)]],
-  ["an error with details", (id) => [headers(id, head(...error, ...details("CAkSA2FiYw==")), true)]],
+  ["empty details", (id) => [headers(id, head("grpc-status", "9", ...details("CAA=")), true)]],
+  ["invalid details", (id) => [headers(id, head(...error, ...details("%%")), true)]],
+  ["truncated details", (id) => [headers(id, head(...error, ...details("CAkSA2E=")), true)]],
+  ["valid details", (id) => [headers(id, head(...error, ...details("CAkSA2FiYw==")), true)]],
 ];
 
 async function outcomeOf<T extends BrokerTransport | ConnectTransport>(
@@ -82,7 +94,7 @@ async function outcomeOf<T extends BrokerTransport | ConnectTransport>(
   return result;
 }
 
-test.each(answers)("%s means the same on both ways", async (_, frames) => {
+test.each(answers)("native and Connect calls have the same outcome for %s", async (_, frames) => {
   const byConnect = await outcomeOf(
     startConnect(),
     (transport) => createClient(ProducerService, transport).sendMessage({}),
@@ -91,7 +103,7 @@ test.each(answers)("%s means the same on both ways", async (_, frames) => {
   expect(await outcomeOf(start(), short, frames)).toEqual(byConnect);
 });
 
-test.each(withDetails)("%s: the status counts", async (_, frames) => {
+test.each(withDetails)("uses grpc-status and ignores %s", async (_, frames) => {
   expect(await outcomeOf(start(), short, frames)).toMatchObject({ kind: "status", status: 9 });
 });
 
@@ -103,31 +115,31 @@ const same = (id: number, ...more: string[]) => [
 
 test.each<[...Answer, told: object]>([
   [
-    "words that are not percent-encoded",
+    "a grpc-message with invalid percent-encoding",
     (id) => [headers(id, head("grpc-status", "9", "grpc-message", "100%"), true)],
     { kind: "status", status: 9, message: "100%" },
   ],
   [
-    "HTTP's 401 and a status",
+    "HTTP 401 with a gRPC status",
     (id) => [headers(id, [":status", "401", ...type, "grpc-status", "16"], true)],
     { kind: "status", status: 16 },
   ],
   [
-    "an end within a second message",
+    "a truncated second message",
     (id) => [headers(id, ok), data(id, join(message, [0, 0])), headers(id, good, true)],
     { kind: "lost" },
   ],
-  ["a coding that nobody asked for", (id) => same(id, "grpc-encoding", "foo"), { kind: "garbled" }],
+  ["an unknown encoding", (id) => same(id, "grpc-encoding", "foo"), { kind: "garbled" }],
   [
-    "messages in JSON",
+    "a JSON content type",
     (id) => [headers(id, [":status", "200", "content-type", "application/grpc+json"]), headers(id, good, true)],
     { kind: "garbled" },
   ],
-])("%s: what Connect puts in another way", async (_, frames, told) => {
+])("native calls classify %s independently of Connect", async (_, frames, told) => {
   expect(await outcomeOf(start(), short, frames)).toMatchObject(told);
 });
 
-test("details beside a status of 0 are none", async () => {
+test("ignores status details if grpc-status is 0", async () => {
   const frames = (id: number) => [
     headers(id, ok),
     data(id, message),

@@ -7,7 +7,7 @@ import { dialNode } from "../../../../src/transport/dial/node.ts";
 import { socketTransport } from "../../../../src/transport/socket/transport.ts";
 import { anyRpc, unaryBytes } from "../../support/unary-bytes.ts";
 
-// Another implementation at the other end, nghttp2 in node:http2, over a real socket.
+// Tests the transport against nghttp2, via node:http2, over a real socket.
 
 let transport: BrokerTransport | undefined;
 const servers: Http2Server[] = [];
@@ -55,7 +55,7 @@ function answer(stream: ServerHttp2Stream, body: Buffer): void {
 
 const header = new Headers();
 
-/** A call with a number in it, of so many bytes. */
+/** Makes a call whose message has `size` bytes and starts with `number`. */
 function call(number: number, size = 4): Promise<Uint8Array> {
   const request = Buffer.alloc(5 + size);
   request.writeUInt32BE(size, 1);
@@ -63,7 +63,7 @@ function call(number: number, size = 4): Promise<Uint8Array> {
   return unaryBytes(transport as BrokerTransport, { rpc: anyRpc, request, header, timeoutMs: 60_000 });
 }
 
-test("a server that ages its connections, in two steps or at once: no call is lost, and none is done twice", async () => {
+test("neither loses nor duplicates calls when the server recycles connections with GOAWAY", async () => {
   const done = new Map<number, number>();
   let aged = 0;
   const port = await serve((stream, body) => {
@@ -94,7 +94,7 @@ test("a server that ages its connections, in two steps or at once: no call is lo
   expect([...done.values()].every((times) => times === 1)).toBe(true);
 });
 
-test("a server that is killed: every call ends, and the next ones go to the server that comes after it", async () => {
+test("fails all calls when the server is killed, and reconnects after it restarts", async () => {
   let came = 0;
   const port = await serve(() => void came++);
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});
@@ -110,7 +110,7 @@ test("a server that is killed: every call ends, and the next ones go to the serv
   expect(Buffer.from(await call(7)).readUInt32BE(0)).toBe(7);
 });
 
-test("answers and requests larger than all windows, many at once", async () => {
+test("completes concurrent calls whose messages exceed the flow-control windows", async () => {
   const port = await serve(answer);
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});
   const answers = await Promise.all(Array.from({ length: 20 }, (_, i) => call(i, 1_500_000)));

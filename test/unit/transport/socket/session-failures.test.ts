@@ -4,7 +4,7 @@ import { answer, data, frame, goaway, good, HEADERS, headers, ok, rst, settings 
 import type { FakeLine } from "./fake-peer.ts";
 import { start, whole } from "./test-session.ts";
 
-describe("how calls fail", () => {
+describe("call failures", () => {
   const lost = new CallFailure("lost", "the wire was cut");
 
   const opened = (act: (line: FakeLine) => void) => (line: FakeLine) => {
@@ -13,10 +13,10 @@ describe("how calls fail", () => {
   };
 
   test.each<[name: string, kind: string, text: RegExp, act: (line: FakeLine) => void]>([
-    ["no connection", "unreachable", /^no$/, (line) => line.close(new CallFailure("unreachable", "no"))],
-    ["TLS", "untrusted", /^no$/, (line) => line.close(new CallFailure("untrusted", "no"))],
+    ["a failed connection attempt", "unreachable", /^no$/, (line) => line.close(new CallFailure("unreachable", "no"))],
+    ["a TLS failure", "untrusted", /^no$/, (line) => line.close(new CallFailure("untrusted", "no"))],
     [
-      "closed without a word",
+      "a close before any data",
       "silent",
       /does not speak HTTP\/2.*TLS/,
       (line) => {
@@ -25,7 +25,7 @@ describe("how calls fail", () => {
       },
     ],
     [
-      "HTTP/1.1",
+      "an HTTP/1.1 response",
       "garbled",
       /does not speak HTTP\/2/,
       (line) => {
@@ -33,25 +33,25 @@ describe("how calls fail", () => {
         line.speak(new TextEncoder().encode("HTTP/1.1 400 Bad Request\r\n\r\n"));
       },
     ],
-    ["a connection that broke", "lost", /^the wire was cut$/, opened((line) => line.close(lost))],
-    ["one that the peer closed", "lost", /lost: the peer closed/, opened((line) => line.close())],
-    ["a broken rule", "lost", /stream 0.*PROTOCOL_ERROR/, opened((line) => line.speak(data(0, "x")))],
-    ["RST_STREAM", "reset", /broke the call off.*INTERNAL_ERROR/, opened((line) => line.speak(rst(1, 2)))],
-    ["CANCEL", "reset", /\(CANCEL\)/, opened((line) => line.speak(rst(1, 8)))],
+    ["a broken connection", "lost", /^the wire was cut$/, opened((line) => line.close(lost))],
+    ["a close by the peer", "lost", /lost: the peer closed/, opened((line) => line.close())],
+    ["a protocol error", "lost", /stream 0.*PROTOCOL_ERROR/, opened((line) => line.speak(data(0, "x")))],
+    ["RST_STREAM", "reset", /reset the call.*INTERNAL_ERROR/, opened((line) => line.speak(rst(1, 2)))],
+    ["RST_STREAM with CANCEL", "reset", /\(CANCEL\)/, opened((line) => line.speak(rst(1, 8)))],
     [
-      "a bad answer",
+      "a malformed response",
       "lost",
       /status 20 \(PROTOCOL_ERROR\)$/,
       opened((line) => line.speak(headers(1, [":status", "20"]))),
     ],
-    ["wrong HPACK", "lost", /COMPRESSION_ERROR/, opened((line) => line.speak(frame(HEADERS, 4, 1, [0x80])))],
+    ["invalid HPACK", "lost", /COMPRESSION_ERROR/, opened((line) => line.speak(frame(HEADERS, 4, 1, [0x80])))],
     [
-      "a bomb",
+      "a header bomb",
       "lost",
       /ENHANCE_YOUR_CALM/,
       opened((line) => line.speak(frame(HEADERS, 4, 1, Array(9_000).fill(0x88)))),
     ],
-  ])("%s: %s", (_, kind, text, act) => {
+  ])("reports %s as %s", (_, kind, text, act) => {
     const { call, lines } = start();
     const one = call();
     act(lines[0] as FakeLine);
@@ -60,7 +60,7 @@ describe("how calls fail", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("a broker that spoke once and then closes without a word was lost, not silent", () => {
+  test("reports a close before any data as lost, not silent, if the broker has responded before", () => {
     const { call, lines, accept } = start();
     call();
     accept().speak(answer(1));
@@ -71,7 +71,7 @@ describe("how calls fail", () => {
     expect(one.failure?.kind).toBe("lost");
   });
 
-  test("after a reset and a bad answer the connection goes on", () => {
+  test("keeps the connection open after a stream reset or a malformed response", () => {
     const { call, accept, lines } = start();
     const calls = [call(), call(), call()];
     accept().speak(rst(1, 2), headers(3, ["x", "y"]), answer(5));
@@ -81,7 +81,7 @@ describe("how calls fail", () => {
 });
 
 describe("close", () => {
-  test("loses what is under way, on all connections, and calls after it are aborted", () => {
+  test("fails in-flight calls on all connections as lost, and later calls as aborted", () => {
     const { session, call, accept, lines } = start();
     const old = call();
     accept().speak(goaway(2 ** 31 - 1));
@@ -91,7 +91,7 @@ describe("close", () => {
     session.close();
     session.close();
     expect([old, one, waiting].map(({ events }) => events)).toEqual(Array(3).fill(["lost"]));
-    expect(old.failure?.message).toMatch(/given up/);
+    expect(old.failure?.message).toMatch(/closed by the client/);
     expect(old.failure?.cause).toMatchObject({ message: "the connection was closed" });
     expect(lines.map(({ done }) => done.includes("destroy"))).toEqual([true, true]);
     expect(call().events).toEqual(["aborted"]);
@@ -99,7 +99,7 @@ describe("close", () => {
   });
 });
 
-test("trailers of nothing else, END_STREAM with DATA", () => {
+test("delivers a trailers-only response and END_STREAM on a DATA frame", () => {
   const { call, accept } = start();
   const [one, other] = [call(), call()];
   accept().speak(headers(1, [...ok, ...good], true), headers(3, ok), data(3, "abc", true));

@@ -8,7 +8,7 @@ import { requests, start, whole } from "./test-session.ts";
 afterEach(() => void vi.useRealTimers());
 
 describe("connections", () => {
-  test("the first call opens one, others share it", async () => {
+  test("opens a connection on the first call and shares it with later calls", async () => {
     const { call, lines, accept } = start();
     expect(lines).toHaveLength(0);
     const one = call();
@@ -20,12 +20,12 @@ describe("connections", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("a server that uses a table of fields, though it was asked not to, is understood", async () => {
+  test("supports a server that uses the HPACK dynamic table although it is disabled", async () => {
     const { call, accept } = start();
     const calls = [call(), call(), call()];
     const peer = accept();
     await requests(peer);
-    // Bun's do so.
+    // Bun's HTTP/2 server does this.
     const encoder = createEncoder();
     for (const id of [1, 3, 5]) {
       peer.speak(
@@ -38,7 +38,7 @@ describe("connections", () => {
     expect(calls.map(({ events }) => events)).toEqual([whole, whole, whole]);
   });
 
-  test("calls before it stands wait for it", async () => {
+  test("queues calls until the connection is open", async () => {
     const { call, lines, accept } = start();
     const calls = [call(), call()];
     expect(lines).toHaveLength(1);
@@ -46,7 +46,7 @@ describe("connections", () => {
     expect(calls.map(({ events }) => events)).toEqual([whole, whole]);
   });
 
-  test("GOAWAY: those that it names go on there, those that it does not and new ones go to another, no call is lost", async () => {
+  test("completes accepted calls after GOAWAY and moves the others to a new connection", async () => {
     const { call, lines, accept } = start();
     const calls = [call(), call(), call()];
     const old = accept();
@@ -66,7 +66,7 @@ describe("connections", () => {
     expect(calls.map(({ events }) => events)).toEqual(Array(4).fill(whole));
   });
 
-  test("one that is lost while idle is replaced by the next call", async () => {
+  test("reconnects on the next call after an idle connection is lost", async () => {
     const { call, lines, accept } = start();
     call();
     accept().speak(answer(1));
@@ -76,7 +76,7 @@ describe("connections", () => {
     expect([lines.length, one.events]).toEqual([2, whole]);
   });
 
-  test("keeps the process alive while there are calls, and no longer", async () => {
+  test("keeps the process alive only while calls are in flight", async () => {
     const { call, accept } = start();
     const one = call();
     const line = accept();
@@ -93,7 +93,7 @@ describe("connections", () => {
     expect(line.done).toEqual(["unref", "ref", "unref", "ref", "unref"]);
   });
 
-  test("one that the peer has not taken note of the end of is ended with the session", async () => {
+  test("close() destroys a half-closed connection that the peer has not closed", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const { session, call, accept } = start();
     call();
@@ -106,7 +106,7 @@ describe("connections", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("a peer that does not take note of the end has the connection ended for it, a little later", async () => {
+  test("destroys a half-closed connection after one second if the peer does not close it", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const { call, accept } = start();
     call();
@@ -120,7 +120,7 @@ describe("connections", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("one that closes by itself leaves no timer", () => {
+  test("leaves no timer after the connection closes", () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"] });
     const { call, accept } = start();
     call();
@@ -134,8 +134,8 @@ describe("connections", () => {
   });
 });
 
-describe("calls that the broker did not begin with", () => {
-  test("REFUSED_STREAM: made again, four times at most", async () => {
+describe("transparent retries", () => {
+  test("makes at most four attempts after REFUSED_STREAM", async () => {
     const { call, lines, accept } = start();
     const one = call();
     const line = accept();
@@ -149,7 +149,7 @@ describe("calls that the broker did not begin with", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("not those that were answered in part, that come piece by piece, or that were given up", () => {
+  test("does not retry calls that have a partial response, have a streamed body or were cancelled", () => {
     const { call, lines, accept } = start();
     const [answered, pieces, given] = [call(), call("pieces"), call()];
     const line = accept();
@@ -161,7 +161,7 @@ describe("calls that the broker did not begin with", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("those that wait for their turn, when the connection is lost; those that were sent are lost", async () => {
+  test("retries queued calls but fails sent calls when the connection is lost", async () => {
     const { call, lines, accept } = start();
     const first = call();
     const line = accept();
@@ -176,7 +176,7 @@ describe("calls that the broker did not begin with", () => {
     expect(waiting.map(({ events }) => events)).toEqual([whole, whole]);
   });
 
-  test("each once, when GOAWAY finds all of them waiting", async () => {
+  test("retries each queued call once after GOAWAY", async () => {
     const { call, accept } = start();
     call();
     const line = accept();
@@ -188,7 +188,7 @@ describe("calls that the broker did not begin with", () => {
     expect(await requests(accept())).toEqual([1, 3, 5]);
   });
 
-  test("the same bytes go out again", async () => {
+  test("sends the same request body on a retry", async () => {
     const { call, accept } = start();
     const body = Uint8Array.from({ length: 50_000 }, (_, i) => i);
     call(body);

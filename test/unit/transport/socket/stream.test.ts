@@ -15,14 +15,14 @@ function start() {
   return { ...peer, transport: streamingSocketTransport(peer.dial)("http://broker:1", {}) };
 }
 
-/** Sends bytes on a stream, in frames as large as may be. */
+/** Sends bytes on a stream in maximum-size frames. */
 function send(line: FakeLine, id: number, bytes: Uint8Array): void {
   for (let at = 0; at < bytes.length; at += 16_384) {
     line.speak(data(id, bytes.subarray(at, at + 16_384)));
   }
 }
 
-/** What the peer may send more on a stream, since this was asked last. */
+/** Returns the flow-control credit granted on a stream since the last call. */
 async function widened(line: FakeLine, id: number): Promise<number> {
   await turn();
   const updates = line.sent().flatMap((text) => /^WINDOW (\d+) (\d+)$/.exec(text) ?? []);
@@ -33,8 +33,8 @@ async function widened(line: FakeLine, id: number): Promise<number> {
   return sum;
 }
 
-describe("a stream", () => {
-  test("gives messages as they come, and its end", async () => {
+describe("server streams", () => {
+  test("delivers messages as they arrive, then the end of the stream", async () => {
     const { transport, accept } = start();
     const { told } = read(transport);
     const line = accept();
@@ -46,7 +46,7 @@ describe("a stream", () => {
     expect(told).toEqual(["open", 3, 0, 300, "end"]);
   });
 
-  test("is asked for with a time only where there is one", async () => {
+  test("sends grpc-timeout only if the stream has a timeout", async () => {
     const { transport, accept } = start();
     read(transport, { header: new Headers({ authorization: "Bearer x" }) });
     read(transport, { timeoutMs: 5_000 });
@@ -60,7 +60,7 @@ describe("a stream", () => {
     transport.close();
   });
 
-  test("gives messages that are cut in two at any place", () => {
+  test("reassembles messages that are split in two at any offset", () => {
     const body = join(messageOf(3), messageOf(0), messageOf(200));
     for (let cut = 1; cut < body.length; cut++) {
       const { transport, accept } = start();
@@ -75,7 +75,7 @@ describe("a stream", () => {
     }
   });
 
-  test("of 10,000 messages", async () => {
+  test("delivers 10,000 messages", async () => {
     const { transport, accept } = start();
     const reading = read(transport);
     const line = accept();
@@ -83,7 +83,7 @@ describe("a stream", () => {
     const one = data(1, messageOf(1_024));
     for (let i = 0; i < 10_000; i++) {
       line.speak(one);
-      // Or more than the window would have come.
+      // Let window updates go out, or the data would exceed the window.
       if (i % 100 === 0) {
         await turn();
       }
@@ -95,24 +95,24 @@ describe("a stream", () => {
   type Ending = [name: string, frames: Uint8Array[], told: Reading["told"], failure: object];
   test.each<Ending>([
     ["without a status", [data(1, messageOf(1), true)], [1, "lost"], { message: /without a status/ }],
-    ["without trailers, and empty", [data(1, "", true)], ["lost"], { message: /without a status/ }],
+    ["without trailers or messages", [data(1, "", true)], ["lost"], { message: /without a status/ }],
     ["with an error", [headers(1, ["grpc-status", "14", "grpc-message", "going"], true)], ["status"], { status: 14 }],
     [
-      "within a message",
+      "with a truncated message",
       [data(1, messageOf(9).subarray(0, 7)), headers(1, good, true)],
       ["garbled"],
-      { message: /within a message/ },
+      { message: /has a truncated message/ },
     ],
     [
-      "within a message, with an error",
+      "with a truncated message and an error",
       [data(1, messageOf(9).subarray(0, 7)), headers(1, ["grpc-status", "5"], true)],
       ["status"],
       { status: 5 },
     ],
     ["with a reset", [data(1, messageOf(1)), rst(1, 8)], [1, "reset"], { message: /CANCEL/ }],
-    ["with a message that is compressed", [data(1, join([1], messageOf(2).subarray(1)))], ["garbled"], {}],
-    ["with a message that is too long", [data(1, [0, 255, 255, 255, 255])], ["garbled"], { message: /4294967295/ }],
-  ])("that ends %s", (_, frames, told, failure) => {
+    ["with a compressed message", [data(1, join([1], messageOf(2).subarray(1)))], ["garbled"], {}],
+    ["with an oversized message", [data(1, [0, 255, 255, 255, 255])], ["garbled"], { message: /4294967295/ }],
+  ])("fails a stream that ends %s", (_, frames, told, failure) => {
     const { transport, accept } = start();
     const reading = read(transport);
     accept().speak(headers(1, ok), ...frames);
@@ -123,10 +123,14 @@ describe("a stream", () => {
   });
 
   test.each<[name: string, frames: Uint8Array[], failure: object]>([
-    ["gRPC's status", [headers(1, [...ok, "grpc-status", "5"], true)], { kind: "status", status: 5 }],
-    ["HTTP's 503", [headers(1, [":status", "503"])], { kind: "status", status: 14 }],
-    ["a page", [headers(1, [":status", "200", "content-type", "text/html"]), data(1, "<html>")], { kind: "garbled" }],
-  ])("that is refused with %s never opens", async (_, frames, failure) => {
+    ["a gRPC error status", [headers(1, [...ok, "grpc-status", "5"], true)], { kind: "status", status: 5 }],
+    ["HTTP 503", [headers(1, [":status", "503"])], { kind: "status", status: 14 }],
+    [
+      "an HTML response",
+      [headers(1, [":status", "200", "content-type", "text/html"]), data(1, "<html>")],
+      { kind: "garbled" },
+    ],
+  ])("does not open a stream that is rejected with %s", async (_, frames, failure) => {
     const { transport, accept } = start();
     const reading = read(transport);
     accept().speak(...frames);
@@ -134,14 +138,14 @@ describe("a stream", () => {
     expect(reading.failure).toMatchObject(failure);
   });
 
-  test("may be empty", () => {
+  test("ends a stream that has no messages", () => {
     const { transport, accept } = start();
     const { told } = read(transport);
     accept().speak(headers(1, [...ok, ...good], true));
     expect(told).toEqual(["end"]);
   });
 
-  test("that is given up is reset, and told nothing more, not even what came with the message before", async () => {
+  test("cancel() resets the stream and drops the remaining messages of the same frame", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage: (_, stream) => stream.cancel() });
     const line = accept();
@@ -153,7 +157,7 @@ describe("a stream", () => {
     expect(line.sent().filter((text) => text.startsWith("RST"))).toEqual(["RST 1 8"]);
   });
 
-  test("ends with its time, where it has one, and leaves no timer", async () => {
+  test("fails a stream when its timeout expires, and leaves no timer", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
     const { transport, accept } = start();
     const limited = read(transport, { timeoutMs: 100 });
@@ -169,8 +173,8 @@ describe("a stream", () => {
   });
 });
 
-describe("a reader that is slow", () => {
-  test("has the broker wait, while other calls on the connection go on", async () => {
+describe("stream backpressure", () => {
+  test("withholds credit for a slow reader without blocking other calls", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage() {} });
     const line = accept();
@@ -187,11 +191,11 @@ describe("a reader that is slow", () => {
     for (let i = 0; i < 15; i++) {
       stream.taken(one.length);
     }
-    // HTTP/2 is told of it when half of the window is free.
+    // WINDOW_UPDATE is sent once half of the window is free.
     expect(await widened(line, 1)).toBeGreaterThanOrEqual(1 << 19);
   });
 
-  test("holds what is in its hands only: all that it took may come again", async () => {
+  test("returns credit for every consumed message", async () => {
     const { transport, accept } = start();
     read(transport);
     const line = accept();
@@ -207,7 +211,7 @@ describe("a reader that is slow", () => {
     expect(allowed).toBeGreaterThanOrEqual(1 << 19);
   });
 
-  test("gets a message that is longer than the window, but not the next one before it took that", async () => {
+  test("delivers a message larger than the window, and holds the next until it is consumed", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage() {} });
     const line = accept();
@@ -235,8 +239,8 @@ describe("a reader that is slow", () => {
   });
 });
 
-describe("the connection of a stream", () => {
-  test("GOAWAY: a stream that is open stays, new calls go to another connection", async () => {
+describe("the connection of a server stream", () => {
+  test("keeps an open stream after GOAWAY and sends new calls on a new connection", async () => {
     const { transport, lines, accept } = start();
     const { told } = read(transport);
     const old = accept();
@@ -251,7 +255,7 @@ describe("the connection of a stream", () => {
     expect(old.done).toContain("end");
   });
 
-  test("what the broker did not begin with is made again, four times at most; what was open is not", () => {
+  test("makes at most four attempts for a refused stream, and does not retry an open one", () => {
     const { transport, accept } = start();
     const refused = read(transport);
     const line = accept();
@@ -264,7 +268,7 @@ describe("the connection of a stream", () => {
     expect(open.told).toEqual(["open", "reset"]);
   });
 
-  test("a stream is lost with it", () => {
+  test("fails a stream as lost when its connection is lost", () => {
     const { transport, accept } = start();
     const { told } = read(transport);
     const line = accept();
@@ -279,7 +283,7 @@ describe("the connection of a stream", () => {
     return start();
   };
 
-  test("is asked for a sign of life every 20 s of silence, for hours", async () => {
+  test("pings every 20 s while a stream is idle", async () => {
     const { transport, accept, lines } = watched();
     const { told } = read(transport);
     const line = accept();
@@ -300,7 +304,7 @@ describe("the connection of a stream", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("that is forgotten is found out, and the stream lost, within 22 s", () => {
+  test("detects a half-open connection and fails its stream within 22 s", () => {
     const { transport, accept } = watched();
     const { told } = read(transport);
     accept().speak(headers(1, ok));
@@ -313,7 +317,7 @@ describe("the connection of a stream", () => {
     expect(told).toEqual(["open", "lost"]);
   });
 
-  test("whose broker is gone has its stream lost within 30 s", () => {
+  test("fails a stream after 30 s if the broker is unresponsive", () => {
     const { transport, accept } = watched();
     const { told } = read(transport);
     accept().speak(headers(1, ok));
@@ -321,7 +325,7 @@ describe("the connection of a stream", () => {
     expect(told).toEqual(["open", "lost"]);
   });
 
-  test("is asked after a second for other calls, however long the stream was silent", async () => {
+  test("pings after one second for a unary call, however long the stream has been idle", async () => {
     const { transport, accept, lines } = watched();
     read(transport);
     const line = accept();

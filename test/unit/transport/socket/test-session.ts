@@ -6,7 +6,7 @@ import { createSocketSession, type SocketSession } from "../../../../src/transpo
 import { HEADERS } from "../http2/frames.ts";
 import { type FakeLine, type FakePeer, fakePeer, turn } from "./fake-peer.ts";
 
-/** A call, and what it was told. */
+/** A call and its recorded events. */
 interface SessionCall {
   events: string[];
   failure: CallFailure | undefined;
@@ -20,7 +20,7 @@ export interface TestSession extends FakePeer {
 
 const prepared = prepareFields([":method", "POST", ":path", "/a"]);
 
-/** A session, and calls on it that note what they are told. */
+/** Creates a session whose calls record their events. */
 export function start(): TestSession {
   const peer = fakePeer();
   const session = createSocketSession({
@@ -47,10 +47,10 @@ export function start(): TestSession {
   return { ...peer, session, call };
 }
 
-/** What a call is told of a whole answer. */
+/** The events of a complete response. */
 export const whole: string[] = ["headers", "data 6", "headers end"];
 
-/** The requests that went out on a line. */
+/** Returns the stream IDs of the requests sent on a connection. */
 export async function requests(line: FakeLine | undefined): Promise<number[]> {
   await turn();
   return (line?.frames() ?? []).filter(({ type }) => type === HEADERS).map(({ id }) => id);

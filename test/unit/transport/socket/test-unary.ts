@@ -19,7 +19,7 @@ export function start(): FakePeer & { transport: BrokerTransport } {
   return { ...peer, transport };
 }
 
-/** The same by Connect. */
+/** Like {@link start}, but with the Connect transport. */
 export function startConnect(): FakePeer & { transport: ConnectTransport } {
   const peer = fakePeer();
   const transport = socketConnect(peer.dial)("http://broker:1", {});
@@ -28,7 +28,7 @@ export function startConnect(): FakePeer & { transport: ConnectTransport } {
 
 export const request: Uint8Array = Uint8Array.of(0, 0, 0, 0, 2, 8, 1);
 
-/** A call on the short way. */
+/** Makes a unary call on the native call path. */
 export function short(
   transport: BrokerTransport,
   { header = new Headers(), timeoutMs = 60_000 }: { header?: Headers; timeoutMs?: number } = {},
@@ -36,7 +36,7 @@ export function short(
   return unaryBytes(transport, { rpc: sendMessage, request, header, timeoutMs });
 }
 
-/** The same, of which is told what it was told. */
+/** Makes a unary call and records the notifications of its listener. */
 export function listened(transport: BrokerTransport): { told: unknown[]; cancel(): void } {
   const told: unknown[] = [];
   const listener = { onAnswer: () => told.push("answered"), onFailure: (failure: CallFailure) => told.push(failure) };
@@ -44,7 +44,7 @@ export function listened(transport: BrokerTransport): { told: unknown[]; cancel(
   return { told, cancel: () => call.cancel() };
 }
 
-/** What a call came to, as far as anybody above a transport looks. */
+/** Returns the parts of a call's outcome that are visible above the transport. */
 export async function outcome(call: Promise<unknown>): Promise<unknown> {
   try {
     await call;

@@ -19,7 +19,7 @@ import { listened, message, outcome, request, response, short, start } from "./t
 
 afterEach(() => void vi.useRealTimers());
 
-test("the request: its fields, its bytes, its end", async () => {
+test("sends a unary request as one HEADERS frame and one DATA frame with END_STREAM", async () => {
   const { transport, accept } = start();
   void short(transport, { header: new Headers({ authorization: "Bearer x" }), timeoutMs: 5_000 }).catch(() => {});
   await turn();
@@ -34,13 +34,13 @@ test("the request: its fields, its bytes, its end", async () => {
   transport.close();
 });
 
-describe("an answer", () => {
+describe("unary responses", () => {
   const body = join(
     [0, 0, 1, 134, 160],
     Uint8Array.from({ length: 100_000 }, (_, i) => i),
   );
 
-  test.each([1, 3, 1_000, 16_384])("in pieces of %d", async (size) => {
+  test.each([1, 3, 1_000, 16_384])("reassembles a response from chunks of %d bytes", async (size) => {
     const { transport, accept } = start();
     const call = short(transport);
     const line = accept();
@@ -53,7 +53,7 @@ describe("an answer", () => {
     expect(await call).toEqual(bytes.subarray(5));
   });
 
-  test("of many megabytes takes time in proportion, and one without end is given up", async () => {
+  test("reads a large response in linear time, and resets one that exceeds the size limit", async () => {
     const { transport, accept } = start();
     const big = short(transport);
     const line = accept();
@@ -78,8 +78,8 @@ describe("an answer", () => {
   });
 });
 
-describe("the end of its time", () => {
-  test("is told, and the stream reset", async () => {
+describe("timeouts", () => {
+  test("fails the call and resets the stream when the timeout expires", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, accept } = start();
     const call = outcome(short(transport, { timeoutMs: 500 }));
@@ -98,7 +98,7 @@ describe("the end of its time", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("also of a call that waits for a connection, or for its turn: the broker has not begun with that one", async () => {
+  test("fails a connecting call as deadline and a queued call as refused on timeout", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, lines, accept } = start();
     const first = outcome(short(transport, { timeoutMs: 100 }));
@@ -110,7 +110,7 @@ describe("the end of its time", () => {
     vi.advanceTimersByTime(150);
     expect(await second).toMatchObject({ kind: "refused" });
     await turn();
-    // The first was begun before the peer had said anything.
+    // The first call was sent before the peer's SETTINGS arrived.
     expect(line.sent().filter((text) => !/^(SETTINGS|WINDOW)/.test(text))).toEqual([
       expect.stringMatching(/^HEADERS 1 /),
       "DATA 1 7 end",
@@ -119,7 +119,7 @@ describe("the end of its time", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("begins when the request goes out, for a call that had to wait for its turn", async () => {
+  test("restarts the timeout of a queued call when its request is sent", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, accept } = start();
     const first = outcome(short(transport));
@@ -135,7 +135,7 @@ describe("the end of its time", () => {
     expect(await others[1]).toMatchObject({ kind: "deadline" });
   });
 
-  test("also across connections: the time is that of the call", async () => {
+  test("keeps the original deadline when a call is retried on a new connection", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, accept } = start();
     const call = outcome(short(transport, { timeoutMs: 100 }));
@@ -150,8 +150,8 @@ describe("the end of its time", () => {
   });
 });
 
-describe("a call that is given up", () => {
-  test("before there is a connection: it is not sent, and told nothing", async () => {
+describe("cancellation", () => {
+  test("does not notify the listener of a call that is cancelled while connecting", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     call.cancel();
@@ -161,7 +161,7 @@ describe("a call that is given up", () => {
     expect(call.told).toEqual([]);
   });
 
-  test("during it: the stream is reset, and what comes then means nothing", async () => {
+  test("resets the stream of an in-flight call and ignores later frames", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     const line = accept();
@@ -175,7 +175,7 @@ describe("a call that is given up", () => {
     expect(call.told).toEqual([]);
   });
 
-  test("after it: nothing happens, and no timer is left", async () => {
+  test("ignores cancel() after the call has ended, and leaves no timer", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, accept } = start();
     const calls = [listened(transport), listened(transport)];
@@ -194,7 +194,7 @@ describe("a call that is given up", () => {
   });
 });
 
-test("what requests begin with is remembered for a header and a time, and no longer", async () => {
+test("re-encodes the request headers when the metadata or the timeout changes", async () => {
   const { transport, accept } = start();
   const secret = new Headers({ "x-token": "one" });
   const other = new Headers({ "x-token": "another" });
@@ -206,13 +206,13 @@ test("what requests begin with is remembered for a header and a time, and no lon
   await turn();
   const blocks = line.frames().filter(({ type }) => type === HEADERS || type === CONTINUATION);
   const text = blocks.map(({ payload }) => String(payload));
-  // The second goes by the table of the first, and the third differs.
+  // The second call reuses the first one's table entries. The third and fourth differ in header and timeout.
   expect(new Set(text.slice(1)).size).toBe(3);
   line.speak(...[1, 3, 5, 7].flatMap((id) => [headers(id, ok), data(id, message), headers(id, good, true)]));
   expect(await Promise.all(calls)).toEqual(Array(4).fill(response));
 });
 
-test("an answer that is refused is had on the next connection", async () => {
+test("retries a refused call on the next connection", async () => {
   const { transport, lines, accept } = start();
   const call = short(transport);
   accept().speak(rst(1, 7), goaway(1));
@@ -221,7 +221,7 @@ test("an answer that is refused is had on the next connection", async () => {
   expect(lines).toHaveLength(2);
 });
 
-test("a header that cannot be sent fails the call, and no other", async () => {
+test("an invalid request header fails only its own call", async () => {
   const { transport, accept } = start();
   const bad = { forEach: (each: (value: string, name: string) => void) => each("\u{100}", "x"), has: () => false };
   await expect(short(transport, { header: bad as unknown as Headers })).rejects.toThrow();
