@@ -9,13 +9,13 @@ import { pathOf } from "../../scripts/programs.ts";
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const pem = (name: string) => readFileSync(file(`../certs/${name}`), "utf8");
 
-/** A site with one page, whose script is given. */
+/** A site with a single page that runs a given script. */
 export interface Site {
   origin: string;
   close(): Promise<void>;
 }
 
-/** Serves a page on this machine, on a port of its own. `tls`: by the tests' certificate. */
+/** Serves a page on a free loopback port. `tls`: serve over HTTPS with the test certificate. */
 export async function startSite(code: string, { tls = false }: { tls?: boolean } = {}): Promise<Site> {
   const answers: Record<string, [type: string, text: string]> = {
     "/": ["text/html", `<!doctype html><title>test</title><script type="module" src="/page.js"></script>`],
@@ -38,12 +38,15 @@ export async function startSite(code: string, { tls = false }: { tls?: boolean }
 }
 
 export interface Chromium {
-  /** A window of its own, that shares nothing with others. `trusts`: also the certificates of the tests. */
+  /** Opens an isolated browser context. `trusts`: whether it accepts the test certificates. */
   open(options?: { trusts?: boolean }): Promise<BrowserContext>;
   close(): Promise<void>;
 }
 
-/** Starts the system's Chromium, without the sandbox that root and containers cannot have. Names that end with `.test` are this machine. */
+/**
+ * Starts the system's Chromium without its sandbox, which is unavailable to root and in containers. Host names that end
+ * in `.test` resolve to 127.0.0.1.
+ */
 export async function startChromium(): Promise<Chromium> {
   const executablePath = pathOf("Chromium");
   if (executablePath === undefined) {
@@ -57,7 +60,7 @@ export async function startChromium(): Promise<Chromium> {
   };
 }
 
-/** Opens a page and waits for its script. What nobody catches in it is noted. */
+/** Opens a page, waits for its script to load, and records uncaught errors. */
 export async function openPage(context: BrowserContext, url: string): Promise<{ page: Page; uncaught: string[] }> {
   const page = await context.newPage();
   const uncaught: string[] = [];

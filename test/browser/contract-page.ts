@@ -1,18 +1,18 @@
-// The contract suite in a page: one case at a time, when it is asked for.
+// Runs the contract suite in a browser, one case per call.
 import "./node-for-avsc.ts";
 import { everywhereCases } from "../contract/all-cases.ts";
 import { webInstruments } from "../contract/instruments-web.ts";
 import { runCase, type World } from "../contract/world.ts";
 
 declare global {
-  /** Runs a case. Gives what it failed with. */
+  /** Runs a case and returns its failure, if any. */
   var runContractCase: (name: string, world: World) => Promise<string | undefined>;
 }
 
 globalThis.runContractCase = async (name, world) => {
   const found = everywhereCases.find((one) => one.name === name);
   if (!found) {
-    return `there is no case ${name}`;
+    return `unknown contract case: ${name}`;
   }
   try {
     await runCase(found, world, webInstruments(world.urls[0] as string));

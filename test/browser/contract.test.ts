@@ -10,12 +10,12 @@ import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { openPage, startChromium, startSite } from "./chromium.ts";
 
-// The contract suite in Chromium, through Envoy with TLS, to a cluster of three.
+// Runs the contract suite in Chromium against a three-broker cluster behind Envoy with TLS.
 
 const generation = "0.19";
 
 const found = (specifier: string) => new URL(import.meta.resolve(specifier));
-/** avsc's own parts for browsers, and what these want of Node. */
+/** The browser modules of avsc, and polyfills for the Node APIs that they use. */
 const forAvsc = {
   avsc: found("avsc/etc/browser/avsc-types.js"),
   crypto: found("avsc/etc/browser/lib/crypto.js"),
@@ -60,7 +60,7 @@ afterAll(async () => {
 });
 
 for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
-  // How topics are spread over brokers is not to be seen while others make some.
+  // Cluster cases check how topics are distributed, so they cannot run while other cases create topics.
   const tried = clusterCases.some((one) => one.name === name) ? test : test.concurrent;
   tried(name, async () => {
     const failure = await page.evaluate(([name, world]) => runContractCase(name, world), [name, world] as const);
@@ -68,6 +68,6 @@ for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
   });
 }
 
-test("nothing was thrown that nobody caught", () => {
+test("the page throws no uncaught errors", () => {
   expect(uncaught).toEqual([]);
 });

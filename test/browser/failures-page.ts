@@ -1,11 +1,11 @@
-// A page that does what it is told, and tells how it went.
+// A page that publishes on request and reports the result.
 import { connect, type DanubeError, type ProducerOptions } from "@danube-messaging/client";
 
 export interface Told {
   sent?: number;
   code?: string;
   outcome?: string;
-  /** What people read: the error's message, and that of what is behind it. */
+  /** The messages of the error and of its cause. */
   words: string;
   warnings: string[];
 }
@@ -13,12 +13,12 @@ export interface Told {
 export interface Work extends Pick<ProducerOptions, "topic" | "order" | "maxInFlight"> {
   url: string;
   texts?: string[];
-  /** For the creation, and for each message. */
+  /** Applies to producer creation and to each send. */
   timeoutMs?: number;
 }
 
 declare global {
-  /** Publishes all texts at once. */
+  /** Publishes all strings concurrently. */
   var publish: (work: Work) => Promise<Told>;
 }
 

@@ -8,7 +8,7 @@ import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "..
 import { type Chromium, openPage, type Site, startChromium, startSite } from "./chromium.ts";
 import type { Told, Work } from "./failures-page.ts";
 
-// What people see where something is set up wrongly, and what becomes of messages when the page or its network goes away.
+// Covers the errors for a misconfigured proxy, and what happens to messages when the page closes or goes offline.
 
 const topic = "/default/page";
 const atTheEnd: (() => Promise<unknown>)[] = [];
@@ -35,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => closeAll(atTheEnd));
 afterEach(() => closeAll(closing));
 
-/** A cluster of three behind Envoy, which the brokers name to clients by this URL. */
+/** Starts a three-broker cluster behind Envoy. `named` returns the proxy URL that the brokers advertise. */
 async function cluster(options: GrpcWebOptions = {}, named = (port: number) => `http://127.0.0.1:${port}`) {
   const port = await freePort();
   const url = named(port);
@@ -63,19 +63,23 @@ const publishIn = (page: Page, work: Partial<Work> & { url: string }): Promise<T
 
 const textsAt = (broker: EmbeddedBroker) => broker.messages(topic).map(({ text }) => text);
 
-describe("what browsers do not tell: it is waited for, and warned of at once with what it may be", () => {
-  const origins = (one: Site) => `not have ${one.origin} among the origins that its CORS settings let in`;
+describe("failures that the browser does not explain", () => {
+  const origins = (one: Site) => `its CORS settings do not allow the origin ${one.origin}`;
 
-  test("the page's origin is not on the proxy's list", async () => {
+  test("times out and warns about CORS if the proxy does not allow the page's origin", async () => {
     const { url } = await cluster({ origins: ["https://page.test"] });
     const { code, words, warnings } = await publishIn(await open(), { url, timeoutMs: 500 });
     expect(code).toBe("TIMEOUT");
-    expect(words).toContain(`${url} gave no answer (Failed to fetch); browsers do not tell why: it may be away, `);
+    expect(words).toContain(
+      `no response from ${url} (Failed to fetch); browsers do not report the cause (see the browser console); possible causes: the server is unavailable, `,
+    );
     expect(words).toContain(origins(site));
-    expect(warnings).toEqual([expect.stringMatching(/^BROKER_SILENT: .*; the browser's console says more$/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^BROKER_SILENT: .* \(see the browser console\); possible causes: /),
+    ]);
   });
 
-  test("a proxy without gRPC-Web, a broker itself, and a site that is something else", async () => {
+  test("suggests gRPC-Web if the URL is a plain gRPC proxy, a broker or an unrelated site", async () => {
     const port = await freePort();
     const broker = await startBroker({ brokers: 3, connectUrl: `http://127.0.0.1:${port}` });
     closing.push(() => broker.close());
@@ -84,40 +88,40 @@ describe("what browsers do not tell: it is waited for, and warned of at once wit
     for (const url of [`http://127.0.0.1:${port}`, broker.urls[0] as string, secureSite.origin]) {
       const { code, words } = await publishIn(await open(), { url, timeoutMs: 500 });
       expect(code).toBe("TIMEOUT");
-      expect(words).toContain("be no Envoy with gRPC-Web (examples/edge/envoy.yaml)");
+      expect(words).toContain("it is not an Envoy proxy with gRPC-Web (see examples/edge/envoy.yaml)");
       expect(words).toContain(origins(site));
     }
     expect(broker.topics()).toEqual([]);
   });
 
-  test("a proxy by http, and a page that came by https", async () => {
+  test("lists mixed content as a possible cause if an https page calls an http proxy", async () => {
     const { url } = await cluster({}, (port) => `http://proxy.test:${port}`);
     const { code, words } = await publishIn(await open(secureSite.origin), { url, timeoutMs: 500 });
     expect(code).toBe("TIMEOUT");
-    expect(words).toContain(`${origins(secureSite)}, or be http, which a page that came by https may not call`);
-    // From one that came by http it works: nothing else is the matter.
+    expect(words).toContain(`${origins(secureSite)}, or an https page cannot call an http URL`);
+    // The same call succeeds from an http page, so mixed content is the only cause.
     expect(await publishIn(await open(site.origin), { url, timeoutMs: 20_000 })).toMatchObject({ sent: 1 });
   });
 
-  test("a certificate that is not trusted", async () => {
+  test("lists an untrusted certificate as a possible cause", async () => {
     const { url } = await cluster({ tls: true }, (port) => `https://127.0.0.1:${port}`);
     const untrusting = await chromium.open({ trusts: false });
     closing.push(() => untrusting.close());
     const { code, words } = await publishIn(await open(site.origin, untrusting), { url, timeoutMs: 500 });
     expect(code).toBe("TIMEOUT");
-    expect(words).toContain("or have a certificate that is not trusted here");
+    expect(words).toContain("or its certificate is not trusted");
     expect(await publishIn(await open(), { url, timeoutMs: 20_000 })).toMatchObject({ sent: 1 });
   });
 });
 
-describe("what answers, and wrongly, is told of at once, as PROTOCOL", () => {
+describe("invalid gRPC-Web responses", () => {
   interface Answer {
     status?: number;
     header?: OutgoingHttpHeaders;
     body?: Uint8Array | string;
   }
 
-  /** The URL of a server that lets every page in, and answers all calls so. */
+  /** Starts a server that allows every origin and returns this response to every call. Returns its URL. */
   async function answering({ status = 200, header = {}, body = "" }: Answer): Promise<string> {
     const cors = Object.fromEntries(["origin", "headers"].map((what) => [`access-control-allow-${what}`, "*"]));
     const server = createServer(({ method }, response) => {
@@ -139,29 +143,29 @@ describe("what answers, and wrongly, is told of at once, as PROTOCOL", () => {
 
   test.each<[string, Answer, RegExp]>([
     [
-      "in HTML",
+      "fails with PROTOCOL on an HTML response",
       { header: { "content-type": "text/html" }, body: "<p>welcome" },
-      /answered in text\/html instead of gRPC-Web; is it an Envoy with the grpc_web filter/,
+      /responded with text\/html instead of gRPC-Web; check that it is an Envoy proxy with the grpc_web filter/,
     ],
     [
-      "with 415, as a proxy without the filter",
+      "fails with PROTOCOL on HTTP 415 from a proxy without the grpc_web filter",
       { status: 415 },
-      /answered with HTTP 415 instead of gRPC-Web; is it an Envoy with the grpc_web filter/,
+      /responded with HTTP 415 instead of gRPC-Web; check that it is an Envoy proxy with the grpc_web filter/,
     ],
     [
-      "with a redirect",
+      "fails with PROTOCOL on a redirect",
       { status: 302, header: { location: "https://elsewhere.test/" } },
-      /leads elsewhere \(a redirect\), which is not followed/,
+      /responded with a redirect, which is not followed/,
     ],
     [
-      "and is cut off within the trailer",
+      "fails with PROTOCOL on a truncated trailer",
       { body: Uint8Array.from([...message, 0x80, 0, 0, 0, 15, 65, 66]) },
-      /ends within its trailer: it was cut off on its way, perhaps by a proxy/,
+      /has a truncated trailer; a proxy may have cut it off/,
     ],
     [
-      "with a frame that is too large",
+      "fails with PROTOCOL on an oversized frame",
       { body: Uint8Array.of(0, 0x7f, 0, 0, 0) },
-      /announces a message of 2130706432 bytes, and at most \d+ are taken/,
+      /has a message of 2130706432 bytes, which exceeds the limit of \d+ bytes/,
     ],
   ])("%s", async (_how, answer, words) => {
     const told = await publishIn(await open(), { url: await answering(answer), timeoutMs: 30_000 });
@@ -169,8 +173,8 @@ describe("what answers, and wrongly, is told of at once, as PROTOCOL", () => {
   });
 });
 
-describe("a page with messages under way", () => {
-  test("a thousand at once, over the browser's six connections: each arrives once; and in order, as asked", async () => {
+describe("a page with messages in flight", () => {
+  test("publishes 1,000 concurrent messages once each, and preserves order by default", async () => {
     const { broker, url } = await cluster();
     const texts = Array.from({ length: 1_000 }, (_, i) => `${i}`);
     const page = await open();
@@ -183,7 +187,7 @@ describe("a page with messages under way", () => {
     expect(broker.messages(`${topic}-2`).map(({ text }) => text)).toEqual(some);
   });
 
-  test("offline they wait, and the error says so; online again they get through", async () => {
+  test("reports that the device is offline, and publishes pending messages once it is online", async () => {
     const { broker, url } = await cluster();
     const page = await open();
     await publishIn(page, { url, texts: ["before"], timeoutMs: 20_000 });
@@ -197,7 +201,7 @@ describe("a page with messages under way", () => {
     expect(textsAt(broker)).toEqual(["before", "kept"]);
   });
 
-  test("one that goes away leaves nothing half: what arrived is the beginning of what was sent", async () => {
+  test("publishes a gap-free prefix of the messages if the page navigates away", async () => {
     const { broker, url } = await cluster();
     const page = await open();
     const texts = Array.from({ length: 2_000 }, (_, i) => `${i}`);
@@ -208,7 +212,7 @@ describe("a page with messages under way", () => {
     const arrived = textsAt(broker);
     expect(arrived).toEqual(texts.slice(0, arrived.length));
     expect(arrived.length).toBeLessThan(texts.length);
-    // And the next page is served as ever.
+    // The next page can still publish.
     expect(await publishIn(await open(), { url, texts: ["next"], timeoutMs: 20_000 })).toMatchObject({ sent: 1 });
   });
 });

@@ -31,22 +31,23 @@ async function chat(args: string[], cwd?: string): Promise<void> {
   }
 }
 
-test("Hono: each page gets all messages, and its subscription goes with it", () => chat(["examples/hono/server.ts"]));
+test("the Hono example broadcasts to all pages and deletes the subscription of a closed page", () =>
+  chat(["examples/hono/server.ts"]));
 
-test("Next.js: the same", { timeout: 400_000 }, async () => {
+test("the Next.js example broadcasts to all pages and cleans up subscriptions", { timeout: 400_000 }, async () => {
   const folder = await install("nextjs", ["."]);
   await must("npm", ["run", "build"], folder);
   await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder);
 });
 
-test("the page of examples/agent shows progress, and gives up", async () => {
+test("the agent example shows progress and cancels a job", async () => {
   const { open, env } = await served(["examples/agent/server.ts"]);
   const { page, uncaught } = await open();
   await page.getByRole("button", { name: "Start" }).click();
   await page.getByText("Waiting for a worker").waitFor();
   const worker = startProgram(["examples/agent/worker.ts"], { ...env, STEP_MS: "3000" });
   await page.getByText(": How long").waitFor();
-  await page.getByRole("button", { name: "Give up" }).click();
-  await worker.prints("given up");
+  await page.getByRole("button", { name: "Cancel" }).click();
+  await worker.prints("cancelled");
   expect(uncaught).toEqual([]);
 });

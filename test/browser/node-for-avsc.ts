@@ -1,13 +1,13 @@
 import { Buffer } from "buffer/";
 
-// What avsc takes of Node, which pages do not have. With these, and avsc's own parts for browsers, it runs in one; who bundles for
-// browsers has them of the bundler's polyfills.
+// Polyfills for the Node APIs that avsc uses. Together with avsc's browser modules, they let it run in a browser.
+// Applications get them from their bundler.
 
 globalThis.Buffer = Buffer as never;
 
-// Its util.
+// Replacements for node:util.
 
-/** With the marks that avsc writes. */
+/** Supports only the format specifiers that avsc uses. */
 export function format(text: string, ...values: unknown[]): string {
   return values.reduce<string>((said, value) => said.replace(/%[sdj]/, () => shown(value)), text);
 }

@@ -6,7 +6,7 @@ import { originOf, servePage } from "../../examples/browser/serve.ts";
 import { freePort, type Program, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { type Chromium, openPage, startChromium } from "./chromium.ts";
 
-// examples/browser, as somebody uses it.
+// End-to-end tests of examples/browser.
 
 const closing: (() => Promise<unknown>)[] = [];
 let chromium: Chromium;
@@ -21,7 +21,7 @@ afterEach(async () => {
   }
 });
 
-/** The page, with a proxy that can be taken away, in front of a cluster of three. */
+/** Opens the page against a three-broker cluster behind a proxy that can be stopped and restarted. */
 async function start(): Promise<{ broker: EmbeddedBroker; page: Page; proxy: Program; again: () => Promise<Program> }> {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
@@ -46,7 +46,7 @@ async function open(origin: string): Promise<Page> {
   return page;
 }
 
-/** Fills the form in, sends it, and gives what then stands under it. */
+/** Fills in and submits the form, and returns the result line. */
 async function publish(page: Page, fields: Record<string, string>): Promise<string> {
   for (const [name, value] of Object.entries(fields)) {
     await page.locator(`[name=${name}]`).fill(value);
@@ -55,11 +55,11 @@ async function publish(page: Page, fields: Record<string, string>): Promise<stri
   const before = await lines.count();
   await page.getByRole("button", { name: "Publish" }).click();
   const line = lines.nth(before);
-  await expect.poll(() => line.textContent(), { timeout: 30_000 }).not.toMatch(/^(on its way …)?$/);
+  await expect.poll(() => line.textContent(), { timeout: 30_000 }).not.toMatch(/^(sending …)?$/);
   return (await line.textContent()) ?? "";
 }
 
-test("what is filled in is published, and the acknowledged id is shown", async () => {
+test("publishes the form's contents and shows the acknowledged message ID", async () => {
   const { broker, page } = await start();
   const topic = "/default/from-the-page";
   const first = { topic, text: "Grüße, 日本 🚀", key: "user-1", attributes: "source=page, empty=" };
@@ -76,27 +76,29 @@ test("what is filled in is published, and the acknowledged id is shown", async (
   ]);
 });
 
-test("what a broker has against it, and what the client has, is shown", async () => {
+test("shows broker errors and client validation errors", async () => {
   const { page } = await start();
   expect(await publish(page, { topic: "/nowhere/topic" })).toMatch(/^NAMESPACE_NOT_FOUND – /);
   expect(await publish(page, { topic: "no topic" })).toMatch(/^TypeError – "topic" /);
   expect(await publish(page, { topic: "/default/topic" })).toContain("acknowledged");
 });
 
-test("a proxy that is gone is told of, with what may be the matter; when it is back, messages get through", async () => {
+test("shows possible causes while the proxy is down, and publishes again once it is back", async () => {
   const { broker, page, proxy, again } = await start();
   const topic = "/default/outage";
   await publish(page, { topic, text: "before", seconds: "1" });
   await proxy.end();
   const told = await publish(page, { text: "meanwhile" });
   expect(told).toMatch(/^TIMEOUT – .* – (not-sent|unknown)$/);
-  expect(told).toContain("browsers do not tell why: it may be away");
+  expect(told).toContain(
+    "browsers do not report the cause (see the browser console); possible causes: the server is unavailable",
+  );
   await again();
   expect(await publish(page, { text: "after", seconds: "20" })).toContain("acknowledged");
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(["before", "after"]);
 });
 
-test("npm run page needs no Envoy", async () => {
+test("npm run page works without Envoy", async () => {
   const child = spawn("node", ["examples/browser/serve.ts"], { env: { ...process.env, PORT: "0" }, stdio: "pipe" });
   closing.push(async () => void child.kill("SIGTERM"));
   const line = await new Promise<string>((resolve, reject) => {
@@ -109,7 +111,7 @@ test("npm run page needs no Envoy", async () => {
     };
     child.stdout.on("data", collect);
     child.stderr.on("data", collect);
-    child.once("close", (code) => reject(new Error(`it ended with ${code}: ${text}`)));
+    child.once("close", (code) => reject(new Error(`the server exited with code ${code}: ${text}`)));
   });
   const page = await open(line.slice(0, line.indexOf(" ")));
   expect(await publish(page, {})).toMatch(/^acknowledged in \/default\/page as message 1 of page/);

@@ -18,7 +18,7 @@ import { nodeConnect } from "../../src/transport/node/transport.ts";
 import { socketConnect } from "../../src/transport/socket/intercepted.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 
-/** Connect's own calls, over one of our transports: what interceptors see. */
+/** Makes calls with a Connect client over a built-in transport, as interceptors see them. */
 export function byConnect(name: string): Calls {
   const connect = name === "node" ? nodeConnect : socketConnect(dialNode);
   const transports = forEachServer((url, tls) => connect(url, { tls }));
@@ -80,12 +80,12 @@ export function byConnect(name: string): Calls {
 }
 
 type Codes = Partial<Record<FailureKind, Code>>;
-/** Those that say more than the error of Connect's below them. */
+/** Failure kinds that take precedence over the code of the underlying `ConnectError`. */
 const codes: Codes = { aborted: Code.Canceled, deadline: Code.DeadlineExceeded };
-/** Those that may have none below them. All others mean that there is no connection. */
+/** Fallbacks if there is no underlying `ConnectError`. All other kinds mean that there is no connection. */
 const otherCodes: Codes = { reset: Code.Internal, garbled: Code.Internal };
 
-/** A {@link CallFailure} in the words of gRPC. Nothing else may come of a call. */
+/** Converts a {@link CallFailure} to a gRPC error. Rethrows any other error. */
 function told(reason: unknown): { error: ErrorMessage; metadata: Headers } {
   const failure = findCause(reason, (cause) => cause instanceof CallFailure) as CallFailure | undefined;
   if (!failure) {
@@ -100,7 +100,7 @@ function told(reason: unknown): { error: ErrorMessage; metadata: Headers } {
   return { error, metadata: below?.metadata ?? new Headers() };
 }
 
-/** As the runner has them. */
+/** Converts error details to the runner's format. */
 export function detailsOf(error: ConnectError | undefined): { typeUrl: string; value: Uint8Array }[] {
   return (error?.details ?? [])
     .filter((detail) => "type" in detail)

@@ -6,14 +6,14 @@ import type {
 import { type Header, HeaderSchema } from "../../.conformance/gen/connectrpc/conformance/v1/service_pb.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
 
-/** A way to make the runner's calls. */
+/** Executes the calls that the runner requests. */
 export interface Calls {
-  /** Rejects when it cannot tell what came of the call. */
+  /** Rejects if the outcome of the call cannot be determined. */
   call(request: ClientCompatRequest): Promise<ClientResponseResult>;
   close(): void;
 }
 
-/** Something for each server, made by its first call. */
+/** Lazily creates one value per server. */
 export function forEachServer<T>(make: (url: string, tls: TlsOptions) => T): {
   of(request: ClientCompatRequest): T;
   all(): Iterable<T>;

@@ -1,6 +1,6 @@
-// The client that the gRPC conformance runner puts to the test (`npm run conformance`): it reads from stdin which calls to
-// make, and writes to stdout what came of each. Its arguments: the transport, and whether calls are made by Connect over it ("connect") or
-// as the client makes them ("own"). As in a client of brokers, all calls to a server share one connection, at the same time.
+// The client under test for the gRPC conformance runner (`npm run conformance`). It reads calls from stdin and writes
+// their results to stdout. Arguments: the transport, then "connect" to call through Connect or "own" to use the native
+// call path. As in the Danube client, all calls to a server run concurrently on one connection.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import {
   type ClientCompatRequest,
@@ -28,7 +28,7 @@ async function answer(request: ClientCompatRequest): Promise<void> {
   process.stdout.write(Buffer.concat([size, bytes]));
 }
 
-/** The runner's messages, each behind four bytes with its length. */
+/** Reads the runner's messages, each of which has a four-byte length prefix. */
 async function* requests(): AsyncGenerator<ClientCompatRequest> {
   let held = Buffer.alloc(0);
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {

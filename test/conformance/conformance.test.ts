@@ -1,5 +1,5 @@
-// The public gRPC conformance runner over our transport. Needs Go, which gets the runner; nothing of the runner's is part of
-// this project.
+// Runs the public gRPC conformance suite against the transport. Requires Go, which downloads the runner; the runner is
+// not part of this repository.
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -10,10 +10,10 @@ import { commandOf } from "../../scripts/runtimes.ts";
 const module = "connectrpc.com/conformance";
 const version = "v1.0.7";
 
-/** All that the runner has for what {@link features} says. Fewer would be a run that looks at less than it should. */
+/** Number of cases that the runner has for {@link features}. A lower count means that cases were skipped. */
 const cases = 236;
 
-/** What there is of gRPC in the calls of Danube. */
+/** The gRPC features that Danube uses. */
 const features = {
   versions: ["HTTP_VERSION_2"],
   protocols: ["PROTOCOL_GRPC"],
@@ -24,29 +24,32 @@ const features = {
   supportsTls: true,
 };
 
-/** Calls as the client makes them, which go over "socket" only, and Connect's, which interceptors and transports of users' own see. */
+/**
+ * "own" is the native call path, tested over "socket" only. "connect" is the path that interceptors and custom
+ * transports use.
+ */
 type Way = "own" | "connect";
 
-/** Ignored by git; test/conformance/client.ts finds its messages in it. */
+/** Ignored by git. test/conformance/client.ts imports the generated messages from here. */
 const folder = ".conformance";
 const config = join(folder, "config.yaml");
 
-/** As buf.gen.yaml, without our field tables: they do not implement all of the runner's types. */
+/** Like buf.gen.yaml, but without the field tables, which do not support all of the runner's types. */
 const template = {
   version: "v2",
   plugins: [{ local: "protoc-gen-es", out: "gen", opt: ["target=ts", "import_extension=ts", "erasable_syntax=true"] }],
 };
 
-/** What a command printed. Throws when it failed. */
+/** Runs a command and returns its output. Throws if it fails. */
 async function done(command: string, args: string[], env: Record<string, string> = {}): Promise<string> {
   const { code, output } = await run(command, args, { env });
   if (code !== 0) {
-    throw new Error(`${command} ${args.join(" ")} ended with ${code}:\n${output}`);
+    throw new Error(`${command} ${args.join(" ")} exited with code ${code}:\n${output}`);
   }
   return output;
 }
 
-/** Where the runner is, which is installed when it is not there. */
+/** Returns the path of the runner, installing it if necessary. */
 async function runner(): Promise<string> {
   const bin = join(
     process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
@@ -60,14 +63,14 @@ async function runner(): Promise<string> {
   return path;
 }
 
-/** Generates the runner's messages, checks the client that is written with them, and says what is to be run. */
+/** Generates the runner's messages, type-checks the client and writes the runner's configuration. */
 async function prepare(): Promise<void> {
   const told = await done("go", ["mod", "download", "-json", `${module}@${version}`]);
   const { Dir: source } = JSON.parse(told.slice(told.indexOf("{"))) as { Dir: string };
   mkdirSync(folder, { recursive: true });
   await done("buf", ["generate", join(source, "proto"), "--template", JSON.stringify(template), "--output", folder]);
   await done("tsc", ["-p", "test/conformance"]);
-  // Which is YAML, too.
+  // JSON is valid YAML.
   writeFileSync(config, JSON.stringify({ features }));
 }
 
@@ -80,7 +83,7 @@ beforeAll(async () => {
   await prepare();
 });
 
-test.each(ways)(`passes all ${cases} cases with %s calls`, async (way) => {
+test.each(ways)(`passes all ${cases} gRPC conformance cases with %s calls`, async (way) => {
   const client = [...commandOf(runtime), "test/conformance/client.ts", transport, way];
   const { code, output } = await run(runnerPath, ["--mode", "client", "--conf", config, "--", ...client], {
     timeoutMs: 180_000,

@@ -29,7 +29,7 @@ import { rpcMethod } from "../../src/wire/rpc.ts";
 import { detailsOf } from "./by-connect.ts";
 import { type Calls, forEachServer, requestHeader, toHeaderList } from "./calls.ts";
 
-/** The calls that the client makes, `BrokerTransport.unary` and `stream`, over the transport "socket". */
+/** Makes native calls (`BrokerTransport.unary` and `stream`) over the "socket" transport. */
 export function ownCalls(): Calls {
   const dial = socketSessions(dialNode);
   const sessions = forEachServer((url, tls) => ({ url, session: dial(url, { tls }) }));
@@ -73,14 +73,14 @@ function make(
   }
 
   function came(answer: Uint8Array): void {
-    // All answers have their payload in the same field.
+    // All response types have their payload in the same field.
     const { payload } = fromBinary(UnaryResponseSchema, answer.subarray(prefixBytes));
     result.payloads.push(payload ?? create(ConformancePayloadSchema));
   }
 
   function fail(failure: CallFailure): void {
     const trailer = seen.trailer ?? new Headers();
-    // What a broker says beside a time that is over is not passed on.
+    // A deadline failure does not keep the server's message, so read it from the trailer.
     const byTrailer = findTrailerError(trailer);
     const message = failure.kind === "deadline" ? byTrailer?.rawMessage : failure.message;
     result.error = create(ErrorSchema, {
@@ -93,7 +93,7 @@ function make(
     resolve(result);
   }
 
-  /** Whoever gives a call up is told nothing: the runner wants to hear what it is called. */
+  /** A cancelled call does not notify its listener, but the runner expects a CANCELED status. */
   function giveUp(running: Cancelable): void {
     running.cancel();
     result.error = create(ErrorSchema, { code: Code.Canceled });
@@ -142,28 +142,33 @@ function make(
   }
 }
 
-/** The status that gRPC has for what the client only knows as a kind, for whose caller it makes no difference. */
+/** Derives the gRPC status for failures that the client classifies only by kind. */
 function codeOf(failure: CallFailure, isLate: boolean): Code {
   const { kind, message } = failure;
   if (kind === "reset" && isLate) {
-    // Servers keep the time, too, and may be first.
+    // The server also enforces the deadline, and may reset the stream first.
     return Code.DeadlineExceeded;
   }
-  if (message.includes("has not one message")) {
+  if (message.includes("does not contain exactly one message")) {
     return Code.Unimplemented;
   }
-  return /ended without a status|nobody asked for|is in the coding|is compressed$/.test(message)
+  return /ended without a status|compression was not requested|has the unsupported encoding|is compressed$/.test(
+    message,
+  )
     ? Code.Internal
     : toConnectError(failure).code;
 }
 
-/** The fields of an answer, which the client keeps to itself. */
+/** Response headers and trailers, which the transport does not expose. */
 interface Seen {
   header: Headers | undefined;
   trailer: Headers | undefined;
 }
 
-/** The session, with what is seen on it. `timed`: whether the call has a time; unary calls of the client always do, and the runner's need not. */
+/**
+ * Wraps a session to record headers and trailers in `seen`. `timed`: whether the call has a timeout. The client's unary
+ * calls always have one, but the runner's may not.
+ */
 function watched(session: SocketSession, seen: Seen, timed: boolean): SocketSession {
   return {
     ...session,

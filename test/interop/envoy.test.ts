@@ -4,7 +4,7 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-me
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort, type Program, startEnvoy } from "./programs.ts";
 
-// What goes wrong behind Envoy, which answers in the place of a broker that it cannot reach, and Envoy itself.
+// Covers failures of Envoy and of the brokers behind it. Envoy itself responds if it cannot reach a broker.
 
 const topic = "/default/proxied";
 const closing: (() => Promise<unknown>)[] = [];
@@ -43,7 +43,7 @@ const arrived = (broker: EmbeddedBroker) => [...new Set(broker.messages(topic).m
 const texts = (count: number) => Array.from({ length: count }, (_, i) => `${i}`);
 
 describe.each(["socket", "node"] as const)("over %s", (transport) => {
-  test("a broker that is down for a while: what was sent meanwhile waits for it", async () => {
+  test("queues messages while a broker is down and sends them after it restarts", async () => {
     const { broker, url } = await start({ failoverMs: 60_000 });
     const { send } = await client(url, transport).createProducer({ topic, dispatch: "reliable" });
     await send("0");
@@ -58,7 +58,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
     expect(arrived(broker)).toEqual(texts(20));
   });
 
-  test("one that dies for good: its topic is sent to where it goes", async () => {
+  test("sends to the new owner of a topic after a broker dies", async () => {
     const { broker, url } = await start({ failoverMs: 500 });
     const { send } = await client(url, transport).createProducer({ topic, dispatch: "reliable" });
     await send("0");
@@ -73,7 +73,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
     expect(ownerOf(broker)).not.toBe(dead);
   });
 
-  test("one that breaks off within a call: the message is sent again, and given up it is unknown", async () => {
+  test("retries an interrupted send, and reports an unknown outcome if it times out", async () => {
     const { broker, url } = await start();
     const danube = client(url, transport);
     const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
@@ -88,7 +88,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
     expect(error).toMatchObject({ code: "TIMEOUT", outcome: "unknown" });
   });
 
-  test("Envoy itself is ended and started again: what was sent meanwhile arrives", async () => {
+  test("delivers messages that were sent while Envoy was restarting", async () => {
     const { broker, url, down, up } = await start();
     const { send } = await client(url, transport).createProducer({ topic, dispatch: "reliable" });
     await send("0");
@@ -102,7 +102,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
     expect(arrived(broker)).toEqual(texts(20));
   });
 
-  test("no broker at all: createProducer ends in its time, and the error says what Envoy says", async () => {
+  test("createProducer times out with Envoy's error as the cause if no broker is up", async () => {
     const { broker, url } = await start();
     await broker.close();
     const creating = client(url, transport).createProducer({ topic, createTimeoutMs: 1_000 });
@@ -112,7 +112,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
   });
 });
 
-test("connections that Envoy ends after 0.4 s each, in two steps: no message is lost, and none sent twice", async () => {
+test("neither loses nor duplicates messages when Envoy drains connections every 0.4 s", async () => {
   const ages = ["common_http_protocol_options: { max_connection_duration: 0.4s }", "drain_timeout: 0.1s"];
   const { broker, url } = await start({}, ages);
   const counted = await countConnections(Number(new URL(url).port));
@@ -133,7 +133,7 @@ test("connections that Envoy ends after 0.4 s each, in two steps: no message is 
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: sent }, (_, i) => i + 1));
 });
 
-/** Something in front of a port that passes everything on. */
+/** Starts a TCP proxy in front of `port` that counts connections. */
 async function countConnections(port: number) {
   let connections = 0;
   const server = createServer((socket) => {

@@ -1,13 +1,13 @@
-# Envoy in front of Danube's brokers, by the parts that the danube-envoy chart has: brokers are started with the
-# address of this proxy as --connect-url, clients go through it and say in x-danube-broker-url which broker they mean.
+# Envoy in front of Danube brokers, with the same components as the danube-envoy chart. The brokers have the proxy as
+# their --connect-url, and clients select a broker with the x-danube-broker-url header.
 #
-# What stands in angle brackets is filled in by the tests. For a network that is not trusted this is not enough: whoever
-# reaches it reaches every host that it can reach.
+# The tests replace the placeholders in angle brackets. Do not use this configuration on an untrusted network: any
+# client of the proxy can reach every host that the proxy can reach.
 static_resources:
   listeners:
     - name: clients
       address: { socket_address: { address: 127.0.0.1, port_value: <PORT> } }
-      # A port that somebody else has is an error, and not shared with them.
+      # Fail if the port is in use, instead of sharing it with another process.
       enable_reuse_port: false
       filter_chains:
         - filters:
@@ -17,7 +17,7 @@ static_resources:
                 stat_prefix: danube
                 codec_type: AUTO
                 http_filters:
-                  # Clients name a broker by its URL, the next filter wants host:port.
+                  # Clients send the broker's URL, but the next filter expects host:port.
                   - name: envoy.filters.http.lua
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
@@ -41,7 +41,7 @@ static_resources:
                   virtual_hosts:
                     - name: brokers
                       domains: ["*"]
-                      # No time-outs: calls have their own, and streams have none.
+                      # Timeouts are disabled: unary calls have their own deadlines, and streams are long-lived.
                       routes:
                         - match: { prefix: /, headers: [{ name: x-danube-broker-url, present_match: true }] }
                           route: { cluster: named_broker, timeout: 0s }
@@ -64,7 +64,7 @@ static_resources:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
           explicit_http_config: { http2_protocol_options: {} }
-    # Lookups, and the schema registry, name no broker: each of them can answer.
+    # Lookups and schema registry calls do not specify a broker, because any broker can serve them.
     - name: any_broker
       type: STATIC
       lb_policy: ROUND_ROBIN

@@ -8,8 +8,7 @@ import { sleep } from "../../src/lib/sleep.ts";
 import { freePort, type Program, startProgram } from "./programs.ts";
 import { digestOf, type OpenSession, openSession } from "./session.ts";
 
-// gRPC for Go, whose servers end their connections when these are old, and those of clients that ask too often whether
-// anybody is there.
+// Tests against grpc-go, whose servers close connections that reach a maximum age or whose clients ping too often.
 
 const folder = mkdtempSync(join(tmpdir(), "danube-grpc-go-"));
 let server: Program | undefined;
@@ -37,7 +36,7 @@ async function serve(options: readonly string[] = []): Promise<OpenSession> {
 
 const fields = ["te", "trailers", "content-type", "application/grpc"];
 
-/** A message of so many bytes, behind its prefix. */
+/** Returns a length-prefixed message with a body of `bytes` bytes. */
 function message(bytes: number): Buffer {
   const body = Buffer.alloc(5 + bytes, "a message ");
   body[0] = 0;
@@ -45,7 +44,7 @@ function message(bytes: number): Buffer {
   return body;
 }
 
-test("16 callers for 10 s on connections that live for 0.4 s: no call is lost, and none made twice", async () => {
+test("neither loses nor duplicates concurrent calls when the maximum connection age is 0.4 s", async () => {
   const { post } = await serve(["--age=400ms"]);
   const end = performance.now() + 10_000;
   let calls = 0;
@@ -65,10 +64,10 @@ test("16 callers for 10 s on connections that live for 0.4 s: no call is lost, a
   expect(Math.max(...counts)).toBe(calls);
 });
 
-test("a server that takes a PING in five minutes: the call is lost that was asked for the fourth time, and the next is left alone for longer", async () => {
+test("loses a call on the fourth ping to a server that limits pings, then pings less often", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
   const { post } = await serve();
-  /** Lets so many seconds go by for the keepalive, and its pings be answered. */
+  /** Advances the keepalive clock by `seconds`, leaving time for pings to be acknowledged. */
   const quiet = async (seconds: number) => {
     for (let gone = 0; gone < seconds; gone += 0.5) {
       vi.advanceTimersByTime(500);
@@ -76,7 +75,7 @@ test("a server that takes a PING in five minutes: the call is lost that was aske
     }
   };
   const echo = () => post("/test.Calls/Echo", { body: message(1), fields });
-  /** A call that the server does not answer, and what it has come to. */
+  /** Starts a call that the server never responds to. `over` holds its failure. */
   const wait = async () => {
     const call: { over: unknown } = { over: undefined };
     post("/test.Calls/Wait", { body: message(1), fields }).catch((reason: unknown) => {
@@ -87,7 +86,7 @@ test("a server that takes a PING in five minutes: the call is lost that was aske
   };
   await echo();
   const first = await wait();
-  // After 1, 21, 41 and 61 s.
+  // Pings are sent after 1, 21, 41 and 61 s.
   await quiet(55);
   expect(first.over).toBe(undefined);
   await quiet(10);

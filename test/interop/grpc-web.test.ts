@@ -5,7 +5,7 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-me
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort, type GrpcWebOptions, startEnvoy, startGrpcWebEnvoy } from "./programs.ts";
 
-// The transport "fetch" through Envoy as examples/edge/envoy.yaml sets it up, and what that does not let through.
+// Tests the "fetch" transport through Envoy, configured with examples/edge/envoy.yaml, including its allowlists.
 
 const topic = "/default/web";
 const closing: (() => Promise<unknown>)[] = [];
@@ -39,13 +39,13 @@ function client(url: string) {
 
 const failureOf = (call: Promise<unknown>) =>
   call.then(
-    () => expect.unreachable("it succeeded"),
+    () => expect.unreachable("expected the call to fail"),
     (reason: unknown) => reason as DanubeError,
   );
 const ownerOf = (broker: EmbeddedBroker) => broker.topics()[0]?.owner as number;
 const texts = (count: number) => Array.from({ length: count }, (_, i) => `${i}`);
 
-test("messages arrive, once and in order, and many at once", async () => {
+test("publishes ordered and concurrent messages through a gRPC-Web proxy", async () => {
   const { broker, url } = await start();
   const { danube, warnings } = client(url);
   await danube.ready();
@@ -58,7 +58,7 @@ test("messages arrive, once and in order, and many at once", async () => {
   await expect.poll(() => warnings).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING/)]);
 });
 
-test("the same with TLS, where the runtime trusts the authority", async () => {
+test("publishes over TLS if the runtime trusts the CA", async () => {
   const { broker, url } = await start({}, { tls: true });
   const { danube, warnings } = client(url);
   const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
@@ -67,7 +67,7 @@ test("the same with TLS, where the runtime trusts the authority", async () => {
   await expect.poll(() => warnings).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING/)]);
 });
 
-test("an owner that dies behind it: its topic is sent to where it goes", async () => {
+test("sends to the new owner of a topic after a broker behind the proxy dies", async () => {
   const { broker, url } = await start({ failoverMs: 500 });
   const { send } = await client(url).danube.createProducer({ topic, dispatch: "reliable" });
   await send("0");
@@ -79,7 +79,7 @@ test("an owner that dies behind it: its topic is sent to where it goes", async (
   expect(ownerOf(broker)).not.toBe(dead);
 });
 
-test("one that breaks off within a call: the message is sent again, and given up it is unknown", async () => {
+test("retries an interrupted send, and reports an unknown outcome if it times out", async () => {
   const { broker, url } = await start();
   const { send } = await client(url).danube.createProducer({ topic, dispatch: "reliable" });
   for (const drop of ["request", "response"] as const) {
@@ -91,10 +91,10 @@ test("one that breaks off within a call: the message is sent again, and given up
   expect(await failureOf(send("given up", { timeoutMs: 500 }))).toMatchObject({ code: "TIMEOUT", outcome: "unknown" });
 });
 
-describe("what is not on its lists", () => {
-  test("a broker: PERMISSION_DENIED, and it is asked nothing", async () => {
+describe("proxy allowlists", () => {
+  test("rejects calls to an unlisted broker with PERMISSION_DENIED", async () => {
     const { broker, url } = await start({}, {}, (urls) => urls.slice(0, 1));
-    // Topics go to all three.
+    // The topics are distributed across all three brokers.
     const creating = [..."abcdefghijkl"].map((name) =>
       client(url).danube.createProducer({ topic: `${topic}-${name}` }),
     );
@@ -111,13 +111,13 @@ describe("what is not on its lists", () => {
     expect(producers).toEqual([]);
   });
 
-  test("a call: PERMISSION_DENIED", async () => {
+  test("rejects an unlisted RPC with PERMISSION_DENIED", async () => {
     const { url } = await start();
     const { danube } = client(url);
     expect(await failureOf(danube.schemas.subjects())).toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
-  test("an origin: browsers are told of no grant, and of one to those that are listed", async () => {
+  test("grants CORS access only to listed origins", async () => {
     const { url } = await start({}, { origins: ["https://a.test", "https://b.test"] });
     const asked = async (origin: string) => {
       const { headers } = await fetch(`${url}/danube.HealthCheck/HealthCheck`, {
@@ -149,10 +149,10 @@ describe("what is not on its lists", () => {
   });
 });
 
-describe("what reaches a broker", () => {
+describe("requests that the proxy forwards", () => {
   const ok = Uint8Array.of(0, 0, 0, 0, 0);
 
-  /** A broker that notes what it is asked, behind the proxy. */
+  /** Starts the proxy in front of a fake broker that records request headers. */
   async function noting(): Promise<{ url: string; host: string; asked: IncomingHttpHeaders[] }> {
     const asked: IncomingHttpHeaders[] = [];
     const server = createServer();
@@ -179,7 +179,7 @@ describe("what reaches a broker", () => {
     return [answer.status, await answer.arrayBuffer()][0];
   };
 
-  test("never says that it comes from a broker", async () => {
+  test("strips the x-danube-internal-broker header", async () => {
     const { url, host, asked } = await noting();
     const forged = { "x-danube-internal-broker": "broker-1", "X-Danube-Internal-Broker": "broker-1" };
     expect(await post(url, forged)).toBe(200);
@@ -190,7 +190,7 @@ describe("what reaches a broker", () => {
     expect(asked[1]).toMatchObject({ authorization: "Bearer x", "content-type": "application/grpc" });
   });
 
-  test("is a listed call to a listed broker, whatever is tried", async () => {
+  test("forwards only listed RPCs to listed brokers", async () => {
     const { url, host, asked } = await noting();
     const to = (broker: string) => ({ "x-danube-broker-url": broker });
     const other = await freePort();
@@ -202,7 +202,7 @@ describe("what reaches a broker", () => {
     expect(await post(url, {}, "/danube_admin.TopicAdmin/SeekSubscription")).toBe(403);
     expect(await post(url, {}, "/danube_admin.BrokerAdmin/UnloadTopic")).toBe(403);
     expect(await post(url, {}, "/danube.HealthCheck/HealthCheck%2f..%2f..%2fdanube.ConsumerService/Nack")).toBe(400);
-    // As a page can without asking first.
+    // A browser sends this content type without a CORS preflight.
     expect(await post(url, { "content-type": "text/plain" })).toBe(403);
     expect((await fetch(`${url}/danube.HealthCheck/HealthCheck`)).status).toBe(403);
     expect(asked).toEqual([]);
@@ -211,8 +211,8 @@ describe("what reaches a broker", () => {
   });
 });
 
-describe("where it is not what it should be", () => {
-  test("a proxy without gRPC-Web, and a broker itself: an error that says what is wanted", async () => {
+describe("misconfiguration", () => {
+  test("reports that gRPC-Web is required if the URL is a plain gRPC proxy or a broker", async () => {
     const port = await freePort();
     const broker = await startBroker({ brokers: 3, connectUrl: `http://127.0.0.1:${port}` });
     closing.push(() => broker.close());
@@ -221,13 +221,14 @@ describe("where it is not what it should be", () => {
     for (const url of [`http://127.0.0.1:${port}`, broker.urls[0] as string]) {
       const { danube, warnings } = client(url);
       const { code, message } = await failureOf(danube.createProducer({ topic, createTimeoutMs: 1_000 }));
-      // Not every runtime tells a broker's HTTP/2 from silence, which may pass: then the reason is in the warning.
+      // Some runtimes cannot distinguish an HTTP/2 server from an unresponsive one, which is a transient failure. The
+      // reason is then in the warning.
       expect(["PROTOCOL", "TIMEOUT"]).toContain(code);
-      expect([message, ...warnings].join("\n")).toMatch(/an Envoy with (gRPC-Web|the grpc_web filter)/);
+      expect([message, ...warnings].join("\n")).toMatch(/an Envoy proxy with (gRPC-Web|the grpc_web filter)/);
     }
   });
 
-  test("no proxy at all: it is waited for, and the error tells of no connection", async () => {
+  test("times out with a connection error as the cause if no proxy is listening", async () => {
     const creating = client(`http://127.0.0.1:${await freePort()}`).danube.createProducer({
       topic,
       createTimeoutMs: 500,
@@ -237,17 +238,17 @@ describe("where it is not what it should be", () => {
     expect((error.cause as Error).message).toContain("cannot connect");
   });
 
-  test("one without TLS that is called by https: told at once", async () => {
+  test("fails with PROTOCOL if an https URL points to a proxy without TLS", async () => {
     const { url } = await start();
     const error = await failureOf(client(url.replace("http:", "https:")).danube.createProducer({ topic }));
     expect(error).toMatchObject({ code: "PROTOCOL", message: expect.stringMatching(/TLS with https:\S+ failed/) });
   });
 
-  test("settings of TLS are refused, and why", () => {
+  test("rejects TLS settings for the fetch transport", () => {
     const tls = { ca: "pem" };
     expect(() => connect({ brokers: "https://proxy.test", transport: "fetch", tls })).toThrow(
       new TypeError(
-        '"tls.ca" cannot be honoured here: fetch takes no TLS settings and no proxy: those of the runtime hold',
+        '"tls.ca" is not supported by this transport: fetch uses the TLS and proxy settings of the runtime',
       ),
     );
   });

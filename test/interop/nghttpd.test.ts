@@ -8,7 +8,7 @@ import type { TlsOptions } from "../../src/transport/transport-options.ts";
 import { freePort, type Program, startProgram } from "./programs.ts";
 import { type Answer, digestOf, openSession } from "./session.ts";
 
-// nghttpd, the server of nghttp2, with settings that brokers do not have.
+// Tests against nghttpd, the nghttp2 server, with HTTP/2 settings that brokers do not use.
 
 const certificates = fileURLToPath(new URL("../certs", import.meta.url));
 const read = (name: string) => readFileSync(join(certificates, name), "utf8");
@@ -44,19 +44,16 @@ async function serve(options: readonly string[], tls?: TlsOptions) {
 
 const trailer = "--trailer=grpc-status: 0";
 const settings: Record<string, string[]> = {
-  "as it comes": [trailer],
-  "20 calls at a time, windows of 16 KiB, padding, and no table": [trailer, "-m20", "-w14", "-b100", "-c0"],
-  "one call at a time, windows of 1 KiB": [trailer, "-m1", "-w10"],
-  "large windows, a small table, padding as long as it gets": [trailer, "-w24", "-W24", "-c1", "-b255"],
-  // It ends its streams before their trailers then, if there are any.
-  "answers that come before the request has ended, and without their length": [
-    "--early-response",
-    "--no-content-length",
-  ],
+  "default settings": [trailer],
+  "20 concurrent streams, 16 KiB windows, padding, no HPACK table": [trailer, "-m20", "-w14", "-b100", "-c0"],
+  "one concurrent stream, 1 KiB windows": [trailer, "-m1", "-w10"],
+  "large windows, a small HPACK table, maximum padding": [trailer, "-w24", "-W24", "-c1", "-b255"],
+  // No trailers here: with early responses, nghttpd ends the stream before it sends them.
+  "early responses without content-length": ["--early-response", "--no-content-length"],
 };
 
 describe.each(Object.entries(settings))("%s", (_, options) => {
-  test("200 requests at once, of all sizes, for nothing, little and 3 MB, some of them read slowly", async () => {
+  test("completes 200 concurrent requests with responses of up to 3 MB and some slow readers", async () => {
     const { post } = await serve(options);
     const bodies = [0, 10, 200_000].map((size) => Buffer.alloc(size, "x"));
     const paths = ["/big", "/small", "/none"];
@@ -74,7 +71,7 @@ describe.each(Object.entries(settings))("%s", (_, options) => {
   });
 });
 
-test("what is sent comes back as it was, 100 at once, larger than all windows", async () => {
+test("echoes 100 concurrent requests with bodies that exceed the flow-control windows", async () => {
   const { post } = await serve(["--echo-upload", "-w12", "-b20"]);
   const bodies = Array.from({ length: 100 }, (_, i) => Buffer.alloc((i * i * 37) % 400_000, `number ${i};`));
   const answers = await Promise.all(bodies.map((body) => post("/echo", { body })));
@@ -83,7 +80,7 @@ test("what is sent comes back as it was, 100 at once, larger than all windows", 
   );
 });
 
-test("nobody waits for who reads slowly", async () => {
+test("a slow reader does not block other requests", async () => {
   const { post } = await serve([]);
   let read = false;
   const slow = post("/big", { slowMs: 10 }).finally(() => {
@@ -99,20 +96,20 @@ test("nobody waits for who reads slowly", async () => {
 describe("TLS", () => {
   const ca = read("ca.pem");
 
-  test("h2 is agreed on", async () => {
-    // It ends connections that do not want h2.
+  test("negotiates h2 via ALPN", async () => {
+    // nghttpd closes connections that do not negotiate h2.
     const { post } = await serve(["--trailer=grpc-status: 0"], { ca });
     const answers = await Promise.all(Array.from({ length: 50 }, (_, i) => post(i % 2 ? "/small" : "/big")));
     expect(answers.map(({ bytes }) => bytes)).toEqual(answers.map((_, i) => (i % 2 ? 2 : big.length)));
   });
 
-  test("a client certificate is shown where one is asked for; without one there is no answer", async () => {
+  test("presents a client certificate if the server requires one", async () => {
     const certificate = { cert: read("client.pem"), key: read("client.key") };
     const { post } = await serve(["--verify-client"], { ca, ...certificate });
     expect((await post("/small")).bytes).toBe(2);
   });
 
-  test("a server that is not the authority's is not trusted", async () => {
+  test("rejects a server certificate from another CA", async () => {
     const { post } = await serve([], { ca: read("other-ca.pem") });
     const failure = (await post("/small").catch((reason: unknown) => reason)) as CallFailure;
     expect(failure.kind).toBe("untrusted");

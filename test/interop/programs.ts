@@ -5,9 +5,9 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { nextPort } from "../../src/testing/ports.ts";
 
-// The programs at the other end, each a process of its own that listens on a port of this machine.
+// Starts third-party servers and proxies, each as a child process that listens on a loopback port.
 
-/** A program that runs. */
+/** A running child process. */
 export interface Program {
   readonly pid: number;
   end(): Promise<void>;
@@ -29,15 +29,15 @@ export async function startProgram(command: string, args: readonly string[], por
       resolve();
     };
     child.once("error", (error) => end(`${error.message}; .ci/programs installs it`));
-    child.once("close", (code, signal) => end(`it ended with ${code ?? signal}`));
+    child.once("close", (code, signal) => end(`exited with ${code ?? signal}`));
   });
-  // Nothing is left behind by a test that is broken off.
+  // Do not leave the process running if the test is interrupted.
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);
   for (const end = performance.now() + 20_000; !(await listens(port)); ) {
     if (over !== undefined || performance.now() > end) {
       kill();
-      throw new Error(`${command} does not listen on ${port}: ${over ?? "it takes too long"}\n${output}`);
+      throw new Error(`${command} is not listening on port ${port}: ${over ?? "timed out"}\n${output}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -51,7 +51,7 @@ export async function startProgram(command: string, args: readonly string[], por
   };
 }
 
-/** A port that nobody has. */
+/** Returns an unused port. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = await nextPort();
@@ -77,7 +77,10 @@ function listens(port: number): Promise<boolean> {
   });
 }
 
-/** Envoy in front of the brokers at `urls`, as envoy.yaml says. `settings`: more of them, for its side to clients. */
+/**
+ * Starts Envoy with envoy.yaml in front of the brokers at `urls`. `settings`: additional lines for the client-facing
+ * connection manager.
+ */
 export function startEnvoy(port: number, urls: readonly string[], settings: readonly string[] = []): Promise<Program> {
   const endpoints = urls.map((url) => {
     const { hostname, port } = new URL(url);
@@ -87,29 +90,29 @@ export function startEnvoy(port: number, urls: readonly string[], settings: read
     .replace("<PORT>", String(port))
     .replace("<BROKERS>", endpoints.join(", "))
     .replace(/^( +)codec_type:.*$/m, (line, indent) => [line, ...settings.map((one) => indent + one)].join("\n"));
-  // Without what would tie it to other Envoys of this machine.
+  // Hot restart would share state with other Envoy processes on this machine.
   const options = ["--disable-hot-restart", "--concurrency", "1", "--log-level", "warning"];
   return startProgram("envoy", ["--config-yaml", config, ...options], port);
 }
 
-/** nghttpx, nghttp2's proxy, in front of the broker at `url`. HTTP/2 on both sides. */
+/** Starts nghttpx, the nghttp2 proxy, in front of the broker at `url`, with HTTP/2 on both sides. */
 export function startNghttpx(port: number, url: string): Promise<Program> {
   const broker = `--backend=127.0.0.1,${new URL(url).port};;proto=h2`;
   const options = ["--conf=/dev/null", "--single-process", "--workers=1", "--log-level=WARN"];
   return startProgram("nghttpx", [`--frontend=127.0.0.1,${port};no-tls`, broker, ...options], port);
 }
 
-/** What {@link startGrpcWebEnvoy} fills in beside its port. */
+/** Options for {@link startGrpcWebEnvoy}. */
 export interface GrpcWebOptions {
-  /** The origins whose pages may call. */
+  /** The origins that CORS allows. */
   origins?: readonly string[];
-  /** Lets every call of the brokers' pass: the contract suite makes more than those that publishing needs. */
+  /** Allows all broker RPCs, because the contract suite uses more than the allowlist contains. */
   everyCall?: boolean;
-  /** With TLS, by the tests' certificate: what is written there for it, without the comment's signs. */
+  /** Enables TLS with the test certificate by uncommenting the TLS section of the configuration. */
   tls?: boolean;
 }
 
-/** Envoy for gRPC-Web, as examples/edge/envoy.yaml says, with the brokers at `urls` on its list. */
+/** Starts a gRPC-Web proxy with examples/edge/envoy.yaml and allows the brokers at `urls`. */
 export function startGrpcWebEnvoy(
   port: number,
   urls: readonly string[],

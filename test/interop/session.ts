@@ -8,20 +8,20 @@ import { startRequest } from "../../src/transport/socket/request.ts";
 import { createSocketSession } from "../../src/transport/socket/session.ts";
 import type { TlsOptions } from "../../src/transport/transport-options.ts";
 
-/** What came of a request. */
+/** Summary of a response. */
 export interface Answer {
   status: string | undefined;
   bytes: number;
-  /** Of the body: equal bodies have equal ones. */
+  /** SHA-256 of the body. */
   digest: string;
   trailer: string[];
 }
 
 interface Asked {
   body?: Uint8Array;
-  /** Beside those that every request has, names and values in turn. */
+  /** Additional headers, as alternating names and values. */
   fields?: string[];
-  /** Milliseconds that each piece of the answer takes to be read. */
+  /** Milliseconds to wait before consuming each chunk of the response. */
   slowMs?: number;
 }
 
@@ -30,7 +30,7 @@ export interface OpenSession {
   close(): void;
 }
 
-/** A session of our own, without gRPC on it: to see what becomes of requests and answers as such. */
+/** Opens a plain HTTP/2 session, without gRPC, to test requests and responses directly. */
 export function openSession(url: string, tls?: TlsOptions): OpenSession {
   const { host } = new URL(url);
   const scheme = url.startsWith("https:") ? "https" : "http";
@@ -51,7 +51,7 @@ export function openSession(url: string, tls?: TlsOptions): OpenSession {
       const over = () => resolve({ ...answer, digest: hash.digest("hex") });
       const fields = [":method", "POST", ":scheme", scheme, ":path", path, ":authority", host];
       const running = startRequest(session, {
-        // Some that are longer than small frames and tables, and other ones each time.
+        // Adds a header that varies between requests and does not fit in small frames or HPACK tables.
         head: { prepared: prepareFields(fields), rest: ["x-long", `${path}-${body.length},`.repeat(20), ...more] },
         body,
         onHeaders(fields, end) {
@@ -80,7 +80,7 @@ export function openSession(url: string, tls?: TlsOptions): OpenSession {
   return { post, close: () => session.close() };
 }
 
-/** The digest of a whole body, as {@link Answer} has it. */
+/** Computes {@link Answer.digest} for a complete body. */
 export function digestOf(body: Uint8Array): string {
   return createHash("sha256").update(body).digest("hex");
 }

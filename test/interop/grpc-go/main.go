@@ -1,5 +1,5 @@
-// A server of gRPC's own for Go, for ../grpc-go.test.ts. It knows no messages: Echo gives back what it was sent, a
-// moment later, and says how many calls it has had by then, and Wait never ends.
+// A grpc-go server for ../grpc-go.test.ts that treats messages as raw bytes. Echo returns the request after a short
+// delay, with the number of calls so far in the trailer. Wait never responds.
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// Messages are bytes.
+// raw is a codec that passes bytes through unchanged.
 type raw struct{}
 
 func (raw) Marshal(message any) (mem.BufferSlice, error) {
@@ -50,14 +50,14 @@ func answer(_ any, stream grpc.ServerStream) error {
 }
 
 func main() {
-	port := flag.Int("port", 0, "to listen on, of 127.0.0.1")
-	age := flag.Duration("age", 0, "after which a connection is to end; 0: never")
+	port := flag.Int("port", 0, "port to listen on at 127.0.0.1")
+	age := flag.Duration("age", 0, "maximum connection age; 0 means unlimited")
 	flag.Parse()
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", *port))
 	if err != nil {
 		log.Fatal(err)
 	}
-	// What a client may ask for is left at what servers have when nobody says anything: a PING in five minutes.
+	// The keepalive enforcement policy keeps its default of one PING every five minutes.
 	server := grpc.NewServer(
 		grpc.ForceServerCodecV2(raw{}),
 		grpc.UnknownServiceHandler(answer),
