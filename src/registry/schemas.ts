@@ -177,7 +177,7 @@ export interface Schemas {
  * - `"full"`: both backward and forward.
  * - `"none"`: any new version is accepted.
  *
- * The broker performs the check. Danube 0.15.1 and earlier detect only some incompatibilities; see docs/schemas.md.
+ * The broker performs the check. Danube 0.15.1 and earlier detect only some incompatibilities; see docs/known-issues.md.
  */
 export type Compatibility = "none" | "backward" | "forward" | "full";
 
