@@ -1,15 +1,15 @@
 import { everywhereCases } from "../contract/all-cases.ts";
 import { type Instruments, runCase, type World } from "../contract/world.ts";
 
-/** A case to run, and on what. */
+/** A case to run, and the brokers to run it against. */
 export interface Order {
   name: string;
   world: World;
 }
 
-/** How it went. */
+/** The result of a case. */
 export interface Verdict {
-  /** Why it does not hold, if so. */
+  /** The error, if the case failed. */
   failure?: string;
 }
 
@@ -17,7 +17,7 @@ const problems: string[] = [];
 addEventListener("unhandledrejection", (event) => problems.push(String(event.reason?.stack ?? event.reason)));
 addEventListener("error", (event) => problems.push(event.message));
 
-/** Serves the contract's cases: each POST runs one, and GET tells what nobody caught. */
+/** Serves the contract cases: each POST runs one case, and GET returns the uncaught errors. */
 export function answering(instruments: (world: World) => Instruments): (request: Request) => Promise<Response> {
   return async (request) =>
     Response.json(request.method === "POST" ? await judge((await request.json()) as Order, instruments) : problems);
@@ -26,7 +26,7 @@ export function answering(instruments: (world: World) => Instruments): (request:
 async function judge({ name, world }: Order, instruments: (world: World) => Instruments): Promise<Verdict> {
   const found = everywhereCases.find((one) => one.name === name);
   if (!found) {
-    return { failure: `there is no case ${name}` };
+    return { failure: `case not found: ${name}` };
   }
   try {
     await runCase(found, world, instruments(world));

@@ -12,7 +12,7 @@ import { topicSchemaCases } from "../contract/topic-schemas.ts";
 import type { Case } from "../contract/world.ts";
 import type { Entry } from "./hosts.ts";
 
-/** Cases that cannot run, and why. They are run all the same, and must fail with what the reason says. */
+/** Cases that an entry point cannot support. They still run, and must fail with an error that matches `fails`. */
 export interface Cannot {
   why: string;
   fails: RegExp;
@@ -21,7 +21,7 @@ export interface Cannot {
 
 const namesOf = (...groups: Case[][]) => groups.flat().map(({ name }) => name);
 
-/** Of Workers and edge functions alike. */
+/** Applies to both Workers and edge functions. */
 const anyEntry: readonly Cannot[] = [
   {
     why: "Avro generates code at run time",
@@ -37,7 +37,7 @@ const small: readonly Cannot[] = [
     cases: namesOf(avroCases),
   },
   {
-    why: "the small entry has no danube.schemas",
+    why: "the publish-only build has no danube.schemas",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
     cases: namesOf(
       ...[compatibilityCases, registryCases, registryCallCases, schemaCases, schemaOfTopicCases],
@@ -45,16 +45,16 @@ const small: readonly Cannot[] = [
     ),
   },
   {
-    why: "the small entry has no subscribe()",
+    why: "the publish-only build has no subscribe()",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
     cases: everywhereCases.filter((one) => !cases.includes(one)).map(({ name }) => name),
   },
   {
-    why: "the small entry has no interceptors, and no brokers before 0.6",
+    why: "the publish-only build supports neither interceptors nor Danube 0.5 and earlier",
     fails: /(edge|web)\/full/,
     cases: namesOf(protocolCases),
   },
 ];
 
-/** By how much of the package is bundled. */
+/** The unsupported cases of each entry point. */
 export const cannot: Readonly<Record<Entry, readonly Cannot[]>> = { full: anyEntry, small };

@@ -8,7 +8,8 @@ import type { Order, Verdict } from "./answer.ts";
 import { cannot } from "./cannot.ts";
 import { type Host, hosts } from "./hosts.ts";
 
-// The contract in runtimes that run no tests: each case is a request to a program there, which serves several at a time.
+// Runs the contract suite in runtimes without a test runner. Each case is a request to a program in that runtime, which
+// serves several concurrently.
 
 const { host: name = "workerd", entry = "full", generation } = inject("run");
 const world = await useBrokers(inject("run"));
@@ -26,7 +27,7 @@ afterEach(async () => {
 
 for (const { name } of casesFor(everywhereCases, versionOf(generation))) {
   const reason = cannot[entry].find(({ cases }) => cases.includes(name));
-  // How topics are spread over brokers is not to be seen while others make some.
+  // The cluster cases check the distribution of topics, which concurrent topic creation would distort.
   const tried = clusterCases.some((one) => one.name === name) ? test : test.concurrent;
   tried(name, async () => {
     const order: Order = { name, world };

@@ -1,8 +1,8 @@
-// An edge function that runs cases of the contract: one for each request.
+// An edge function that runs one contract case per request.
 import { webInstruments } from "../contract/instruments-web.ts";
 import { answering } from "./answer.ts";
 
-/** As edge-runtime has it. */
+/** The fetch event of edge-runtime. */
 interface FetchEvent extends Event {
   request: Request;
   respondWith(answer: Promise<Response>): void;

@@ -5,20 +5,20 @@ import { serveWorkerd } from "./workerd-itself.ts";
 
 export type HostName = "miniflare" | "workerd" | "edge-runtime";
 
-/** How much of the package: all of it, or what its name alone leads to. */
+/** The build under test: the full client, or the publish-only build. */
 export type Entry = "full" | "small";
 
-/** A runtime that serves what runs the cases. */
+/** A runtime that hosts the case runner. */
 export interface Host {
-  /** Has a request served, with the JSON of `order`, and gives the JSON of the answer. */
+  /** Sends `order` as a JSON request, and returns the parsed response. */
   ask<A>(order: unknown): Promise<A>;
-  /** What nobody caught in it, and what the runtime has to complain about. */
+  /** Returns uncaught errors and errors that the runtime logged. */
   problems(): Promise<string[]>;
   close(): Promise<void>;
 }
 
 const here = (file: string) => new URL(file, import.meta.url);
-// Node's modules, which avsc wants, are neither here nor there.
+// avsc requires Node modules, which neither runtime has.
 const noAvro = { "@danube-messaging/client/avro": here("no-avro.ts") };
 async function worker(entry: Entry) {
   const all = entry === "full" ? {} : withEntry("edge");
@@ -45,7 +45,7 @@ function serveFunction(initialCode: string): Host {
   return {
     ask: (order) => fetch({ method: "POST", body: JSON.stringify(order) }),
     problems: () => fetch({ method: "GET" }),
-    // It lives in this process.
+    // The runtime is in this process, so there is nothing to stop.
     async close() {},
   };
 }

@@ -1,7 +1,7 @@
-// In the place of @danube-messaging/client/avro where code cannot be made at run time: does what avsc does first.
+// Replaces @danube-messaging/client/avro in runtimes that forbid code generation. Like avsc, it calls `new Function`.
 
-/** Throws what the runtime says to it. */
+/** Throws the runtime's code generation error. */
 export function avro(): never {
   new Function("return 1")();
-  throw new Error("code can be made at run time here, so that avsc is to be tried");
+  throw new Error("this runtime allows code generation; test it with avsc instead of this stub");
 }

@@ -1,4 +1,4 @@
-// A Worker that runs cases of the contract: one for each request, since a client belongs to its request.
+// A Worker that runs one contract case per request, because a client belongs to its request.
 
 import { openReaderOver } from "../../src/testing/reader.ts";
 import { dialWorkerd } from "../../src/transport/dial/workerd.ts";

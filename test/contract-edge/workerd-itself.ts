@@ -6,10 +6,10 @@ import { freePort, startProgram } from "../interop/programs.ts";
 import { pem } from "../workers/workerd.ts";
 import type { Host } from "./hosts.ts";
 
-// The workerd of miniflare, which pins it: one version for both.
+// Uses the workerd that miniflare pins, so that both hosts have the same version.
 const workerd = createRequire(createRequire(import.meta.url).resolve("miniflare")).resolve("workerd/bin/workerd");
 
-/** workerd by itself, configured as its users do. The tests' authority is trusted, and this machine may be called. */
+/** A standalone workerd configuration that trusts the test CA and allows connections to private addresses. */
 const configuration = (port: number) => `
 using Workerd = import "/workerd/workerd.capnp";
 
@@ -30,7 +30,7 @@ const worker :Workerd.Worker = (
 );
 `;
 
-/** Starts workerd itself with a Worker, with no miniflare in between. */
+/** Runs a Worker in workerd directly, without miniflare. */
 export async function serveWorkerd(code: string): Promise<Host & { readonly pid: number }> {
   const folder = mkdtempSync(join(tmpdir(), "danube-workerd-"));
   const port = await freePort();
@@ -43,7 +43,7 @@ export async function serveWorkerd(code: string): Promise<Host & { readonly pid:
     const response = await fetch(`http://127.0.0.1:${port}/`, init);
     const text = await response.text();
     if (!response.ok) {
-      throw new Error(`the Worker answered with ${response.status}: ${text}`);
+      throw new Error(`the Worker responded with ${response.status}: ${text}`);
     }
     return JSON.parse(text);
   };

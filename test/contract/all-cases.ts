@@ -10,7 +10,7 @@ import { subscriptionCases } from "./consumers/subscriptions.ts";
 import { taskCases } from "./consumers/tasks.ts";
 import type { Case } from "./world.ts";
 
-/** Those for Node, Deno and Bun. */
+/** The cases for Node, Deno and Bun. */
 export const allCases: readonly Case[] = [
   ...cases,
   ...subscriptionCases,
@@ -24,7 +24,10 @@ export const allCases: readonly Case[] = [
   ...taskCases,
 ];
 
-/** Those for every runtime: the entry for administration is for Node, Deno and Bun, and pages and edge runtimes go through a proxy. */
+/**
+ * The cases for every runtime. The admin entry point requires Node, Deno or Bun, and browsers and edge runtimes reach
+ * the brokers through a proxy.
+ */
 export const everywhereCases: readonly Case[] = allCases.filter(
   ({ administers, knowsBrokers }) => !administers && !knowsBrokers,
 );

@@ -1,4 +1,4 @@
-// Assertions that need no runner and no runtime: the contract suite also runs where there is no node:assert.
+// Runtime-independent assertions, because the contract suite also runs where node:assert is not available.
 
 class AssertionError extends Error {
   override readonly name: string = "AssertionError";
@@ -16,7 +16,7 @@ export function equal<T>(actual: T, expected: T, what = "value"): void {
   }
 }
 
-/** The error that `promise` rejects with; fails when it does not. */
+/** Returns the error that `promise` rejects with. Throws if it resolves. */
 export async function rejection(promise: Promise<unknown>): Promise<Error> {
   try {
     await promise;
@@ -24,7 +24,7 @@ export async function rejection(promise: Promise<unknown>): Promise<Error> {
     ok(error instanceof Error, `an Error, got ${String(error)}`);
     return error;
   }
-  throw new AssertionError("expected a rejection, and it resolved");
+  throw new AssertionError("expected a rejection, but the promise resolved");
 }
 
 /** The `code` of the DanubeError that `promise` rejects with. */
@@ -37,7 +37,7 @@ function show(value: unknown): string {
   return JSON.stringify(plain(value)) ?? String(value);
 }
 
-/** As JSON can say it, and not as the value itself would: a bigint is no string. */
+/** Converts a value to JSON-serializable data, bypassing `toJSON` so that a bigint differs from a string. */
 function plain(value: unknown): unknown {
   if (typeof value === "bigint") {
     return `${value}n`;

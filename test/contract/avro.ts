@@ -30,16 +30,16 @@ interface User {
 }
 const alice: User = { username: "alice", age: 30, active: true, email: null };
 
-/** Avro, apart from all else: it makes code at run time, which not every runtime allows. */
+/** Avro has a separate group because it generates code at run time, which some runtimes forbid. */
 export const avroCases: Case[] = [
   {
-    name: "avro carries a record as a datum, as a container file and as JSON",
+    name: "round-trips an Avro record in the datum, container and JSON encodings",
     async run(context) {
       const users: User[] = [alice, { ...alice, username: "Bøb", age: -1, active: false }];
       for (const encoding of encodings) {
         const schema = avro<User>(context.subject(encoding), { schema: user, encoding });
         const arrived = await roundTrip(context, schema, users);
-        // avsc gives objects of a class of its own.
+        // avsc returns instances of a generated class.
         equal(
           arrived.map((one) => ({ ...one })),
           users.map((one) => ({ ...one })),
@@ -49,7 +49,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "a value that its Avro schema does not allow is SCHEMA_REJECTED before it is sent",
+    name: "rejects a value that violates its Avro schema with SCHEMA_REJECTED before sending it",
     async run({ connect, topic, subject }) {
       const danube = connect();
       const schema = avro<object>(subject(), { schema: row, encoding: "container" });
@@ -59,7 +59,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "a field that an Avro record does not have is left out, which is warned of once; with strict it is SCHEMA_REJECTED",
+    name: "omits unknown Avro fields with a single warning, and rejects them in strict mode",
     async run({ connect, topic, subject, read }) {
       const warnings: string[] = [];
       const danube = connect({ onEvent: noteWarnings(warnings) });
@@ -81,7 +81,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "a broker that validates payloads reads Avro's longs, unions, dates and decimals as they are sent",
+    name: "Avro longs, unions, timestamps and decimals pass the broker's payload validation",
     needs: ["topicSchemaConfig"],
     async run(context) {
       const schema = recordOf(
@@ -100,7 +100,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "whatever the encoding of Avro, its subject has the type as version 1, and its messages are marked with that",
+    name: "registers an Avro schema as version 1 and tags messages with it, in every encoding",
     needs: ["registry"],
     async run(context) {
       const danube = context.connect();
@@ -111,7 +111,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "an avro datum, which only its own definition can read, is SCHEMA_MISMATCH where the subject has others; other encodings are warned about",
+    name: "a differing Avro definition fails with SCHEMA_MISMATCH for datums and warns for containers",
     needs: ["registry"],
     async run({ connect, topic, subject }) {
       const warnings: string[] = [];
@@ -129,7 +129,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "a broker that validates payloads accepts Avro containers; datums and Avro's JSON are SCHEMA_REJECTED",
+    name: "payload validation accepts Avro containers and rejects the datum and JSON encodings",
     needs: ["topicSchemaConfig"],
     async run(context) {
       const danube = context.connect();
@@ -143,7 +143,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: 'without payload validation "enforce" takes an Avro datum for its mark',
+    name: 'the "enforce" policy accepts a tagged Avro datum if payload validation is off',
     needs: ["topicSchemaConfig"],
     async run(context) {
       const schema = avro(context.subject(), { schema: row, encoding: "datum" });
@@ -152,7 +152,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "Avro is bytes to a topic that keeps its own schema, which is warned of once",
+    name: "declares Avro as bytes on a broker without a schema registry, and warns once",
     needs: ["inlineSchema"],
     run: (context) => bytesToTheTopic(context, avro(context.subject(), { schema: row, encoding: "datum" })),
   },

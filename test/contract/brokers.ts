@@ -14,7 +14,7 @@ const proxies: Readonly<Record<NonNullable<Parameters["proxy"]>, StartProxy>> = 
   nghttpx: (port, urls) => startNghttpx(port, urls[0] as string),
 };
 
-/** Starts the embedded brokers and the proxy of a run, until the test file ends. A run without any uses real ones. */
+/** Starts a run's embedded brokers and proxy until the test file ends. A run without `brokers` uses real brokers. */
 export async function useBrokers({ generation, brokers, proxy, transport }: Parameters): Promise<World> {
   const common: Pick<World, "refusing" | "transport"> = {
     refusing: [`127.0.0.1:${await refusingPort()}`, `127.0.0.1:${await refusingPort()}`],
@@ -26,7 +26,7 @@ export async function useBrokers({ generation, brokers, proxy, transport }: Para
 
   const proxyPort = await freePort();
   const connectUrl = proxy && `http://127.0.0.1:${proxyPort}`;
-  // Clusters emulate the known bugs of real brokers and single brokers do not, so that the cases hold both ways.
+  // Clusters emulate the known bugs of real brokers and single brokers do not, so the cases cover both.
   const embedded = await startBrokerProcess({ generation, brokers, connectUrl, isFaulty: brokers !== 1 });
   const { urls: brokerUrls, adminUrl } = embedded;
   if (proxy) {

@@ -19,7 +19,7 @@ import { schemaCases } from "./schemas.ts";
 import { topicSchemaCases } from "./topic-schemas.ts";
 import type { Case } from "./world.ts";
 
-/** What a user relies on, on every runtime and every broker that has what the case needs. */
+/** The publishing and schema cases. Each must pass on every runtime, and on every broker with the features it needs. */
 export const cases: readonly Case[] = [
   ...clusterCases,
   ...nameCases,

@@ -2,17 +2,17 @@ import { codeOf, equal, ok, rejection } from "./assert.ts";
 import { textsOf } from "./support.ts";
 import type { Case } from "./world.ts";
 
-/** Finding the owner, and what brokers say to it. */
+/** Owner lookup and producer creation. */
 export const clusterCases: Case[] = [
   {
-    name: "connect() does no I/O, and every member may be taken out of the client",
+    name: "connect() performs no I/O, and the client's methods work when destructured",
     async run({ urls, refusing: [nobody], connect }) {
       const { ready, status, close } = connect({ brokers: [`http://${nobody}`, ...urls] });
       equal(status().counters.transports, 0, "transports");
       await ready();
       ok(
         status().connections.some(({ answered }) => answered),
-        "a connection that answered",
+        "a connection that received a response",
       );
       equal(status().state, "open");
       await close();
@@ -20,7 +20,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "ready() tells why no seed answers",
+    name: "ready() rejects with UNAVAILABLE and lists every unreachable seed",
     async run({ refusing: [one, other], connect }) {
       const error = await rejection(connect({ brokers: [one, `http://${other}`] }).ready());
       equal((error as { code?: string }).code, "UNAVAILABLE");
@@ -28,7 +28,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "seeds may be written without a scheme, and a dead one among them does no harm",
+    name: "accepts seeds without a scheme, and tolerates an unreachable seed",
     async run({ urls, refusing: [nobody], connect, topic }) {
       const bare = urls.map((url) => url.replace("http://", ""));
       const { send } = await connect({ brokers: [nobody, ...bare] }).createProducer({ topic: topic() });
@@ -36,7 +36,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "nobody listening: createProducer ends in its time with TIMEOUT and the reason",
+    name: "createProducer() fails with TIMEOUT, caused by UNAVAILABLE, if no broker is reachable",
     async run({ refusing: [nobody], connect, topic }) {
       const error = await rejection(
         connect({ brokers: `http://${nobody}` }).createProducer({ topic: topic(), createTimeoutMs: 1_500 }),
@@ -46,7 +46,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "a topic that one seed created is reached from every seed",
+    name: "a topic created through one seed is reachable through every seed",
     async run({ urls, connect, topic, read }) {
       const name = topic();
       await connect({ brokers: [urls[0] as string] }).createProducer({ topic: name, dispatch: "reliable" });
@@ -62,7 +62,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "topics are spread over the brokers, and each is reached",
+    name: "publishes to topics that are distributed across all brokers",
     async run({ urls, brokerUrls, connect, topic }) {
       const danube = connect({ brokers: [urls[0] as string] });
       const topics = Array.from({ length: 9 }, (_, i) => topic(`spread${i}`));
@@ -81,7 +81,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "many producers at once: one lookup at a time per topic, one connection per broker",
+    name: "concurrent producers share one lookup per topic and one connection per broker",
     async run({ urls, brokerUrls, connect, topic }) {
       const danube = connect();
       const name = topic();
@@ -89,13 +89,13 @@ export const clusterCases: Case[] = [
       const { lookups } = danube.status().counters;
       await Promise.all(Array.from({ length: 50 }, (_, i) => danube.createProducer({ topic: name, name: `p${i}` })));
       equal(danube.status().counters.lookups, lookups, "no further lookup");
-      // A proxy that is asked for no broker has a connection as well.
+      // Behind a proxy, calls that do not specify a broker use an additional connection.
       const most = new Set([...urls, ...brokerUrls]).size;
       ok(danube.status().connections.length <= most, "no more connections than brokers");
     },
   },
   {
-    name: "many producers at once of a topic that does not exist make one topic, served by one broker",
+    name: "concurrent producers of a new topic create it once, on a single broker",
     async run({ connect, topic, read, brokersThatServe }) {
       const danube = connect();
       const names = Array.from({ length: 8 }, (_, i) => `p${i}`);
@@ -105,18 +105,18 @@ export const clusterCases: Case[] = [
       await Promise.all(producers.map(({ send, name }) => send(name)));
       equal(textsOf(await reader.take(8)).sort(), names);
       const [owners] = await brokersThatServe([topic()]);
-      equal(owners?.length, 1, `the brokers that serve it, which are ${owners}`);
+      equal(owners?.length, 1, `number of owners (${owners})`);
     },
   },
   {
-    name: "a namespace that does not exist is NAMESPACE_NOT_FOUND, at once",
+    name: "createProducer() fails immediately with NAMESPACE_NOT_FOUND for an unknown namespace",
     async run({ connect }) {
-      // Who waits for it gets TIMEOUT.
+      // A client that kept retrying would fail with TIMEOUT instead.
       equal(await codeOf(connect().createProducer({ topic: "/no-such-namespace/topic" })), "NAMESPACE_NOT_FOUND");
     },
   },
   {
-    name: "producers of one name are one to the broker, and both can send",
+    name: "two producers with the same name can both send to a topic",
     async run({ connect, topic, read }) {
       const name = topic();
       const first = await connect().createProducer({ topic: name, name: "twin", dispatch: "reliable" });
@@ -132,7 +132,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "access exclusive is accepted, and by default no broker enforces it",
+    name: "warns that brokers do not enforce exclusive producer access by default",
     async run({ connect, topic }) {
       const name = topic();
       const warnings: string[] = [];
@@ -145,7 +145,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "within one client, exclusive access is enforced at once, until the producer is closed",
+    name: "enforces exclusive producer access within a client until the producer is closed",
     async run({ connect, topic }) {
       const name = topic();
       const danube = connect();
@@ -154,7 +154,7 @@ export const clusterCases: Case[] = [
         danube.createProducer({ topic: name, name: "beside" }),
       ]);
       equal(beside.status === "rejected" ? (beside.reason as { code?: string }).code : "created", "EXCLUSIVE_PRODUCER");
-      ok(first.status === "fulfilled", "the first to be created");
+      ok(first.status === "fulfilled", "the first producer to be created");
       await first.value.close();
       await danube.createProducer({ topic: name, name: "shared" });
       const refused = codeOf(danube.createProducer({ topic: name, name: "late", access: "exclusive" }));
@@ -162,13 +162,13 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "a token goes to brokers on this machine, and those without authentication do not mind",
+    name: "sends a token to a local broker, which ignores it if authentication is off",
     async run({ connect, topic }) {
       let asked = 0;
       const danube = connect({ token: async () => `token-${++asked}` });
       const { send } = await danube.createProducer({ topic: topic() });
       await send("x");
-      equal(asked, 1, "tokens asked for");
+      equal(asked, 1, "token requests");
     },
   },
 ];

@@ -6,24 +6,24 @@ import { roundTrip } from "./schema-checks.ts";
 import { objectOf } from "./support.ts";
 import type { Case } from "./world.ts";
 
-/** What `send` takes by its schema, and what consumers make of it. */
+/** Encoding and decoding with each schema type. */
 export const codecCases: Case[] = [
   {
-    name: "bytes with a subject arrive as they are",
+    name: "bytes() with a subject round-trips payloads unchanged",
     async run(context) {
       const payloads = [Uint8Array.of(0x00, 0xff, 0xab, 0xcd, 0xef), new Uint8Array(0)];
       equal(await roundTrip(context, bytes(context.subject("binary")), payloads), payloads);
     },
   },
   {
-    name: "text arrives as UTF-8",
+    name: "text() round-trips strings as UTF-8",
     async run(context) {
       const lines = ["INFO: server started", "DEBUG: Grüße, 日本 🚀", "", "\ufeffERROR: timeout"];
       equal(await roundTrip(context, text(context.subject("log")), lines), lines);
     },
   },
   {
-    name: "int64 carries whole numbers to the last of 64 bits, given as bigint or number",
+    name: "int64() round-trips the full 64-bit range, from a bigint or a number",
     needs: ["registry"],
     async run(context) {
       const numbers = [0, -1, 2n ** 63n - 1n, -(2n ** 63n), Number.MAX_SAFE_INTEGER];
@@ -31,7 +31,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "double carries every floating-point number, with the sign of zero and what is no number",
+    name: "double() round-trips floating-point numbers, including -0, Infinity and NaN",
     async run(context) {
       const numbers = [0.1, -0, Number.POSITIVE_INFINITY, Number.NaN, Number.MIN_VALUE];
       const arrived = await roundTrip(context, double(context.subject("gauge")), numbers);
@@ -42,14 +42,14 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "json without a schema carries whatever JSON can say",
+    name: "json() without a schema round-trips any JSON value",
     async run(context) {
       const values = [{ message: "hello", list: [1, null, { deep: true }] }, "text", 5, null, false, []];
       equal(await roundTrip(context, json(context.subject("any")), values), values);
     },
   },
   {
-    name: "json with a schema carries the values that fit it",
+    name: "json() with a JSON Schema round-trips valid values",
     async run(context) {
       const schema = {
         type: "object",
@@ -70,7 +70,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "protobuf carries messages of a generated type, given as an object with the fields",
+    name: "protobuf() round-trips a plain object as a generated message type",
     async run(context) {
       const schema = protobuf(context.subject("proto"), StreamMessageSchema);
       const payload = Uint8Array.of(1, 2, 3);
@@ -89,7 +89,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "a codec of the user's own has a subject and an encode",
+    name: "round-trips values with a custom codec",
     async run(context) {
       const csv: Schema<string[]> = {
         subject: context.subject("csv"),
@@ -101,7 +101,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "one that is made with ownSchema is the same, and not only where the registry is at hand",
+    name: "round-trips values with a custom codec created by ownSchema()",
     async run(context) {
       const csv = ownSchema<string[]>({
         subject: context.subject("own"),
@@ -112,7 +112,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "a codec of the user's own may name a type and a definition",
+    name: "a custom codec can specify a schema type and a definition",
     async run(context) {
       const pretty: Schema<object> = {
         subject: context.subject("pretty"),
@@ -125,7 +125,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "values piped into writable() are encoded by the schema",
+    name: "writable() encodes values with the producer's schema",
     async run({ connect, topic, subject, read }) {
       const name = topic();
       const schema = double(subject());

@@ -7,13 +7,13 @@ interface Evolution {
   compatibility?: Compatibility;
   type?: "json_schema" | "avro" | "protobuf";
   from: object | string;
-  /** What the registry takes as the next version. */
+  /** Definitions that the registry accepts as the next version. */
   takes?: (object | string)[];
-  /** What it refuses, and what the reason must tell. */
+  /** Definitions that the registry rejects, each with a substring of the expected error message. */
   refuses?: [definition: object | string, reason: string][];
 }
 
-/** Registers one definition and tries others against it, each under a subject of its own. */
+/** Registers one definition and tests the others against it, each under a separate subject. */
 async function evolve({ connect, subject }: CaseContext, evolution: Evolution): Promise<void> {
   const { compatibility, type = "json_schema", from, takes = [], refuses = [] } = evolution;
   const { schemas } = connect();
@@ -28,25 +28,25 @@ async function evolve({ connect, subject }: CaseContext, evolution: Evolution): 
   for (const [i, definition] of takes.entries()) {
     const name = await begin(`takes-${i}`);
     const { version, isNewVersion } = await schemas.register(name, { type, definition });
-    equal([version, isNewVersion], [2, true], `what is taken, ${i}`);
+    equal([version, isNewVersion], [2, true], `accepted definition ${i}`);
   }
   for (const [i, [definition, reason]] of refuses.entries()) {
     const name = await begin(`refuses-${i}`);
     const error = await rejection(schemas.register(name, { type, definition }));
-    equal((error as { code?: string }).code, "SCHEMA_INCOMPATIBLE", `what is refused, ${i}`);
+    equal((error as { code?: string }).code, "SCHEMA_INCOMPATIBLE", `rejected definition ${i}`);
     ok(error.message.includes(reason), `"${reason}" in: ${error.message}`);
-    equal((await schemas.latest(name)).version, 1, `after what is refused, ${i}`);
+    equal((await schemas.latest(name)).version, 1, `version after rejected definition ${i}`);
   }
 }
 
 const person = objectOf({ name: "string", age: "integer", "nick?": "string" });
 
-/** Which definitions may follow which, by the subject's compatibility. */
+/** Schema evolution under each compatibility mode. */
 export const compatibilityCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "backward, with which subjects begin: optional properties may come and go; required ones may not go, and none may change",
+      name: "backward compatibility, the default, only allows adding or removing optional properties",
       async run(context) {
         const rules = {
           from: person,
@@ -65,7 +65,7 @@ export const compatibilityCases: Case[] = needing(
       },
     },
     {
-      name: "forward: properties may go, and optional ones come; no new one may be required",
+      name: "forward compatibility allows removing properties and adding optional ones",
       run: (context) =>
         evolve(context, {
           compatibility: "forward",
@@ -82,7 +82,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "full takes what both take, and refuses what either refuses",
+      name: "full compatibility requires both backward and forward compatibility",
       run: (context) =>
         evolve(context, {
           compatibility: "full",
@@ -95,7 +95,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "none takes anything",
+      name: 'compatibility "none" accepts breaking changes',
       run: (context) =>
         evolve(context, {
           compatibility: "none",
@@ -104,7 +104,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "an Avro record may get a field that has a default or may be null, and lose any; a new one without, or another name, is refused",
+      name: "backward compatibility rejects a renamed Avro record, or a new field without a default",
       run: (context) =>
         evolve(context, {
           compatibility: "backward",
@@ -129,7 +129,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "Protobuf definitions are kept unread: each may follow any other",
+      name: "the registry does not parse Protobuf definitions or check their compatibility",
       run: (context) =>
         evolve(context, {
           compatibility: "full",
@@ -139,7 +139,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "a subject evolves over many versions, each checked by the newest alone",
+      name: "checks a new schema version against the latest version only",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const steps: Record<string, string>[] = [
@@ -147,7 +147,7 @@ export const compatibilityCases: Case[] = needing(
           { id: "integer", "name?": "string" },
           { id: "integer", "name?": "string", "email?": "string" },
           { id: "integer", "email?": "string" },
-          // The second version had it as a string; the newest does not have it.
+          // "name" was a string in version 2, but is absent from the latest version.
           { id: "integer", "email?": "string", "name?": "integer" },
         ];
         for (const [i, properties] of steps.entries()) {
@@ -157,7 +157,7 @@ export const compatibilityCases: Case[] = needing(
       },
     },
     {
-      name: "check() tells what register would say, with every reason, and registers nothing",
+      name: "schemas.check() reports every incompatibility without registering a version",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -171,11 +171,11 @@ export const compatibilityCases: Case[] = needing(
           errors.some((error) => error.includes("'id'")) && errors.some((error) => error.includes("'name'")),
           `${errors}`,
         );
-        equal((await schemas.check(subject(), { ...breaking, compatibility: "none" })).compatible, true, "by none");
+        equal((await schemas.check(subject(), { ...breaking, compatibility: "none" })).compatible, true, "with none");
         equal(
           (await schemas.check(subject(), { ...breaking, compatibility: "forward" })).compatible,
           true,
-          "by forward",
+          "with forward",
         );
         const other = await schemas.check(subject(), { type: "avro", definition: recordOf() });
         equal([other.compatible, other.errors.length], [false, 1], "another type");

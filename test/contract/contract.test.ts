@@ -13,7 +13,7 @@ test("executes on the runtime that the project specifies", () => {
   expect("Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node").toBe(runtime);
 });
 
-test("the suite has brokers and cases, each once, each for some brokers, and one for each scenario of the peers", () => {
+test("cases have unique names, run on at least one broker version, and cover the other clients' tests", () => {
   expect(world.urls).not.toEqual([]);
   expect(generations).toContain(generation);
   expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);
@@ -21,7 +21,7 @@ test("the suite has brokers and cases, each once, each for some brokers, and one
   expect(cases.filter((one) => !asked.has(one))).toEqual([]);
   for (const start of Object.values(peers).flatMap((tests) => Object.values(tests))) {
     const found = cases.filter(({ name }) => name.startsWith(start));
-    expect(found, `the case of a peer's test: ${start}`).toHaveLength(1);
+    expect(found, `case listed in peers.ts: ${start}`).toHaveLength(1);
   }
 });
 

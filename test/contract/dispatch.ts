@@ -9,7 +9,7 @@ const options: ReliableOptions[] = [
   { retentionSeconds: 60 },
 ];
 
-/** What a client warns of that has producers like these. */
+/** Creates a producer for each dispatch setting, and returns the client's warning codes. */
 async function warningsOf(
   { connect, topic }: CaseContext,
   dispatches: (ReliableDispatch | "reliable")[],
@@ -25,7 +25,7 @@ async function warningsOf(
 /** Reliable and non-reliable topics. */
 export const dispatchCases: Case[] = [
   {
-    name: "with nothing given but a topic, a message arrives",
+    name: "publishes a message with the default producer options",
     async run({ connect, topic, read }) {
       const { send, dispatch, partitions, name } = await connect().createProducer({ topic: topic() });
       equal([dispatch, partitions, name], ["non-reliable", 0, "danube-js"]);
@@ -38,7 +38,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "equal messages are not taken for one: twenty blobs sent to a reliable topic arrive as twenty",
+    name: "a reliable topic does not merge 20 identical messages",
     async run({ connect, topic, read }) {
       const { send } = await connect().createProducer({ topic: topic(), dispatch: "reliable" });
       const reader = await read(topic());
@@ -55,7 +55,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "each subscription gets every message, of a plain topic as of a partitioned one",
+    name: "every subscription receives every message of plain and partitioned topics",
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();
       const subscriptions = ["one", "two", "three"];
@@ -80,7 +80,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "a topic's dispatch is adopted when none is given, and DISPATCH_MISMATCH when it is another, either way",
+    name: "adopts a topic's dispatch by default, and rejects a different one with DISPATCH_MISMATCH",
     needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const danube = connect();
@@ -92,7 +92,7 @@ export const dispatchCases: Case[] = [
         const name = topic(`${dispatch}-${typeof other}`);
         equal((await danube.createProducer({ topic: name, dispatch })).dispatch, dispatch);
         equal((await danube.createProducer({ topic: name, name: "adopts" })).dispatch, dispatch);
-        // From a client that knows nothing of the topic, too.
+        // Also with a client that has not cached the topic.
         const { send, dispatch: adopted } = await connect().createProducer({ topic: name, name: "adopts too" });
         equal(adopted, dispatch);
         await send("x");
@@ -103,7 +103,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "reliable({ … }) makes a reliable topic, whose producers may ask for other options, or for none",
+    name: "reliable() creates a reliable topic that accepts producers with different options",
     async run({ connect, topic, read }) {
       const danube = connect();
       const [first] = options;
@@ -120,7 +120,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "where retention is the brokers' own, RETENTION_IGNORED is told once of options of reliable(), and never without",
+    name: "warns once with RETENTION_IGNORED if the broker ignores the options of reliable()",
     needs: ["ownRetention"],
     async run(context) {
       equal(await warningsOf(context, options.map(reliable)), ["RETENTION_IGNORED"]);
@@ -128,7 +128,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "where topics have a retention of their own, no warning is told of options of reliable()",
+    name: "does not warn about the options of reliable() if the broker supports per-topic retention",
     needs: ["reliableOptions"],
     run: async (context) => equal(await warningsOf(context, [...options.map(reliable), "reliable"]), []),
   },

@@ -6,12 +6,12 @@ import { bytesToTheTopic } from "./schema-checks.ts";
 import { noteWarnings, objectOf, textsOf } from "./support.ts";
 import { type Case, needing } from "./world.ts";
 
-/** Schemas, where each topic has one and there is no registry. */
+/** Brokers without a schema registry, where each topic stores one schema. */
 export const inlineSchemaCases: Case[] = needing(
   ["inlineSchema"],
   [
     {
-      name: "int64 arrives as the text of its digits, which its beforeRegistry reads back",
+      name: "int64() encodes decimal digits on a broker without a schema registry",
       async run({ connect, topic, subject, read }) {
         const schema = int64(subject());
         const { send } = await connect().createProducer({ topic: topic(), schema, dispatch: "reliable" });
@@ -29,14 +29,14 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "double and Protobuf are bytes to the topic, which is warned of once",
+      name: "declares double and Protobuf as bytes on a broker without a schema registry, and warns once",
       async run(context) {
         await bytesToTheTopic(context, double(context.subject("double")));
         await bytesToTheTopic(context, protobuf(context.subject("protobuf"), MsgIDSchema));
       },
     },
     {
-      name: "a topic's schema has one version: another one is UNSUPPORTED, pinned or as the least, and nothing is created",
+      name: "rejects schema versions above 1 with UNSUPPORTED on a broker without a schema registry",
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         for (const version of [2, { min: 2 }]) {
@@ -55,7 +55,7 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "every call to the registry is UNSUPPORTED, with the first version that has one",
+      name: "registry calls fail with UNSUPPORTED before Danube 0.6, and report the required version",
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         await createProducer({ topic: topic() });
@@ -74,12 +74,12 @@ export const inlineSchemaCases: Case[] = needing(
         })) {
           const error = await rejection(call());
           equal((error as { code?: string }).code, "UNSUPPORTED", what);
-          ok(error.message.includes("before 0.6"), `the hint of ${what} in: ${error.message}`);
+          ok(error.message.includes("requires Danube 0.6 or later"), `the hint of ${what} in: ${error.message}`);
         }
       },
     },
     {
-      name: "a topic keeps its schema: one of another name or type is SCHEMA_MISMATCH, also for partitions, and naming both",
+      name: "rejects a name or type that differs from a topic's inline schema with SCHEMA_MISMATCH",
       needs: ["safeGetSchema"],
       async run({ connect, topic, subject }) {
         const is = text(subject("is"));
@@ -87,7 +87,7 @@ export const inlineSchemaCases: Case[] = needing(
           const name = topic(`of-${partitions}`);
           await connect().createProducer({ topic: name, schema: is, partitions });
           for (const other of [text(subject("other")), int64(subject("is")), json(subject("is"))]) {
-            // From a client that knows nothing of the topic.
+            // Uses a client that has not cached the topic.
             const error = await rejection(
               connect().createProducer({ topic: name, name: "other", schema: other as never }),
             );
@@ -99,7 +99,7 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "another definition than the topic's is told as SCHEMA_DIFFERS, and so is a topic that began without a schema",
+      name: "warns with SCHEMA_DIFFERS if a topic has a different inline definition or no schema",
       needs: ["safeGetSchema"],
       async run({ connect, topic, subject }) {
         const warnings: string[] = [];

@@ -3,7 +3,7 @@ import { fetchConnect } from "../../src/transport/fetch/intercepted.ts";
 import { fullWebTransports } from "../../src/transport/tables/web-full.ts";
 import type { Instruments } from "./world.ts";
 
-/** Where there is nothing but fetch: through the proxy, which is told the broker that is meant. */
+/** For runtimes that only have fetch. Calls go through the proxy, with a header that selects the broker. */
 export function webInstruments(proxy: string): Instruments {
   return {
     openReader: (options, topic, reading) => openReaderOver(fullWebTransports, options, topic, reading),

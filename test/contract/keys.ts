@@ -2,14 +2,14 @@ import { equal, ok } from "./assert.ts";
 import { textsOf } from "./support.ts";
 import type { Case } from "./world.ts";
 
-/** FNV-1a 64 of the keys, modulo 3, by the other clients' arithmetic. */
+/** FNV-1a 64 of each key, modulo 3, as the other clients compute it. */
 const partitionOf: Record<string, number> = { "user-1": 2, c: 0, "order:42": 1 };
 const keys = Object.keys(partitionOf);
 
-/** Keys: which partition a message goes to, and what its consumers are told. */
+/** Routing by key, and delivery of the key to consumers. */
 export const keyCases: Case[] = [
   {
-    name: "a key always goes to its partition, in order",
+    name: "routes messages with the same key to the same partition, in order",
     async run({ connect, topic, readPartitions }) {
       const { send } = await connect().createProducer({ topic: topic(), partitions: 3, dispatch: "reliable" });
       const readers = await readPartitions(topic(), 3);
@@ -25,7 +25,7 @@ export const keyCases: Case[] = [
     },
   },
   {
-    name: "the keys of writable() choose the partition as those of send do",
+    name: "writable() routes by key in the same way as send()",
     async run({ connect, topic, readPartitions }) {
       const { writable } = await connect().createProducer({ topic: topic(), partitions: 3, dispatch: "reliable" });
       const readers = await readPartitions(topic(), 3);
@@ -41,7 +41,7 @@ export const keyCases: Case[] = [
     },
   },
   {
-    name: "a key travels with its message, from send as from writable(), through a topic as through partitions",
+    name: "delivers the key from send() and writable() on plain and partitioned topics",
     needs: ["routingKey"],
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();

@@ -2,10 +2,10 @@ import type { DanubeError, DanubeEvent, DanubeStatus } from "@danube-messaging/c
 import { codeOf, equal, ok, rejection } from "./assert.ts";
 import type { Case } from "./world.ts";
 
-/** Beginning and end. */
+/** Flushing, closing, backpressure and status. */
 export const lifecycleCases: Case[] = [
   {
-    name: "flush() waits for everything sent before, and for nothing else",
+    name: "flush() waits for pending sends, and resolves if there are none",
     async run({ connect, topic }) {
       const { send, flush } = await connect().createProducer({ topic: topic() });
       await flush();
@@ -18,7 +18,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "close() sends what was taken, and after it send is CLOSED",
+    name: "producer.close() drains pending sends and rejects new ones with CLOSED",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send, close } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -36,7 +36,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "the client's close() closes its producers, may be called twice, and ends createProducer and ready",
+    name: "client.close() is idempotent, closes producers and rejects later calls with CLOSED",
     async run({ connect, topic }) {
       const danube = connect();
       const { send } = await danube.createProducer({ topic: topic() });
@@ -50,7 +50,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "close() while a producer is being created ends that with CLOSED",
+    name: "client.close() rejects a pending createProducer() with CLOSED",
     async run({ refusing: [nobody], connect, topic }) {
       const danube = connect({ brokers: nobody });
       const creating = codeOf(danube.createProducer({ topic: topic() }));
@@ -59,7 +59,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "await using closes producer and client",
+    name: "await using closes the producer and the client",
     async run({ connect, topic, read }) {
       const name = topic();
       await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -73,7 +73,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "beyond maxQueuedMessages send is QUEUE_FULL at once, and ready() keeps below it",
+    name: "send() rejects with QUEUE_FULL beyond maxQueuedMessages, and ready() waits for capacity",
     async run({ connect, topic }) {
       const producer = await connect().createProducer({ topic: topic(), maxQueuedMessages: 4 });
       const sends = Array.from({ length: 6 }, (_, i) => codeOf(producer.send(String(i))).catch(() => "sent"));
@@ -88,7 +88,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "a stream piped into writable() arrives, with its attributes, and leaves the producer open",
+    name: "writable() publishes a piped stream with attributes and leaves the producer open",
     async run({ connect, topic, read }) {
       const name = topic();
       const producer = await connect().createProducer({ topic: name, dispatch: "reliable", maxQueuedMessages: 4 });
@@ -116,7 +116,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "a stream whose send fails is errored with that failure",
+    name: "writable() errors the stream when a send fails",
     async run({ connect, topic }) {
       const producer = await connect().createProducer({ topic: topic() });
       const writer = producer.writable().getWriter();
@@ -130,7 +130,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "status() tells, as data, what the client has and did",
+    name: "status() reports counters, producers, owners, connections and events",
     async run({ connect, topic }) {
       const name = topic();
       const events: string[] = [];
@@ -169,7 +169,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "JSON.stringify writes the client's status, its events and errors, and bigints by their digits",
+    name: "message IDs, status, events and errors are JSON-serializable, with bigints as strings",
     async run({ connect, topic }) {
       const events: DanubeEvent[] = [];
       const danube = connect({ onEvent: (event) => events.push(event) });

@@ -1,12 +1,12 @@
 import { createClient, type Transport } from "@connectrpc/connect";
 import { Discovery, TopicLookupResponse_LookupType as LookupType } from "../../gen/danube/danube_api_pb.ts";
 
-/** A way to the broker at this URL itself, and its end. */
+/** Opens a transport to the broker at this URL. */
 export type Reach = (brokerUrl: string) => { transport: Transport; close(): void };
 
 /**
- * The brokers that say of themselves that they serve a topic, each asked directly: what the client makes of their
- * answers is not to be the judge of what it made of them.
+ * Returns, for each topic, the brokers that claim to own it. Queries each broker directly, so that the result does not
+ * depend on the lookup logic under test.
  */
 export async function brokersThatServe(
   reach: Reach,

@@ -4,8 +4,8 @@ import { textsOf } from "./support.ts";
 import type { Case, CaseContext } from "./world.ts";
 
 /**
- * Creates topics in this order, sends to each by way of every seed, and reads it back. The first name begins the others:
- * the other way round, a broker would take those for its partitions and refuse it.
+ * Creates the topics in order, publishes to each through every seed, and reads the messages back. The first name is a
+ * prefix of the others. In the reverse order, a broker would mistake the others for its partitions and reject it.
  */
 async function checkFamily(
   context: CaseContext,
@@ -39,14 +39,14 @@ async function checkFamily(
 async function oneOwnerEach({ brokersThatServe }: CaseContext, topics: readonly string[]): Promise<void> {
   const owners = await brokersThatServe(topics);
   for (const [i, topic] of topics.entries()) {
-    equal(owners[i]?.length, 1, `the owners of ${topic}, which are ${owners[i]}`);
+    equal(owners[i]?.length, 1, `number of owners of ${topic} (${owners[i]})`);
   }
 }
 
-/** Topics whose names begin alike, which brokers mistake for one another when they are asked for an owner. */
+/** Topics with a common prefix, which brokers confuse in owner lookups. */
 export const nameCases: Case[] = [
   {
-    name: "names that begin alike stay apart: one owner each, and every message where it belongs",
+    name: "topics with a common name prefix each have one owner and receive only their own messages",
     async run(context) {
       const random = () => `x${Math.random().toString(36).slice(2, 6)}`;
       const bases = ["orders", `${random()}-${random()}`];
@@ -62,7 +62,7 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "fourteen partitions, from every seed: one owner each, and every message is read back",
+    name: "publishes to 14 partitions through every seed, with one owner per partition",
     async run(context) {
       const { urls, connect, topic, readPartitions } = context;
       const name = topic("many");
@@ -83,7 +83,7 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "a name with dots and several parts is one like others, with and without partitions",
+    name: "supports topic names with dots and multiple path segments, with and without partitions",
     needs: ["topicPaths"],
     async run({ connect, topic, subscription, read, readPartitions }) {
       const danube = connect();
@@ -108,18 +108,18 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "names that contain one another stay apart, too",
+    name: "keeps topics separate when one name contains the other",
     needs: ["topicPaths"],
     knowsBrokers: true,
     async run(context) {
       const inner = context.topic("inner");
       const names = [inner, `${context.topic("plant")}${inner}`, `${context.topic("a")}${inner}.v2`];
-      // Brokers find the first in the others, and do not tell of those: a client has to know all brokers.
+      // Brokers match the first name inside the others without reporting those, so the client must know every broker.
       await checkFamily(context, names, (url) => [url, ...context.urls.filter((other) => other !== url)]);
     },
   },
   {
-    name: "a topic whose name others begin with is TOPIC_CONFLICT: brokers take those for its partitions",
+    name: "rejects a new topic whose name is a prefix of an existing one with TOPIC_CONFLICT",
     needs: ["shapeCompared"],
     async run({ connect, topic }) {
       const danube = connect();
@@ -127,7 +127,7 @@ export const nameCases: Case[] = [
       const refused = danube.createProducer({ topic: topic("conflict") });
       equal(await codeOf(refused), "TOPIC_CONFLICT");
       const { message } = await rejection(refused);
-      ok(message.includes("any topic that begins so"), `the hint in: ${message}`);
+      ok(message.includes("any topic whose name starts with this name"), `the hint in: ${message}`);
     },
   },
 ];

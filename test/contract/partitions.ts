@@ -1,10 +1,10 @@
 import { codeOf, equal, ok, rejection } from "./assert.ts";
 import type { Case } from "./world.ts";
 
-/** Partitioned topics: a topic each, with an owner each. */
+/** Partitioned topics. Each partition is a separate topic with its own owner. */
 export const partitionCases: Case[] = [
   {
-    name: "three partitions: keyless messages go round, and the id tells the partition",
+    name: "routes keyless messages round-robin and reports the partition in the message ID",
     async run({ connect, topic, read }) {
       const name = topic();
       const danube = connect();
@@ -19,7 +19,7 @@ export const partitionCases: Case[] = [
         ids.map(({ partition }) => partition),
         [0, 1, 2, 0, 1, 2, 0, 1, 2],
       );
-      ok(new Set(ids.map(({ sequence }) => sequence)).size === 9, "ids that differ");
+      ok(new Set(ids.map(({ sequence }) => sequence)).size === 9, "distinct IDs");
       for (const [i, reader] of readers.entries()) {
         const messages = await reader.take(3);
         equal(
@@ -35,7 +35,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "the number of partitions is adopted when none is given; another one is TOPIC_CONFLICT, unless it may grow",
+    name: 'adopts a topic\'s partition count by default, and increases it only if "grow" is set',
     async run({ connect, topic }) {
       const name = topic();
       await connect().createProducer({ topic: name, partitions: 2 });
@@ -45,7 +45,7 @@ export const partitionCases: Case[] = [
       equal(await codeOf(connect().createProducer({ topic: name, partitions: 1 })), "TOPIC_CONFLICT");
       const more = await rejection(connect().createProducer({ topic: name, partitions: 4 }));
       equal((more as { code?: string }).code, "TOPIC_CONFLICT");
-      ok(more.message.includes("grow"), `the remedy in: ${more.message}`);
+      ok(more.message.includes("grow"), `the fix in: ${more.message}`);
       const dispatch = "non-reliable";
       const grown = await connect().createProducer({ topic: name, partitions: 4, grow: true, dispatch });
       equal(grown.partitions, 4);
@@ -54,7 +54,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "every message of partitions that are added is kept",
+    name: "delivers messages sent to newly added partitions",
     async run({ connect, topic, readPartitions }) {
       const name = topic("grown");
       const dispatch = "reliable";
@@ -69,7 +69,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "the dispatch of partitions is adopted, and those that are added are like those that are there",
+    name: "added partitions inherit the dispatch of the existing partitions",
     needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const name = topic("grown");
@@ -77,12 +77,12 @@ export const partitionCases: Case[] = [
       equal((await connect().createProducer({ topic: name })).dispatch, "reliable");
       const grown = await connect().createProducer({ topic: name, partitions: 3, grow: true });
       equal(grown.dispatch, "reliable");
-      // Which is what the added ones are, too.
+      // Fails unless the added partitions are reliable too.
       await connect().createProducer({ topic: name, partitions: 3, dispatch: "reliable" });
     },
   },
   {
-    name: "where brokers do not tell the dispatch of a topic, it must be given to add partitions, and is UNSUPPORTED otherwise",
+    name: 'adding partitions requires "dispatch" if the broker does not report it',
     needs: ["reliableOptions"],
     async run({ connect, topic }) {
       const name = topic("grown");
@@ -92,7 +92,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "one partition is a partition; a plain topic is TOPIC_CONFLICT where partitions are asked for",
+    name: "distinguishes a topic with one partition from a non-partitioned topic",
     async run({ connect, topic, read }) {
       const name = topic("one");
       const { send, partitions } = await connect().createProducer({ topic: name, partitions: 1, dispatch: "reliable" });
@@ -106,7 +106,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "route chooses the partition; one that is none is a TypeError",
+    name: "route() selects the partition, and an out-of-range result is a TypeError",
     async run({ connect, topic }) {
       const { send } = await connect().createProducer({
         topic: topic(),

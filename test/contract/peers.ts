@@ -1,164 +1,212 @@
 /**
- * The tests of the other clients, and the case that has the scenario of each, by how its name begins. Those about
- * failure policies are not here: brokers are told them by the administration.
+ * Maps each test of the other clients to the case that covers its scenario, by the case's name or a unique prefix of
+ * it. Tests of failure policy configuration are omitted, because it belongs to the admin API.
  */
 export const peers: Record<string, Record<string, string>> = {
   // The broker's own tests of the Rust client: danube-broker/tests.
   "partitioned_basic.rs": {
-    partitioned_basic_exclusive: "a subscription, shared or exclusive, gets the messages of all",
-    partitioned_basic_shared: "a subscription, shared or exclusive, gets the messages of all",
+    partitioned_basic_exclusive: "shared and exclusive subscriptions receive all partitions, in order within each",
+    partitioned_basic_shared: "shared and exclusive subscriptions receive all partitions, in order within each",
   },
   "partitioned_variants.rs": {
     partitioned_queue_shared_distribution_and_partition_coverage:
-      "consumers of a shared subscription get equal shares of all",
-    partitioned_pubsub_fanout_exclusive_full_receipt: "exclusive subscriptions of a partitioned topic",
+      "a shared subscription distributes a partitioned topic evenly among its consumers",
+    partitioned_pubsub_fanout_exclusive_full_receipt:
+      "each exclusive subscription of a partitioned topic receives every message",
   },
   "partitioning_validation.rs": {
-    "partitioning_validation, a plain topic": "with nothing given but a topic",
-    "partitioning_validation, a partitioned one": "three partitions: keyless messages go round",
+    "partitioning_validation, a plain topic": "publishes a message with the default producer options",
+    "partitioning_validation, a partitioned one":
+      "routes keyless messages round-robin and reports the partition in the message ID",
   },
   "producer_reconnect.rs": {
-    producer_reconnection_reuse: "producers of one name are one to the broker",
+    producer_reconnection_reuse: "two producers with the same name can both send to a topic",
   },
   "schema_registry_basic.rs": {
-    schema_registration_multiple_types: "every kind of definition is registered",
-    producer_with_registered_schema_succeeds: "a subject registered beforehand is used as it is",
-    producer_with_unregistered_schema_fails: "register: false uses what there is",
-    producer_without_schema_works: "messages of a producer without a schema",
-    schema_versioning_evolution: "a new definition is the next version",
-    consumer_receives_schema_metadata: "whatever a schema is, its subject has its type",
-    multiple_producers_same_schema: "a subject registered beforehand is used as it is",
+    schema_registration_multiple_types: "registers every schema type as version 1 and returns the definition unchanged",
+    producer_with_registered_schema_succeeds: "producers reuse an existing subject without adding a version",
+    producer_with_unregistered_schema_fails:
+      "register: false requires an existing subject, and creates no topic if it is missing",
+    producer_without_schema_works: "messages have no schema ID without a schema, or with bytes() without a subject",
+    schema_versioning_evolution:
+      "registers a new definition as the next version, and reuses the version of a known one",
+    consumer_receives_schema_metadata: "registers each codec's schema type as version 1 and tags messages with it",
+    multiple_producers_same_schema: "producers reuse an existing subject without adding a version",
   },
   "schema_compatibility.rs": {
-    backward_compatibility_add_optional_field: "backward, with which subjects begin",
-    backward_compatibility_remove_required_field_fails: "backward, with which subjects begin",
-    forward_compatibility_remove_optional_field: "forward: properties may go",
-    forward_compatibility_add_required_field_fails: "forward: properties may go",
-    full_compatibility_strict_evolution: "full takes what both take",
-    compatibility_none_allows_breaking_changes: "none takes anything",
-    avro_backward_compatibility: "an Avro record may get a field",
-    check_compatibility_before_registration: "check() tells what register would say",
-    multiple_versions_evolution: "a subject evolves over many versions",
+    backward_compatibility_add_optional_field:
+      "backward compatibility, the default, only allows adding or removing optional properties",
+    backward_compatibility_remove_required_field_fails:
+      "backward compatibility, the default, only allows adding or removing optional properties",
+    forward_compatibility_remove_optional_field:
+      "forward compatibility allows removing properties and adding optional ones",
+    forward_compatibility_add_required_field_fails:
+      "forward compatibility allows removing properties and adding optional ones",
+    full_compatibility_strict_evolution: "full compatibility requires both backward and forward compatibility",
+    compatibility_none_allows_breaking_changes: 'compatibility "none" accepts breaking changes',
+    avro_backward_compatibility:
+      "backward compatibility rejects a renamed Avro record, or a new field without a default",
+    check_compatibility_before_registration:
+      "schemas.check() reports every incompatibility without registering a version",
+    multiple_versions_evolution: "checks a new schema version against the latest version only",
   },
   "schema_validation_policy.rs": {
-    matching_schemas_end_to_end: "json with a schema carries",
-    multiple_valid_payloads: "json with a schema carries",
-    schema_evolution_consumer_compatibility: "a version registered while a producer lives",
-    avro_schema_end_to_end: "avro carries a record",
-    string_schema_type: "text arrives as UTF-8",
-    bytes_schema_type: "bytes with a subject arrive",
-    verify_schema_metadata_in_messages: "whatever a schema is, its subject has its type",
-    second_producer_different_subject_fails: "the first producer with a schema ties the topic",
+    matching_schemas_end_to_end: "json() with a JSON Schema round-trips valid values",
+    multiple_valid_payloads: "json() with a JSON Schema round-trips valid values",
+    schema_evolution_consumer_compatibility:
+      "a newly registered schema version applies only to producers created afterwards",
+    avro_schema_end_to_end: "round-trips an Avro record in the datum, container and JSON encodings",
+    string_schema_type: "text() round-trips strings as UTF-8",
+    bytes_schema_type: "bytes() with a subject round-trips payloads unchanged",
+    verify_schema_metadata_in_messages: "registers each codec's schema type as version 1 and tags messages with it",
+    second_producer_different_subject_fails:
+      "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
   },
   "schema_version_selection.rs": {
-    producer_pin_to_specific_version: "a producer pinned to a version",
-    producer_minimum_version_uses_latest: "{ min } is the newest version",
-    multiple_producers_different_versions: "one topic takes several versions",
-    producer_invalid_version_fails: "a version that does not exist, pinned",
-    producer_no_version_uses_latest: '"latest" is the newest version',
-    producer_minimum_version_at_boundary: "{ min } is the newest version",
+    producer_pin_to_specific_version:
+      "a producer pinned to a schema version tags messages with it, even if newer ones exist",
+    producer_minimum_version_uses_latest: "version: { min } selects the latest schema version if it meets the minimum",
+    multiple_producers_different_versions: "a topic accepts producers that use different versions of its subject",
+    producer_invalid_version_fails: "an unknown pinned schema version fails with SCHEMA_NOT_FOUND and creates no topic",
+    producer_no_version_uses_latest:
+      'uses the latest schema version, unless a definition without "version" matches an older one',
+    producer_minimum_version_at_boundary: "version: { min } selects the latest schema version if it meets the minimum",
   },
   "topic_schema_config.rs": {
-    first_producer_assigns_schema: "the first producer with a schema ties the topic",
-    second_producer_different_schema_fails: "the first producer with a schema ties the topic",
-    producer_without_schema_can_connect: "a producer without a schema is let in beside",
-    topic_allows_different_versions_same_subject: "one topic takes several versions",
+    first_producer_assigns_schema:
+      "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
+    second_producer_different_schema_fails:
+      "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
+    producer_without_schema_can_connect:
+      "producers with and without a schema can share a topic, whichever is created first",
+    topic_allows_different_versions_same_subject:
+      "a topic accepts producers that use different versions of its subject",
   },
   "subscription_basic.rs": {
-    basic_subscription_shared: "a subscription, shared or exclusive, gets a message",
-    basic_subscription_exclusive: "a subscription, shared or exclusive, gets a message",
+    basic_subscription_shared:
+      "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
+    basic_subscription_exclusive:
+      "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
   },
   "reliable_dispatch_basic.rs": {
-    reliable_basic_exclusive: "twenty equal messages",
-    reliable_basic_shared: "twenty equal messages",
+    reliable_basic_exclusive:
+      "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
+    reliable_basic_shared: "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
   },
   "pubsub_fanout_exclusive.rs": {
-    pubsub_fanout_exclusive_unique_subscriptions: "exclusive subscriptions of one topic",
+    pubsub_fanout_exclusive_unique_subscriptions:
+      "each exclusive subscription of a topic receives every message, in order",
   },
   "queuing_shared_round_robin.rs": {
-    queue_shared_round_robin_distribution: "consumers of a shared subscription get equal shares, and",
+    queue_shared_round_robin_distribution: "a shared subscription distributes messages evenly, each to one consumer",
   },
   "consumer_churn.rs": {
-    churn_shared_queue_join_leave: "a shared subscription goes on while consumers come",
-    churn_exclusive_fanout_join_leave: "a subscription begins with the next message",
+    churn_shared_queue_join_leave: "a shared subscription delivers each message once while consumers join and leave",
+    churn_exclusive_fanout_join_leave:
+      "a new subscription starts at the next message and does not affect other subscriptions",
   },
   "reliable_dispatch_reconnection.rs": {
-    reliable_exclusive_reconnection_resends_pending_message: "what a consumer leaves unacknowledged",
-    reliable_shared_reconnection_failover_to_another_consumer: "what a consumer of a shared subscription leaves",
-    reliable_multiple_reconnections_same_message: "a message comes again as often as its consumer comes back",
+    reliable_exclusive_reconnection_resends_pending_message:
+      "redelivers the unacknowledged message first after a consumer reconnects",
+    reliable_shared_reconnection_failover_to_another_consumer:
+      "redelivers an unacknowledged message to another consumer of a shared subscription",
+    reliable_multiple_reconnections_same_message:
+      "redelivers an unacknowledged message with the same ID on every reconnect",
   },
   "reliable_dispatch_failure_handling.rs": {
-    reliable_exclusive_nack_redelivers_same_message: "a message that is refused with nack()",
-    reliable_shared_nack_redelivers_same_message: "a message that is refused with nack()",
-    reliable_exclusive_ack_timeout_redelivers_same_message: "a message that takes longer than brokers wait for",
-    reliable_retry_exhausted_drop_skips_poisoned_message: "a message that is never acknowledged",
-    reliable_retry_exhausted_deadletter_routes_message_to_dlq: "a message that is never acknowledged",
+    reliable_exclusive_nack_redelivers_same_message:
+      "nack() redelivers a message with an incremented attempt until it is acknowledged",
+    reliable_shared_nack_redelivers_same_message:
+      "nack() redelivers a message with an incremented attempt until it is acknowledged",
+    reliable_exclusive_ack_timeout_redelivers_same_message:
+      "handles a message once even if the handler exceeds the ack timeout",
+    reliable_retry_exhausted_drop_skips_poisoned_message:
+      "drops or dead-letters a poison message according to the subscription's failure policy",
+    reliable_retry_exhausted_deadletter_routes_message_to_dlq:
+      "drops or dead-letters a poison message according to the subscription's failure policy",
   },
   "reliable_dispatch_heartbeat.rs": {
-    test_notification_coalescing_recovery: "bursts of messages arrive whole",
-    test_subscription_creation_race_condition: "who subscribes while messages are sent",
-    test_consumer_disconnect_during_notification: "what a consumer leaves unacknowledged",
-    test_poll_next_returns_none_recovery: "bursts of messages arrive whole",
+    test_notification_coalescing_recovery: "delivers bursts of messages completely and in order across pauses",
+    test_subscription_creation_race_condition:
+      "a consumer that subscribes during publishing receives every subsequent message",
+    test_consumer_disconnect_during_notification:
+      "redelivers the unacknowledged message first after a consumer reconnects",
+    test_poll_next_returns_none_recovery: "delivers bursts of messages completely and in order across pauses",
   },
   "reliable_topic_move_shared_fs.rs": {
-    reliable_topic_move_shared_fs_continues_offsets: "a subscription goes on when its topic moves",
-    reliable_topic_move_shared_fs_redelivers_unacked_message: "a subscription goes on when its topic moves",
+    reliable_topic_move_shared_fs_continues_offsets:
+      "resumes at the first unacknowledged message, with contiguous offsets, after a topic moves",
+    reliable_topic_move_shared_fs_redelivers_unacked_message:
+      "resumes at the first unacknowledged message, with contiguous offsets, after a topic moves",
   },
   "key_shared_basic.rs": {
-    key_shared_basic_single_consumer_non_reliable: "key-shared, non-reliable: messages of a key",
-    key_shared_per_key_affinity_non_reliable: "key-shared, non-reliable: messages of a key",
-    key_shared_reliable_per_key_affinity: "key-shared, reliable: messages of a key",
-    key_shared_reliable_out_of_order_ack: "key-shared: a message that is refused",
+    key_shared_basic_single_consumer_non_reliable:
+      "key-shared, non-reliable: delivers the messages of a key to one consumer, in order",
+    key_shared_per_key_affinity_non_reliable:
+      "key-shared, non-reliable: delivers the messages of a key to one consumer, in order",
+    key_shared_reliable_per_key_affinity:
+      "key-shared, reliable: delivers the messages of a key to one consumer, in order",
+    key_shared_reliable_out_of_order_ack: "key-shared: redelivers a nacked message before the next message of its key",
   },
   "key_shared_filtering.rs": {
-    key_shared_filter_glob_non_reliable: 'key-shared, non-reliable: "keys"',
-    key_shared_filter_glob_reliable: 'key-shared, reliable: "keys"',
-    key_shared_filter_mixed_with_unfiltered: 'key-shared: a consumer without "keys"',
-    key_shared_filter_multiple_patterns: 'key-shared, non-reliable: "keys"',
+    key_shared_filter_glob_non_reliable: 'key-shared, non-reliable: the "keys" option filters messages by glob pattern',
+    key_shared_filter_glob_reliable: 'key-shared, reliable: the "keys" option filters messages by glob pattern',
+    key_shared_filter_mixed_with_unfiltered:
+      'key-shared: a consumer without "keys" receives the messages that match no filter',
+    key_shared_filter_multiple_patterns: 'key-shared, non-reliable: the "keys" option filters messages by glob pattern',
   },
   "key_shared_partitioned.rs": {
-    key_shared_partitioned_single_consumer: "key-shared, partitioned:",
-    key_shared_partitioned_multi_consumer_affinity: "key-shared, partitioned:",
-    key_shared_reliable_partitioned: "key-shared, partitioned:",
-    key_shared_consumer_churn_join: "key-shared: a consumer that joins",
+    key_shared_partitioned_single_consumer:
+      "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
+    key_shared_partitioned_multi_consumer_affinity:
+      "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
+    key_shared_reliable_partitioned:
+      "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
+    key_shared_consumer_churn_join: "key-shared: assigns keys to a joining consumer without losing messages",
   },
   "key_shared_safety.rs": {
-    key_shared_reliable_nack_redelivers_same_message: "key-shared: a message that is refused",
+    key_shared_reliable_nack_redelivers_same_message:
+      "key-shared: redelivers a nacked message before the next message of its key",
   },
   // The Go client's integration_tests; the Java client's are the same set.
   "subscription_basic_test.go": {
-    TestBasicSubscriptionShared: "a subscription, shared or exclusive, gets a message",
-    TestBasicSubscriptionExclusive: "a subscription, shared or exclusive, gets a message",
+    TestBasicSubscriptionShared:
+      "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
+    TestBasicSubscriptionExclusive:
+      "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
   },
   "fanout_exclusive_test.go": {
-    TestFanoutExclusive: "exclusive subscriptions of one topic",
+    TestFanoutExclusive: "each exclusive subscription of a topic receives every message, in order",
   },
   "partitioned_basic_test.go": {
-    TestPartitionedBasicExclusive: "a subscription, shared or exclusive, gets the messages of all",
-    TestPartitionedBasicShared: "a subscription, shared or exclusive, gets the messages of all",
+    TestPartitionedBasicExclusive: "shared and exclusive subscriptions receive all partitions, in order within each",
+    TestPartitionedBasicShared: "shared and exclusive subscriptions receive all partitions, in order within each",
   },
   "reliable_dispatch_test.go": {
-    TestReliableDispatchExclusive: "twenty equal messages",
-    TestReliableDispatchShared: "twenty equal messages",
+    TestReliableDispatchExclusive:
+      "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
+    TestReliableDispatchShared:
+      "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
   },
   "queue_shared_test.go": {
-    TestQueueSharedRoundRobin: "consumers of a shared subscription get equal shares, and",
+    TestQueueSharedRoundRobin: "a shared subscription distributes messages evenly, each to one consumer",
   },
   "reliable_nack_test.go": {
-    TestReliableNackExclusive: "a message that is refused with nack()",
-    TestReliableNackShared: "a message that is refused with nack()",
+    TestReliableNackExclusive: "nack() redelivers a message with an incremented attempt until it is acknowledged",
+    TestReliableNackShared: "nack() redelivers a message with an incremented attempt until it is acknowledged",
   },
   "key_shared_test.go": {
-    TestKeySharedBasic: "key-shared, reliable: messages of a key",
-    TestKeySharedFiltering: 'key-shared, reliable: "keys"',
+    TestKeySharedBasic: "key-shared, reliable: delivers the messages of a key to one consumer, in order",
+    TestKeySharedFiltering: 'key-shared, reliable: the "keys" option filters messages by glob pattern',
   },
   "schema_subject_test.go": {
-    TestProducerWithRegisteredSchema: "a subject registered beforehand is used as it is",
-    TestProducerWithoutSchema: "messages of a producer without a schema",
-    TestSchemaVersionEvolution: "a new definition is the next version",
+    TestProducerWithRegisteredSchema: "producers reuse an existing subject without adding a version",
+    TestProducerWithoutSchema: "messages have no schema ID without a schema, or with bytes() without a subject",
+    TestSchemaVersionEvolution: "registers a new definition as the next version, and reuses the version of a known one",
   },
   "schema_version_test.go": {
-    TestProducerPinToVersion: "a producer pinned to a version",
-    TestProducerLatestVersion: '"latest" is the newest version',
+    TestProducerPinToVersion: "a producer pinned to a schema version tags messages with it, even if newer ones exist",
+    TestProducerLatestVersion:
+      'uses the latest schema version, unless a definition without "version" matches an older one',
   },
 };

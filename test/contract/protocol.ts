@@ -2,7 +2,7 @@ import { type ConnectOptions, type DanubeEvent, type Generation, text } from "@d
 import { equal, ok, rejection } from "./assert.ts";
 import type { Case, CaseContext } from "./world.ts";
 
-/** A client whose calls and events are noted. */
+/** Creates a client that records its calls and events. */
 function watched({ connect }: CaseContext, options: Partial<ConnectOptions> = {}) {
   const calls: string[] = [];
   const events: DanubeEvent[] = [];
@@ -23,7 +23,7 @@ function watched({ connect }: CaseContext, options: Partial<ConnectOptions> = {}
   };
 }
 
-/** The client was told which brokers these are: nothing is found out, and everything works. */
+/** With the correct `protocol` option, publishing works without version detection. */
 async function toldRight(context: CaseContext, protocol: Generation): Promise<void> {
   const { topic, subject, read } = context;
   const { createProducer, status, found, count } = watched(context, { protocol });
@@ -41,19 +41,19 @@ async function toldWrong({ connect, topic, subject }: CaseContext, ...wrong: Gen
     const { createProducer } = connect({ protocol });
     const error = await rejection(createProducer({ topic: topic(), schema: text(subject()), dispatch: "reliable" }));
     equal((error as { code?: string }).code, "PROTOCOL", protocol);
-    ok(error.message.includes(`"protocol" ${protocol}`), `what was told, in: ${error.message}`);
-    ok(error.message.includes("omit it"), `the remedy in: ${error.message}`);
+    ok(error.message.includes(`"protocol" ${protocol}`), `the option in: ${error.message}`);
+    ok(error.message.includes("omit it"), `the fix in: ${error.message}`);
   }
 }
 
-/** Which generation of brokers it is: found out, or told. */
+/** Protocol version detection and the `protocol` option. */
 export const protocolCases: Case[] = [
   {
-    name: "once a client has a producer, it speaks as its brokers do, and finds out nothing more",
+    name: "does not repeat protocol detection after the first producer is created",
     async run(context) {
       const { topic, subject } = context;
       const { createProducer, status, found, count } = watched(context);
-      // What it is told need not be found out.
+      // An explicit dispatch avoids the calls that detect it.
       const dispatch = "reliable";
       await createProducer({ topic: topic("first"), schema: text(subject()), dispatch });
       const { protocol } = status();
@@ -65,7 +65,7 @@ export const protocolCases: Case[] = [
     },
   },
   {
-    name: "brokers that understand what they are told are asked nothing, and no protocol is found",
+    name: "skips protocol detection if the broker supports the newest protocol",
     needs: ["registry"],
     async run(context) {
       const { topic, subject } = context;
@@ -75,7 +75,7 @@ export const protocolCases: Case[] = [
     },
   },
   {
-    name: "protocol-found is told once, of however many producers at once, and nobody who comes later asks",
+    name: "emits protocol-found once for concurrent producers and caches the result",
     needs: ["inlineSchema"],
     async run(context) {
       const { topic } = context;
@@ -85,38 +85,38 @@ export const protocolCases: Case[] = [
       await Promise.all(topics.map((name) => createProducer({ topic: name, dispatch: "reliable" })));
       equal(found(), [status().protocol]);
       const probes = count("ListVersions");
-      ok(probes > 0, "an inquiry");
+      ok(probes > 0, "a detection call");
       await Promise.all(topics.map((name) => createProducer({ topic: name, name: "later", dispatch: "reliable" })));
       equal([found(), count("ListVersions")], [[status().protocol], probes]);
     },
   },
   {
-    name: 'protocol: "0.4" works where it is right, without finding out',
+    name: 'protocol: "0.4" connects to Danube 0.4 without version detection',
     needs: ["reliableOptions"],
     run: (context) => toldRight(context, "0.4"),
   },
   {
-    name: 'protocol: "0.5" works where it is right, without finding out',
+    name: 'protocol: "0.5" connects to Danube 0.5 without version detection',
     needs: ["inlineSchema", "ownRetention"],
     run: (context) => toldRight(context, "0.5"),
   },
   {
-    name: 'protocol: "0.6" works where it is right, without finding out',
+    name: 'protocol: "0.6" connects to Danube 0.6 or later without version detection',
     needs: ["registry"],
     run: (context) => toldRight(context, "0.6"),
   },
   {
-    name: 'protocol: "0.5" and "0.6" are PROTOCOL to brokers of 0.4, with the remedy',
+    name: 'protocol: "0.5" and "0.6" fail with PROTOCOL on Danube 0.4, and suggest a fix',
     needs: ["reliableOptions"],
     run: (context) => toldWrong(context, "0.5", "0.6"),
   },
   {
-    name: 'protocol: "0.4" and "0.6" are PROTOCOL to brokers of 0.5, with the remedy',
+    name: 'protocol: "0.4" and "0.6" fail with PROTOCOL on Danube 0.5, and suggest a fix',
     needs: ["inlineSchema", "ownRetention"],
     run: (context) => toldWrong(context, "0.4", "0.6"),
   },
   {
-    name: 'protocol: "0.4" and "0.5" are PROTOCOL to brokers from 0.6 on, with the remedy',
+    name: 'protocol: "0.4" and "0.5" fail with PROTOCOL on Danube 0.6 or later, and suggest a fix',
     needs: ["registry"],
     run: (context) => toldWrong(context, "0.4", "0.5"),
   },

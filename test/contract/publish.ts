@@ -2,10 +2,10 @@ import { codeOf, equal, ok, rejection } from "./assert.ts";
 import { textsOf } from "./support.ts";
 import type { Case } from "./world.ts";
 
-/** Publishing: what is sent is what arrives. */
+/** Publishing: payloads, ordering, limits and validation. */
 export const publishCases: Case[] = [
   {
-    name: "a string arrives as UTF-8, with its attributes",
+    name: "publishes a string as UTF-8, with its attributes",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, name: "contract", dispatch: "reliable" });
@@ -22,7 +22,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "bytes arrive as they are: every value, none at all, a mebibyte",
+    name: "publishes bytes unchanged, including an empty and a 1 MiB payload",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -46,7 +46,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "a message id names the message: topic, producer, session and a bigint that counts",
+    name: "a message ID contains the topic, producer, session and an incrementing sequence number",
     async run({ connect, topic }) {
       const name = topic();
       const danube = connect();
@@ -57,14 +57,14 @@ export const publishCases: Case[] = [
       equal(a.producer, "ids");
       equal([a.sequence, b.sequence], [1n, 2n]);
       equal(a.session, b.session);
-      ok(a.session.length >= 16, "a session that is not easily met twice");
+      ok(a.session.length >= 16, "a session ID long enough to be unique");
       const second = await danube.createProducer({ topic: name, name: "ids" });
       const c = await second.send("c");
       ok(c.session !== a.session, "another session for another createProducer");
     },
   },
   {
-    name: "the buffer of a payload may be used again at once",
+    name: "a payload buffer can be reused as soon as send() returns",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -83,7 +83,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "messages sent without waiting arrive in the order of the calls, on a reliable topic",
+    name: "preserves the order of concurrent sends on a reliable topic",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -102,7 +102,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "messages sent without waiting arrive in the order of the calls, on a non-reliable topic",
+    name: "preserves the order of concurrent sends on a non-reliable topic",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "non-reliable" });
@@ -116,7 +116,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: 'order "none": every message arrives once',
+    name: 'order: "none" delivers every message once',
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({
@@ -132,7 +132,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: 'order "key": the messages of each key arrive in order',
+    name: 'order: "key" preserves the order of the messages of each key',
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable", order: "key" });
@@ -152,14 +152,14 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "an encoded message of 4,194,304 bytes is accepted; one byte more is MESSAGE_TOO_LARGE, and the producer goes on",
+    name: "accepts a 4 MiB encoded message and rejects one byte more with MESSAGE_TOO_LARGE",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
       const reader = await read(name);
-      // The limit counts more than the payload: the error tells how much.
+      // The limit applies to the whole encoded message, so derive the overhead from the error.
       const far = await rejection(send(new Uint8Array(4_194_304)));
-      const extra = Number(/has (\d+) bytes/.exec(far.message)?.[1]) - 4_194_304;
+      const extra = Number(/encoded message size (\d+)/.exec(far.message)?.[1]) - 4_194_304;
       ok(extra > 0 && extra < 1_000, `a size in the error's message, got: ${far.message}`);
       const largest = 4_194_304 - extra;
       const error = await rejection(send(new Uint8Array(largest + 1)));
@@ -170,7 +170,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "a message beyond the broker's own limit is MESSAGE_TOO_LARGE too, rejected, and the producer goes on",
+    name: "reports MESSAGE_TOO_LARGE when the broker rejects the size, and keeps the producer usable",
     async run({ connect, topic }) {
       const { send } = await connect({ maxMessageBytes: 16_000_000 }).createProducer({ topic: topic() });
       const error = await rejection(send(new Uint8Array(5_000_000)));
@@ -180,7 +180,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "wrong arguments are TypeErrors that name the option, as rejections",
+    name: "createProducer() and send() reject invalid arguments with a TypeError that names the option",
     async run({ connect, topic }) {
       const danube = connect();
       const producer = await danube.createProducer({ topic: topic() });
@@ -210,7 +210,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "a signal gives a message up: CANCELED, not sent when it was aborted before",
+    name: "an aborted signal cancels a send with CANCELED",
     async run({ connect, topic }) {
       const { send } = await connect().createProducer({ topic: topic() });
       const error = await rejection(send("x", { signal: AbortSignal.abort() }));

@@ -10,7 +10,7 @@ export const registryCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "every kind of definition is registered as version 1 of its subject, and given back as it was written",
+      name: "registers every schema type as version 1 and returns the definition unchanged",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const avroText = JSON.stringify(recordOf({ name: "name", type: "string", doc: "kept" }));
@@ -33,11 +33,11 @@ export const registryCases: Case[] = needing(
           equal([latest.subject, latest.schemaId, latest.version], [subject(type), schemaId, 1]);
           equal([latest.type, latest.definition, latest.fingerprint], [type, definition, fingerprint]);
         }
-        equal(ids.size, kinds.length, "numbers that differ");
+        equal(ids.size, kinds.length, "distinct schema IDs");
       },
     },
     {
-      name: "description, author, tags and time of a version are kept, and nothing is made up but the author",
+      name: "stores the description, author, tags and creation time of a schema version",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const notes = { description: "Grüße", createdBy: "the suite", tags: ["a", "b c"] };
@@ -56,7 +56,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "a new definition is the next version under the same number; one that a version has is that version",
+      name: "registers a new definition as the next version, and reuses the version of a known one",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -64,7 +64,7 @@ export const registryCases: Case[] = needing(
         const first = await register(jsonText);
         const second = await register(objectOf({ "name?": "string", "email?": "string" }));
         equal([second.schemaId, second.version, second.isNewVersion], [first.schemaId, 2, true]);
-        // White space and the order of members say nothing.
+        // Whitespace and property order are ignored.
         const again = await register(`{"properties": {"name": {"type": "string"}}, "type": "object"}`);
         equal(again, { ...first, isNewVersion: false });
         equal((await schemas.latest(subject())).version, 2);
@@ -78,7 +78,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "a subject of bytes, text or numbers has one version for good",
+      name: "bytes, string and number subjects never have more than one version",
       async run({ connect, subject }) {
         const { schemas } = connect();
         for (const type of ["bytes", "string", "number"] as const) {
@@ -89,7 +89,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "a subject that is not there is SCHEMA_NOT_FOUND",
+      name: "registry calls fail with SCHEMA_NOT_FOUND for an unknown subject",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const missing = subject("missing");
@@ -104,26 +104,26 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "a version is found by its subject's number, the newest without its own; what is not there is SCHEMA_NOT_FOUND",
+      name: "schemas.get() finds a version by schema ID, and defaults to the latest",
       needs: ["schemaByNumber"],
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
         const { schemaId } = await schemas.register(subject(), { type, definition: jsonText });
         const first = await schemas.latest(subject());
-        equal(await schemas.get(schemaId), first, "by its number");
-        equal(await schemas.get(schemaId, 1), first, "by its number and version");
+        equal(await schemas.get(schemaId), first, "by ID");
+        equal(await schemas.get(schemaId, 1), first, "by ID and version");
         await schemas.register(subject(), { type, definition: objectOf({ "name?": "string", "email?": "string" }) });
-        equal(await schemas.get(schemaId), await schemas.latest(subject()), "the newest by its number");
+        equal(await schemas.get(schemaId), await schemas.latest(subject()), "the latest by ID");
         equal((await schemas.get(schemaId, 1)).definition, jsonText);
-        equal(await codeOf(schemas.get(2n ** 63n)), "SCHEMA_NOT_FOUND", "number");
+        equal(await codeOf(schemas.get(2n ** 63n)), "SCHEMA_NOT_FOUND", "unknown ID");
         equal(await codeOf(schemas.get(schemaId, 3)), "SCHEMA_NOT_FOUND", "version");
         await schemas.delete(subject(), 1);
         equal(await codeOf(schemas.get(schemaId, 1)), "SCHEMA_NOT_FOUND", "version that was deleted");
       },
     },
     {
-      name: "subjects that are registered at the same time have numbers of their own",
+      name: "concurrently registered subjects get distinct schema IDs",
       needs: ["schemaNumbersApart"],
       async run({ urls, connect, subject }) {
         const subjects = Array.from({ length: 12 }, (_, i) => subject(`at-once-${i}`));
@@ -131,11 +131,11 @@ export const registryCases: Case[] = needing(
         const register = (name: string, i: number) =>
           clients[i % clients.length]?.schemas.register(name, { type: "string" });
         const registered = await Promise.all(subjects.map(register));
-        equal(new Set(registered.map((one) => one?.schemaId)).size, subjects.length, "numbers that differ");
+        equal(new Set(registered.map((one) => one?.schemaId)).size, subjects.length, "distinct schema IDs");
       },
     },
     {
-      name: "a definition that is none is SCHEMA_REJECTED, and no subject is made of it",
+      name: "rejects an invalid definition with SCHEMA_REJECTED without creating the subject",
       async run({ connect, subject }) {
         const { schemas } = connect();
         for (const [type, definition] of [
@@ -151,7 +151,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "setCompatibility changes which versions the subject takes from then on, and is told with them",
+      name: "schemas.setCompatibility() changes the mode that applies to later versions",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -166,7 +166,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "subjects() tells every subject once, in order, with its newest version",
+      name: "schemas.subjects() lists each subject once, sorted, with its latest version",
       needs: ["listSubjects"],
       async run({ connect, subject }) {
         const { schemas } = connect();
@@ -196,7 +196,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "delete takes a version out of versions; latest still tells the newest there was, and nothing to delete is no error",
+      name: "schemas.delete() removes a version from versions() but not latest(), and ignores unknown ones",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -213,7 +213,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "the registry is asked at the next seed when one is dead",
+      name: "registry calls fall back to the next seed if one is unreachable",
       async run({ urls, refusing: [nobody], connect, subject }) {
         const { schemas } = connect({ brokers: [nobody, ...urls] });
         await schemas.register(subject(), { type: "string" });
@@ -222,10 +222,10 @@ export const registryCases: Case[] = needing(
   ],
 );
 
-/** The registry's calls, where no broker answers them. */
+/** Registry calls that never reach a broker. */
 export const registryCallCases: Case[] = [
   {
-    name: "a call to the registry ends in its time when every seed is dead, and is CLOSED with the client",
+    name: "registry calls fail with TIMEOUT if no seed is reachable, and with CLOSED after close()",
     async run({ urls, refusing: [nobody], connect, subject }) {
       const alone = connect({ brokers: nobody, createTimeoutMs: 1_500 });
       const error = await rejection(alone.schemas.latest(subject()));
@@ -238,7 +238,7 @@ export const registryCallCases: Case[] = [
     },
   },
   {
-    name: "wrong arguments of schemas are TypeErrors that name them",
+    name: "registry methods reject invalid arguments with a TypeError that names the argument",
     async run({ refusing: [nobody], connect }) {
       const { schemas } = connect({ brokers: nobody });
       const wrong: [string, () => Promise<unknown>][] = [

@@ -4,10 +4,10 @@ import { failure } from "./schema-checks.ts";
 import { objectOf, textsOf } from "./support.ts";
 import type { Case } from "./world.ts";
 
-/** Producers with a schema, as every broker has them. */
+/** Schema behaviour that is common to all broker versions. */
 export const schemaBasicCases: Case[] = [
   {
-    name: "the program of the design works: topic, partitions and schema are made, and the message is in its partition",
+    name: "creates a partitioned reliable topic with a schema and publishes a keyed message",
     async run({ urls, connect, topic, subject, readPartitions }) {
       const danube = connect({ brokers: urls });
       const { send, close, partitions } = await danube.createProducer({
@@ -27,7 +27,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "several producers with the schema of a topic, from several clients, are let in",
+    name: "accepts producers from several clients that use the topic's schema",
     async run({ connect, topic, subject, read }) {
       const danube = connect();
       const schema = json(subject(), { schema: objectOf({ id: "integer" }) });
@@ -41,7 +41,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "a producer without a schema is let in beside one with a schema, and the other way round",
+    name: "producers with and without a schema can share a topic, whichever is created first",
     async run({ connect, topic, subject, read }) {
       const danube = connect();
       const dispatch = "reliable";
@@ -60,7 +60,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "messages of a producer without a schema, or of bytes() without a subject, are not marked",
+    name: "messages have no schema ID without a schema, or with bytes() without a subject",
     async run({ connect, topic, read }) {
       const name = topic();
       const danube = connect();
@@ -77,12 +77,12 @@ export const schemaBasicCases: Case[] = [
       const messages = await reader.take(2);
       ok(
         messages.every(({ schemaId, schemaVersion }) => schemaId === undefined && schemaVersion === undefined),
-        "messages without a mark",
+        "messages without a schema ID and version",
       );
     },
   },
   {
-    name: "a value that its JSON Schema does not allow is SCHEMA_REJECTED before it is sent",
+    name: "rejects a value that violates its JSON Schema with SCHEMA_REJECTED before sending it",
     async run({ connect, topic, subject, read }) {
       const danube = connect();
       const dispatch = "reliable";
@@ -90,19 +90,20 @@ export const schemaBasicCases: Case[] = [
       const jsons = await danube.createProducer({ topic: topic("json"), schema: orders, dispatch });
       const reader = await read(topic("json"));
       const error = await rejection(jsons.send({ id: "x", note: 5 }));
-      ok(error.message.includes("#/id") && error.message.includes(subject("json")), `where, in: ${error.message}`);
+      ok(error.message.includes("#/id") && error.message.includes(subject("json")), `the path in: ${error.message}`);
       equal(await failure(jsons.send({ note: "x" })), "SCHEMA_REJECTED not-sent");
-      ok((await rejection(jsons.send(undefined))) instanceof TypeError, "a TypeError for what JSON cannot say");
+      ok((await rejection(jsons.send(undefined))) instanceof TypeError, "a TypeError for a non-JSON value");
       await jsons.send({ id: 1 });
       equal(textsOf(await reader.take(1)), ['{"id":1}']);
       equal(danube.status().counters.messagesAcknowledged, 1n);
     },
   },
   {
-    name: "eight clients that create the same producer at once, of a topic and a subject that do not exist: all can send",
+    name: "eight clients can concurrently create the same producer for a new topic and subject",
     async run({ urls, connect, topic, subject }) {
       const schema = json(subject(), { schema: objectOf({ id: "integer" }) });
-      // Not read back: a topic that several brokers are asked for at once comes to several (docs/contributing/broker-faults.md).
+      // Not read back: concurrent creation through several brokers can give a topic several owners. See
+      // docs/contributing/broker-faults.md.
       await Promise.all(
         Array.from({ length: 8 }, async (_, id) => {
           const danube = connect({ brokers: urls[id % urls.length] as string });
@@ -113,7 +114,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "eight clients that bring the same subject to one topic at once: every message arrives",
+    name: "delivers every message when eight clients concurrently add the same subject to a topic",
     async run({ urls, connect, topic, subject, read }) {
       const name = topic();
       const dispatch = "reliable";

@@ -3,9 +3,9 @@ import { equal, rejection } from "./assert.ts";
 import { noteWarnings } from "./support.ts";
 import type { CaseContext } from "./world.ts";
 
-// What several cases want to know of a schema, whichever it is.
+// Schema assertions that several cases share.
 
-/** Sends values and gives back what a consumer decodes. */
+/** Sends the values and returns the decoded payloads. */
 export async function roundTrip<T, Decoded>(
   { connect, topic, read }: CaseContext,
   schema: Schema<T, Decoded>,
@@ -21,7 +21,7 @@ export async function roundTrip<T, Decoded>(
   return messages.map(({ payload }) => schema.decode?.(payload));
 }
 
-/** The code and the outcome of what must fail. */
+/** Returns the code and the outcome of an expected rejection. */
 export async function failure(sending: Promise<unknown>): Promise<string> {
   const { code, outcome } = (await rejection(sending)) as { code?: string; outcome?: string };
   return `${code} ${outcome}`;
@@ -29,7 +29,7 @@ export async function failure(sending: Promise<unknown>): Promise<string> {
 
 const enforced = { policy: "enforce", payloadValidation: true } as const;
 
-/** A producer of a topic of its own, which is tied to the schema's subject and checks what it is sent. */
+/** Creates a producer on a new topic that is bound to the schema's subject and validates messages. */
 export async function checkedProducer<T>(
   danube: Danube,
   { topic }: CaseContext,
@@ -42,7 +42,7 @@ export async function checkedProducer<T>(
   return producer;
 }
 
-/** Sends values of a schema to a topic that validates payloads, and sees them arrive. */
+/** Asserts that a topic with payload validation accepts and delivers the values. */
 export async function accepted<T>(
   danube: Danube,
   context: CaseContext,
@@ -58,7 +58,7 @@ export async function accepted<T>(
   await reader.take(values.length);
 }
 
-/** Sends what a topic that validates payloads refuses, and then what it takes. */
+/** Asserts that a topic with payload validation rejects `broken`, and then accepts `whole`. */
 export async function refused(
   danube: Danube,
   context: CaseContext,
@@ -76,7 +76,7 @@ export async function refused(
   }
 }
 
-/** That a schema's subject is registered with its type, and its messages are marked with that. */
+/** Asserts that the subject is registered with `type`, and that messages carry its schema ID and version. */
 export async function registeredAs<T>(
   danube: Danube,
   { topic, read }: CaseContext,
@@ -89,12 +89,12 @@ export async function registeredAs<T>(
   const reader = await read(topic(name));
   await send(value);
   const latest = await danube.schemas.latest(name);
-  equal([latest.version, latest.type], [1, type], `what is registered of ${name}`);
+  equal([latest.version, latest.type], [1, type], `the version and type of ${name}`);
   const [message] = await reader.take(1);
-  equal([message?.schemaId, message?.schemaVersion], [latest.schemaId, 1], `the mark of ${name}`);
+  equal([message?.schemaId, message?.schemaVersion], [latest.schemaId, 1], `the schema tag of ${name}`);
 }
 
-/** That a topic without a registry has bytes of a schema that it has no word for, and that this is warned of once. */
+/** Asserts that a schema type that a broker without a registry lacks is declared as bytes, with a single warning. */
 export async function bytesToTheTopic<T>({ connect, topic }: CaseContext, schema: Schema<T, unknown>): Promise<void> {
   const warnings: string[] = [];
   const { createProducer, schemas } = connect({ onEvent: noteWarnings(warnings) });
@@ -102,7 +102,7 @@ export async function bytesToTheTopic<T>({ connect, topic }: CaseContext, schema
   await createProducer({ topic: topic(name), schema });
   await createProducer({ topic: topic(name), name: "again", schema });
   equal(warnings, ["SCHEMA_DIFFERS"], `warnings of ${name}`);
-  // What was defined is kept all the same.
+  // The definition is still stored.
   const { definition = "" } = schema;
   equal(await schemas.ofTopic(topic(name)), { subject: name, type: "bytes", definition });
 }

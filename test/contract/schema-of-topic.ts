@@ -5,7 +5,7 @@ import type { Case, CaseContext } from "./world.ts";
 
 const definition = objectOf({ id: "integer" });
 
-/** Creates topics with schemas, and asks for those: another client does, which knows nothing of them. */
+/** Creates topics with schemas, and queries them with a second client that has nothing cached. */
 async function tellsWhatWasCreated({ connect, topic, subject }: CaseContext): Promise<void> {
   const { createProducer } = connect();
   const { schemas } = connect();
@@ -29,17 +29,17 @@ async function tellsWhatWasCreated({ connect, topic, subject }: CaseContext): Pr
 /** `schemas.ofTopic`. */
 export const schemaOfTopicCases: Case[] = [
   {
-    name: "schemas.ofTopic tells the schema that a topic was created with",
+    name: "schemas.ofTopic() returns the inline schema that a topic was created with",
     needs: ["inlineSchema"],
     run: tellsWhatWasCreated,
   },
   {
-    name: "schemas.ofTopic tells the schema that a topic is tied to",
+    name: "schemas.ofTopic() returns the schema of the subject that a topic is bound to",
     needs: ["topicSchemaConfig"],
     run: tellsWhatWasCreated,
   },
   {
-    name: "schemas.ofTopic of a topic that began without a schema tells the one that all such topics have",
+    name: "schemas.ofTopic() returns the default inline schema for a topic created without one",
     needs: ["inlineSchema"],
     async run({ connect, topic }) {
       const { createProducer, schemas } = connect();
@@ -48,7 +48,7 @@ export const schemaOfTopicCases: Case[] = [
     },
   },
   {
-    name: "schemas.ofTopic of a topic without a schema is undefined",
+    name: "schemas.ofTopic() returns undefined for a topic without a subject",
     needs: ["topicSchemaConfig"],
     async run({ connect, topic }) {
       const { createProducer, schemas } = connect();
@@ -57,7 +57,7 @@ export const schemaOfTopicCases: Case[] = [
     },
   },
   {
-    name: "schemas.ofTopic of a topic that does not exist is TOPIC_NOT_FOUND",
+    name: "schemas.ofTopic() fails with TOPIC_NOT_FOUND for an unknown topic",
     run: async ({ connect, topic }) => equal(await codeOf(connect().schemas.ofTopic(topic())), "TOPIC_NOT_FOUND"),
   },
 ];

@@ -8,12 +8,12 @@ import { type Case, needing } from "./world.ts";
 
 const orders = objectOf({ id: "integer", "note?": "string" });
 
-/** What brokers check messages for. */
+/** Broker-side validation policies. */
 export const schemaPolicyCases: Case[] = needing(
   ["topicSchemaConfig"],
   [
     {
-      name: "a broker that validates payloads accepts text, numbers and JSON",
+      name: "payload validation accepts valid text, numbers and JSON",
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -30,7 +30,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: "a broker that validates payloads refuses broken ones: SCHEMA_REJECTED, and the producer goes on",
+      name: "payload validation rejects malformed payloads with SCHEMA_REJECTED, and the producer stays usable",
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -56,7 +56,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: "json() takes and refuses what a broker that validates payloads does, whatever the draft",
+      name: "json() validation agrees with the broker's payload validation across JSON Schema drafts",
       async run(context) {
         const danube = context.connect();
         for (const [label, schema, good, bad] of judgedAlike) {
@@ -74,7 +74,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: 'without payload validation "enforce" looks at the mark alone',
+      name: 'the "enforce" policy checks only the schema ID if payload validation is off',
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -87,7 +87,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: '"none" checks nothing; "warn", with which topics begin, lets the unmarked through and still validates payloads where asked',
+      name: 'the default "warn" policy accepts untagged messages, and "none" disables all validation',
       async run(context) {
         const { connect, topic, subject } = context;
         const danube = connect();
@@ -118,7 +118,7 @@ const tree = {
   properties: { data: true, children: { type: "array", items: { $dynamicRef: "#node" } } },
 };
 
-/** Schemas, with values that both take and values that both refuse. */
+/** Schemas, with values that both the client and the broker accept, and values that both reject. */
 const judgedAlike: [label: string, schema: object, good: unknown[], bad: unknown[]][] = [
   ["formats-today", email, [{ to: "nobody" }], [{ to: 5 }]],
   ["formats-2019", { $schema: "https://json-schema.org/draft/2019-09/schema", ...email }, [{ to: "nobody" }], []],

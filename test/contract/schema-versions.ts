@@ -9,7 +9,7 @@ const growing = [
   objectOf({ id: "integer", "name?": "string", "active?": "boolean" }),
 ];
 
-/** Registers that many versions of the case's subject. */
+/** Registers `count` versions of the case's subject. */
 async function registerVersions({ connect, subject }: CaseContext, count: number): Promise<void> {
   const { schemas } = connect();
   for (const definition of growing.slice(0, count)) {
@@ -27,12 +27,12 @@ async function refusesMissing(context: CaseContext, version: SchemaVersion): Pro
   equal((await schemas.versions(subject())).length, 1, "versions");
 }
 
-/** Which version of the subject messages are marked with. */
+/** Selection of the schema version that messages are tagged with. */
 export const schemaVersionCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "a producer pinned to a version marks its messages with that one, however many came after",
+      name: "a producer pinned to a schema version tags messages with it, even if newer ones exist",
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;
@@ -45,7 +45,7 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: '"latest" is the newest version, and so is nothing where the schema brings no definition; where it does, its own is',
+      name: 'uses the latest schema version, unless a definition without "version" matches an older one',
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;
@@ -71,7 +71,7 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: "{ min } is the newest version there is, if it is at least that",
+      name: "version: { min } selects the latest schema version if it meets the minimum",
       async run(context) {
         const { connect, topic, subject, read } = context;
         await registerVersions(context, 3);
@@ -92,16 +92,16 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: "a version that does not exist, as the least, is SCHEMA_NOT_FOUND, and the topic is not created",
+      name: "an unmet minimum schema version fails with SCHEMA_NOT_FOUND and creates no topic",
       run: (context) => refusesMissing(context, { min: 2 }),
     },
     {
-      name: "a version that does not exist, pinned, is SCHEMA_NOT_FOUND, and the topic is not created",
+      name: "an unknown pinned schema version fails with SCHEMA_NOT_FOUND and creates no topic",
       needs: ["schemaByNumber"],
       run: (context) => refusesMissing(context, 99),
     },
     {
-      name: "one topic takes several versions of its subject, from producers side by side",
+      name: "a topic accepts producers that use different versions of its subject",
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;
@@ -123,7 +123,7 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: "a version registered while a producer lives is for the producers after it, of the same client too",
+      name: "a newly registered schema version applies only to producers created afterwards",
       async run(context) {
         const { connect, topic, subject, read } = context;
         await registerVersions(context, 1);

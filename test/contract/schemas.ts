@@ -6,12 +6,12 @@ import { registeredAs } from "./schema-checks.ts";
 import { noteWarnings, objectOf, raw, textsOf, versionsOf } from "./support.ts";
 import { type Case, needing } from "./world.ts";
 
-/** Producers and the registry: what is registered, what is not, and what messages are marked with. */
+/** Schema registration by producers, and the schema ID and version that their messages carry. */
 export const schemaCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "a subject that does not exist is registered with the producer: version 1, its type and its definition",
+      name: "createProducer() registers an unknown subject as version 1, with its type and definition",
       async run({ connect, topic, subject }) {
         const danube = connect();
         const schema = objectOf({ id: "integer" });
@@ -19,13 +19,13 @@ export const schemaCases: Case[] = needing(
         const registered = await danube.schemas.latest(subject());
         equal([registered.version, registered.type, registered.createdBy], [1, "json_schema", "danube-js"]);
         equal(JSON.parse(registered.definition), schema);
-        // Without a schema of its own, json() registers one that takes everything.
+        // Without a schema, json() registers one that accepts any value.
         await danube.createProducer({ topic: topic("any"), schema: json(subject("any")) });
         equal((await danube.schemas.latest(subject("any"))).definition, "{}");
       },
     },
     {
-      name: "a subject may have slashes, blanks and any letters in it",
+      name: "supports subjects with slashes, spaces and non-ASCII characters",
       needs: ["topicSchemaConfig"],
       async run({ connect, topic, subject, read }) {
         const danube = connect();
@@ -56,13 +56,13 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "a subject registered beforehand is used as it is, by however many producers",
+      name: "producers reuse an existing subject without adding a version",
       async run({ connect, topic, subject, read }) {
         const name = topic();
         const schema = objectOf({ value: "integer" });
         const { schemas } = connect();
         const { schemaId } = await schemas.register(subject(), { type: "json_schema", definition: schema });
-        // The same definition in another order and with other spaces.
+        // The same definition, with different property order and whitespace.
         const spaced = `{ "required": ["value"], "properties": {"value": {"type": "integer"}}, "type": "object" }`;
         const first = await connect().createProducer({
           topic: name,
@@ -87,7 +87,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "register: false uses what there is; a missing subject is SCHEMA_NOT_FOUND, and the topic is not created",
+      name: "register: false requires an existing subject, and creates no topic if it is missing",
       async run({ connect, topic, subject }) {
         const name = topic();
         const danube = connect();
@@ -101,13 +101,13 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "another definition than the subject's makes no new version: SCHEMA_DIFFERS is told once, and messages are marked as the latest",
+      name: "a differing definition warns once with SCHEMA_DIFFERS and uses the latest version",
       async run({ connect, topic, subject, read }) {
         const name = topic();
         const warnings: string[] = [];
         const danube = connect({ onEvent: noteWarnings(warnings) });
         await danube.schemas.register(subject(), { type: "json_schema", definition: objectOf({ id: "integer" }) });
-        // Which the registry would take as version 2.
+        // The registry would accept this definition as version 2.
         const schema = json(subject(), { schema: objectOf({ id: "integer", "name?": "string" }) });
         const { send } = await danube.createProducer({ topic: name, schema, dispatch: "reliable" });
         const reader = await read(name);
@@ -119,7 +119,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: 'register: "evolve" adds a version where no version has the definition, and an incompatible one is SCHEMA_INCOMPATIBLE',
+      name: 'register: "evolve" adds compatible versions and rejects others with SCHEMA_INCOMPATIBLE',
       needs: ["schemaByNumber"],
       async run({ connect, topic, subject, read }) {
         const name = topic();
@@ -143,12 +143,12 @@ export const schemaCases: Case[] = needing(
         equal(versionsOf(await reader.take(4)), [1, 2, 2, 1]);
         const error = await rejection(create("breaking", { name: "string" }));
         equal((error as { code?: string }).code, "SCHEMA_INCOMPATIBLE");
-        ok(error.message.includes("'id'"), `what is incompatible in: ${error.message}`);
+        ok(error.message.includes("'id'"), `the incompatible property in: ${error.message}`);
         equal((await danube.schemas.versions(subject())).length, 2, "versions");
       },
     },
     {
-      name: "a subject of another type is SCHEMA_MISMATCH, also where it was to evolve, and nothing is created",
+      name: 'rejects a subject of a different type with SCHEMA_MISMATCH, even with register: "evolve"',
       async run({ connect, topic, subject }) {
         const name = topic();
         const { schemas, createProducer } = connect();
@@ -165,7 +165,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "whatever a schema is, its subject has its type as version 1, and its messages are marked with that",
+      name: "registers each codec's schema type as version 1 and tags messages with it",
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -185,7 +185,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "eight clients that bring a subject that does not exist, at once, make one version of it",
+      name: "eight clients that concurrently register a new subject create one version",
       async run({ urls, connect, topic, subject }) {
         const schema = json(subject(), { schema: objectOf({ id: "integer" }) });
         await Promise.all(
@@ -202,7 +202,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "eight clients that bring the same subject to one topic at once: every mark leads to the subject",
+      name: "every schema ID resolves when eight clients concurrently add the same subject to a topic",
       needs: ["schemaByNumber"],
       async run({ urls, connect, topic, subject, read }) {
         const name = topic();
@@ -215,7 +215,7 @@ export const schemaCases: Case[] = needing(
             await send({ id });
           }),
         );
-        // Brokers may give out several numbers then; one stays.
+        // Brokers may assign several schema IDs in this race, of which one is kept.
         const { schemas } = connect();
         for (const { schemaId, schemaVersion } of await reader.take(8)) {
           equal((await schemas.get(schemaId ?? 0n, schemaVersion)).subject, subject());

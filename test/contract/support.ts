@@ -1,10 +1,10 @@
 import type { DanubeEvent, Schema, SchemaType } from "@danube-messaging/client";
 import type { ReadMessage } from "@danube-messaging/client/testing";
 
-/** An `onEvent` that notes the codes of warnings. */
+/** Returns an `onEvent` listener that records warning codes. */
 export function noteWarnings(codes: string[]): (event: DanubeEvent) => void {
   return (event) => {
-    // Of a topic that another client reads, as in most cases, brokers before 0.17 do not tell that it has subscriptions.
+    // Before 0.17, brokers do not report subscriptions of other clients, and most cases read with another client.
     if (event.type === "warning" && event.code !== "SUBSCRIPTION_MISSING") {
       codes.push(event.code);
     }
@@ -16,12 +16,12 @@ export function textsOf(messages: readonly ReadMessage[]): string[] {
   return messages.map(({ text }) => text);
 }
 
-/** The versions that messages are marked with. */
+/** The schema versions of messages. */
 export function versionsOf(messages: readonly ReadMessage[]): (number | undefined)[] {
   return messages.map(({ schemaVersion }) => schemaVersion);
 }
 
-/** A JSON Schema of an object with these properties, by their types; those that end with `?` may be left out. */
+/** Returns a JSON Schema for an object with these property types. Names that end with `?` are optional. */
 export function objectOf(properties: Record<string, string>): object {
   const names = Object.keys(properties);
   return {
@@ -36,7 +36,7 @@ export function recordOf(...fields: object[]): object {
   return { type: "record", name: "Row", fields };
 }
 
-/** Bytes that claim to be of a type, whatever they are. */
+/** Returns a schema that declares `type`, but sends any bytes without validation. */
 export function raw(subject: string, type: SchemaType, definition?: object): Schema<Uint8Array> {
   const text = definition && { definition: JSON.stringify(definition) };
   return { subject, type, ...text, encode: (data) => data };

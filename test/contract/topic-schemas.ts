@@ -8,12 +8,12 @@ async function outcomeOf(sending: Promise<unknown>): Promise<string> {
   return `${code} ${outcome}`;
 }
 
-/** A topic and its subject. */
+/** Binding topics to subjects. */
 export const topicSchemaCases: Case[] = needing(
   ["topicSchemaConfig"],
   [
     {
-      name: "the first producer with a schema ties the topic to its subject: others of the subject are let in, of another one SCHEMA_MISMATCH",
+      name: "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         const [a, b] = [json(subject("a"), { schema: objectOf({ a: "string" }) }), json(subject("b"))];
@@ -26,7 +26,7 @@ export const topicSchemaCases: Case[] = needing(
           [],
           `both in ${error.message}`,
         );
-        // From another client, which knows nothing of the topic.
+        // Uses a client that has not cached the topic.
         equal(await codeOf(connect().createProducer({ topic: topic(), name: "fourth", schema: b })), "SCHEMA_MISMATCH");
         const { schemaId } = await schemas.latest(subject("a"));
         const config = await schemas.topicConfig(topic());
@@ -34,7 +34,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a topic that began without a schema is tied by the first producer that brings one",
+      name: "a topic created without a schema is bound by the first producer that has one",
       async run({ connect, topic, subject }) {
         const danube = connect();
         const plain = await danube.createProducer({ topic: topic(), name: "plain" });
@@ -48,7 +48,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: 'a producer without a schema is let in; its messages are SCHEMA_REJECTED while the topic has "enforce", and no longer',
+      name: 'rejects untagged messages with SCHEMA_REJECTED only while the policy is "enforce"',
       async run({ connect, topic, subject, read }) {
         const danube = connect();
         const { schemas } = danube;
@@ -72,7 +72,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: 'configureTopic gives a topic to a subject, from another one too; under "enforce" the former one\'s messages are SCHEMA_REJECTED',
+      name: 'schemas.configureTopic() rebinds a topic, and "enforce" then rejects the previous subject',
       async run({ connect, topic, subject }) {
         const danube = connect();
         const { schemas } = danube;
@@ -89,7 +89,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "topics are configured from whichever seed: what one sets every other one tells",
+      name: "topic schema settings made through one seed are visible through every seed",
       async run({ urls, connect, topic, subject }) {
         const topics = ["a", "b", "c"].map((label) => topic(label));
         const all = connect();
@@ -111,7 +111,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a partitioned topic is configured in each of its partitions, under its own name",
+      name: "schema settings of a partitioned topic apply to every partition",
       async run({ urls, connect, topic, subject }) {
         const danube = connect();
         const options = {
@@ -136,7 +136,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a producer with a schema ties every partition, those that it adds too",
+      name: "a producer with a schema binds every partition, including partitions that it adds",
       async run({ connect, topic, subject, readPartitions }) {
         const name = topic();
         const danube = connect();
@@ -156,7 +156,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a topic that does not exist is TOPIC_NOT_FOUND, and one without a subject, or for a missing one, SCHEMA_NOT_FOUND",
+      name: "topic schema calls report a missing topic or subject as TOPIC_NOT_FOUND or SCHEMA_NOT_FOUND",
       async run({ connect, topic, subject }) {
         const { schemas, createProducer } = connect();
         await schemas.register(subject(), { type: "string" });

@@ -8,19 +8,17 @@ import { brokersThatServe, type Reach } from "./lookups.ts";
 export interface World {
   /** The seeds. */
   urls: string[];
-  /** Every broker itself: the seeds, but where those are a proxy. */
+  /** The URL of every broker. Equal to the seeds, unless the seed is a proxy. */
   brokerUrls: string[];
-  /** The port for administration of one of them. */
+  /** The admin API URL of one broker. */
   adminUrl?: string | undefined;
   /** Two addresses, without a scheme, where connections are refused. */
   refusing: [string, string];
-  /** Whether it is ours or Danube's own. */
   broker: "embedded" | "real";
-  /** How calls are carried. */
   transport: TransportName;
 }
 
-/** What the suite looks at brokers with, beside the client. Each runtime has its own. */
+/** Runtime-specific tools that inspect the brokers independently of the client under test. */
 export interface Instruments {
   openReader: typeof openReader;
   reach: Reach;
@@ -28,48 +26,50 @@ export interface Instruments {
   connectAdmin?: typeof connectAdmin;
 }
 
-/** What a case gets: the brokers, names of its own, and things that are closed when it ends. */
+/** The fixture of a case: the brokers, unique names, and resources that are closed when the case ends. */
 export interface CaseContext extends World {
   connect(options?: Partial<ConnectOptions>): Danube;
-  /** A topic that nobody else uses; names of one case begin alike only where it asks for it. */
+  /**
+   * Returns a topic name that is unique to this case. Two names are prefixes of each other only if their labels are.
+   */
   topic(label?: string): string;
-  /** A schema subject that nobody else uses. */
+  /** Returns a schema subject that is unique to this case. */
   subject(label?: string): string;
-  /** A subscription that nobody else has. */
+  /** Returns a subscription name that is unique to this case. */
   subscription(label?: string): string;
-  /** Reads `topic` from now on. The topic must exist. Readers of different subscriptions get every message each. */
+  /** Reads new messages of `topic`, which must exist. Each subscription receives every message. */
   read(topic: string, subscription?: string): Promise<Reader>;
   /** Reads every partition of `topic`, as {@link read} does. */
   readPartitions(topic: string, partitions: number, subscription?: string): Promise<Reader[]>;
-  /** The administration of the brokers, as 0.10 and later have it. */
+  /** Connects to the admin API of Danube 0.10 or later. */
   admin(): Admin;
-  /** Of each topic, the brokers that serve it, by what they say themselves. */
+  /** Returns, for each topic, the brokers that claim to own it. */
   brokersThatServe(topics: readonly string[]): Promise<string[][]>;
 }
 
-/** One thing that a user relies on. Throws when it does not hold. */
+/** One behaviour that users rely on. `run` throws if it is violated. */
 export interface Case {
   name: string;
-  /** What brokers must have for it; without, it holds on all. A case never asks which brokers it runs on. */
+  /** The required broker features. Default: none. A case never checks the broker version itself. */
   needs?: readonly Feature[];
-  /** It calls the port for administration. */
+  /** The case uses the admin API. */
   administers?: true;
-  /** It only holds where the client knows every broker, which a proxy hides. */
+  /** The case requires the client to know every broker, which is not possible behind a proxy. */
   knowsBrokers?: true;
   run(context: CaseContext): Promise<void>;
 }
 
-/** Those of the cases that brokers of `version` can be asked. */
+/** Returns the cases whose required features `version` supports. */
 export function casesFor(cases: readonly Case[], version: Version): Case[] {
   return cases.filter(({ needs = [] }) => needs.every((feature) => has(version, feature)));
 }
 
-/** The cases, each with what all of them need. */
+/** Adds required features to each case. */
 export function needing(features: readonly Feature[], cases: readonly Case[]): Case[] {
   return cases.map((one) => ({ ...one, needs: [...features, ...(one.needs ?? [])] }));
 }
 
-/** Runs a case, with everything it opened closed afterwards. */
+/** Runs a case, and then closes everything that it opened. */
 export async function runCase({ run }: Case, world: World, instruments: Instruments): Promise<void> {
   const id = Array.from(crypto.getRandomValues(new Uint8Array(5)), (byte) => byte.toString(16).padStart(2, "0")).join(
     "",

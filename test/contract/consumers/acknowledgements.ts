@@ -5,10 +5,10 @@ import { reliableTopic } from "./reliable-topic.ts";
 
 const types = ["exclusive", "shared"] as const;
 
-/** Reliable topics: a message comes until it is acknowledged. */
+/** Reliable topics redeliver a message until it is acknowledged. */
 export const acknowledgementCases: Case[] = [
   {
-    name: "twenty equal messages of a reliable topic arrive as twenty, unchanged, shared or exclusive",
+    name: "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
     async run(context) {
       for (const type of types) {
         const { send, subscribe } = await reliableTopic(context, type);
@@ -30,7 +30,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "two consumers of one program handle messages of a producer with deduplicate once, also if one takes over from the other",
+    name: "handles deduplicated messages once when a consumer in the same process takes over",
     needs: ["redelivery"],
     async run(context) {
       const topic = context.topic("once");
@@ -69,7 +69,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "what a consumer leaves unacknowledged, it gets first when it is back, and then the rest in order",
+    name: "redelivers the unacknowledged message first after a consumer reconnects",
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "back");
@@ -84,7 +84,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "a message comes again as often as its consumer comes back without having acknowledged it, with the same id",
+    name: "redelivers an unacknowledged message with the same ID on every reconnect",
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "again");
@@ -106,7 +106,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "what a consumer of a shared subscription leaves unacknowledged goes to another one",
+    name: "redelivers an unacknowledged message to another consumer of a shared subscription",
     needs: ["sharedBacklog"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "failover");
@@ -120,7 +120,7 @@ export const acknowledgementCases: Case[] = [
       const got: string[] = [];
       const over = new AbortController();
       const running = staying.run(({ text }) => got.push(text()), { signal: over.signal, forMs: 20_000 });
-      // Brokers may see to it with the next message only.
+      // Brokers may not redeliver until the next message is published.
       for (let i = 0; !over.signal.aborted; i++) {
         await sendAll([`later ${i}`]);
         await new Promise((resolve) => setTimeout(resolve, 200));
@@ -134,7 +134,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "a message that is refused with nack() comes again as the next attempt, until it is acknowledged",
+    name: "nack() redelivers a message with an incremented attempt until it is acknowledged",
     needs: ["redelivery"],
     async run(context) {
       for (const type of types) {
@@ -165,7 +165,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "the last to subscribe by a name gets the messages; the other stands by, and takes over when that one is closed",
+    name: "a consumer stands by while a newer one of the same name is connected, and then resumes",
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "rolling");

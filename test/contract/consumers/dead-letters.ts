@@ -2,10 +2,9 @@ import { equal } from "../assert.ts";
 import type { Case } from "../world.ts";
 import { numbered, take, textsOf } from "./gather.ts";
 
-/** Messages that could not be handled, in a topic of their own. */
 export const deadLetterCases: Case[] = [
   {
-    name: "dead letters wait for their reader, with their keys and attributes, whoever of several processes wrote them",
+    name: "retains dead letters from several clients, with keys and attributes, until they are consumed",
     needs: ["sharedBacklog"],
     async run({ connect, topic, subscription }) {
       const [orders, dead] = [topic("orders"), topic("dead")];
@@ -36,7 +35,7 @@ export const deadLetterCases: Case[] = [
         equal(deadLetter?.attributes, { text: text() });
         equal([deadLetter?.topic, deadLetter?.offset, deadLetter?.reason], [orders, texts.indexOf(text()), "poison"]);
       }
-      // All were acknowledged: the next consumer gets what comes then.
+      // The failed messages were acknowledged, so the next consumer receives only new messages.
       const next = await connect().subscribe({
         topic: orders,
         subscription: subscription("billing"),

@@ -1,16 +1,18 @@
 import type { Message, Subscription } from "@danube-messaging/client";
 
-/** What several consumers get side by side, each message acknowledged as soon as it is there. */
+/** Collects messages from several consumers concurrently, and acknowledges each on arrival. */
 export interface Gathering {
-  /** Reads this one, too, from now on. */
+  /** Starts consuming from another subscription. */
   add(subscription: Subscription): void;
-  /** Waits until they have got `count` messages in all. */
+  /** Waits until the consumers have received `count` messages in total. */
   until(count: number): Promise<void>;
-  /** The texts that each has got, in its order. */
+  /** The texts that each consumer has received, in order. */
   texts(): string[][];
 }
 
-/** The longest wait for the next message. A total would fail on a busy machine, where messages come slowly but steadily. */
+/**
+ * Timeout per message. An overall timeout would expire on a busy machine, where messages arrive slowly but steadily.
+ */
 const timeoutMs = 20_000;
 
 export function gather(subscriptions: readonly Subscription[]): Gathering {
@@ -47,7 +49,7 @@ export function gather(subscriptions: readonly Subscription[]): Gathering {
           };
         });
         if (!hasChanged) {
-          throw new Error(`${texts.flat().length} of ${count} messages came in time: ${JSON.stringify(texts)}`);
+          throw new Error(`timed out after ${texts.flat().length} of ${count} messages: ${JSON.stringify(texts)}`);
         }
       }
     },
@@ -55,7 +57,7 @@ export function gather(subscriptions: readonly Subscription[]): Gathering {
   };
 }
 
-/** The next `count` messages, each acknowledged when the next one is asked for, and the last one, too. */
+/** Receives and acknowledges the next `count` messages. */
 export async function take<T>(subscription: Subscription<T>, count: number): Promise<Message<T>[]> {
   const messages: Message<T>[] = [];
   const late = new AbortController();
@@ -71,20 +73,20 @@ export async function take<T>(subscription: Subscription<T>, count: number): Pro
   }
   if (messages.length < count) {
     const texts = messages.map(({ text }) => text());
-    throw new Error(`${messages.length} of ${count} messages came in time: ${JSON.stringify(texts)}`);
+    throw new Error(`timed out after ${messages.length} of ${count} messages: ${JSON.stringify(texts)}`);
   }
   return messages;
 }
 
-/** The next message, which the loop is left with, so that it stays unacknowledged. */
+/** Receives the next message and exits the loop, which leaves the message unacknowledged. */
 export async function leave<T>(subscription: Subscription<T>): Promise<Message<T>> {
   for await (const message of subscription.messages({ forMs: timeoutMs })) {
     return message;
   }
-  throw new Error("no message came in time");
+  throw new Error("timed out waiting for a message");
 }
 
-/** `count` texts that differ. */
+/** Returns `count` distinct texts. */
 export function numbered(count: number, from = 0): string[] {
   return Array.from({ length: count }, (_, i) => `message ${from + i}`);
 }

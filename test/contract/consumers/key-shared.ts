@@ -7,9 +7,12 @@ type Dispatch = "reliable" | "non-reliable";
 
 interface Keyed {
   subscribe(options?: Partial<SubscribeOptions>): Promise<Subscription>;
-  /** Sends a text for each key, one after the other: the key itself, and a number where it is not the only one. */
+  /** Sends one message per key, sequentially. The text of each is its key and its index. */
   sendAll(keys: readonly string[]): Promise<string[]>;
-  /** Messages that no case looks at, until `done` has resolved: real brokers send what is left of a quiet topic with the next message. */
+  /**
+   * Sends filler messages until `done` settles, because real brokers hold back the last messages of an idle topic until
+   * the next one is published.
+   */
   goOn(done: Promise<unknown>): Promise<void>;
 }
 
@@ -50,7 +53,7 @@ const keyOf = (text: string) => text.split(" ")[0] as string;
 const repeated = (keys: readonly string[], times: number) => Array.from({ length: times }, () => keys).flat();
 const users = ["user-1", "user-2", "user-3", "user-4", "user-5", "user-6", "user-7", "user-8"];
 
-/** Resolves when `sent` has and `isDone` says so; rejects after 20 s. */
+/** Waits for `sent`, then polls until `isDone` returns true. Rejects after 20 s of polling. */
 async function until(sent: Promise<unknown>, isDone: () => boolean): Promise<void> {
   await sent;
   for (let i = 0; !isDone(); i++) {
@@ -59,7 +62,9 @@ async function until(sent: Promise<unknown>, isDone: () => boolean): Promise<voi
   }
 }
 
-/** Reads side by side, and gives what each has got, without the filling, when all `texts` are there. */
+/**
+ * Consumes concurrently until all `texts` have arrived. Returns the texts of each consumer, without filler messages.
+ */
 async function shares(consumers: readonly Subscription[], texts: readonly string[], goOn: Keyed["goOn"]) {
   const got: string[][] = consumers.map(() => []);
   let arrived = () => {};
@@ -82,13 +87,13 @@ async function shares(consumers: readonly Subscription[], texts: readonly string
   return got;
 }
 
-/** Who gets which messages of a key-shared subscription, and the failover one. */
+/** Message distribution in key-shared and failover subscriptions. */
 export const keySharedCases: Case[] = [
   ...needing(
     ["keyShared"],
     [
       ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
-        name: `key-shared, ${dispatch}: messages of a key go to one consumer, in order`,
+        name: `key-shared, ${dispatch}: delivers the messages of a key to one consumer, in order`,
         async run(context: CaseContext) {
           const { subscribe, sendAll, goOn } = await keyed(context, dispatch);
           const consumers = [await subscribe(), await subscribe(), await subscribe()];
@@ -107,12 +112,12 @@ export const keySharedCases: Case[] = [
         },
       })),
       ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
-        name: `key-shared, ${dispatch}: "keys" chooses the messages of a consumer by patterns`,
+        name: `key-shared, ${dispatch}: the "keys" option filters messages by glob pattern`,
         async run(context: CaseContext) {
           const { subscribe, sendAll, goOn } = await keyed(context, dispatch);
           const others = await subscribe({ keys: ["order-?", "bill", "caf??"] });
           const consumers = [await subscribe({ keys: ["user-*"] }), others];
-          // "é" has two bytes.
+          // "é" is two bytes in UTF-8.
           const keys = ["user-1", "order-1", "user-22", "order-22", "bill", "bills", "order-é", "café", "order-2"];
           const wanted = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
           const sending = sendAll(keys);
@@ -127,7 +132,7 @@ export const keySharedCases: Case[] = [
         },
       })),
       {
-        name: 'key-shared: a consumer without "keys" gets what the others do not want',
+        name: 'key-shared: a consumer without "keys" receives the messages that match no filter',
         async run(context) {
           const { subscribe, sendAll, goOn } = await keyed(context, "non-reliable");
           const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
@@ -139,7 +144,7 @@ export const keySharedCases: Case[] = [
         },
       },
       {
-        name: "key-shared, partitioned: messages of a key go to one consumer, in order",
+        name: "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
         async run(context) {
           const { subscribe, sendAll, goOn } = await keyed(context, "reliable", 3);
           const consumers = [await subscribe(), await subscribe()];
@@ -158,7 +163,7 @@ export const keySharedCases: Case[] = [
         },
       },
       {
-        name: "key-shared: a consumer that joins gets keys of its own, and nothing is lost",
+        name: "key-shared: assigns keys to a joining consumer without losing messages",
         async run(context) {
           const { subscribe, sendAll, goOn } = await keyed(context, "reliable");
           const handled: string[] = [];
@@ -176,7 +181,7 @@ export const keySharedCases: Case[] = [
           const keys = Array.from({ length: 30 }, (_, i) => `order-${i}`);
           const after = sendAll(keys);
           await goOn(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
-          ok(ofSecond > 0, "the second one gets some");
+          ok(ofSecond > 0, "the second consumer to receive messages");
           first.stop();
           second.stop();
           await Promise.all(runs);
@@ -185,7 +190,7 @@ export const keySharedCases: Case[] = [
         },
       },
       {
-        name: "key-shared: a message that is refused comes again before the next one of its key, and other keys go on",
+        name: "key-shared: redelivers a nacked message before the next message of its key",
         async run(context) {
           const { subscribe, sendAll, goOn } = await keyed(context, "reliable");
           const consumer = await subscribe();
@@ -215,7 +220,7 @@ export const keySharedCases: Case[] = [
     ],
   ),
   {
-    name: "failover: the consumer that subscribed last gets the messages, and the one before it when that is closed",
+    name: "failover: delivers to the newest consumer, and to the previous one after it closes",
     needs: ["redelivery"],
     async run({ connect, topic, subscription }) {
       const options = { topic: topic(), subscription: subscription(), type: "failover" } as const;

@@ -5,7 +5,7 @@ import { reliableTopic } from "./reliable-topic.ts";
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Has another broker serve a topic, where there is another one. Gives whether there is. */
+/** Moves a topic to another broker. Returns false if there is only one broker. */
 async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<boolean> {
   if (brokerUrls.length === 1) {
     return false;
@@ -20,10 +20,10 @@ async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<
   return true;
 }
 
-/** Reliable topics that another broker takes over, from storage that all of them share. */
+/** Reliable topics that move to another broker through shared storage. */
 export const moveCases: Case[] = [
   {
-    name: "a subscription goes on when its topic moves, first with what was not acknowledged, and offsets continue",
+    name: "resumes at the first unacknowledged message, with contiguous offsets, after a topic moves",
     administers: true,
     needs: ["nack"],
     async run(context) {
@@ -45,7 +45,7 @@ export const moveCases: Case[] = [
     },
   },
   {
-    name: "a consumer follows its topic when that moves",
+    name: "a consumer reattaches each time its topic moves to another broker",
     administers: true,
     needs: ["nack"],
     async run(context) {
@@ -63,7 +63,7 @@ export const moveCases: Case[] = [
         await sendAll(texts);
         equal(textsOf(await take(consumer, 5)), texts);
         await consumer.flush();
-        // A new owner that does not know yet how far the subscription is begins with the next message.
+        // A new owner that has not yet loaded the subscription's cursor starts at the next message.
         for (const isMoved = await move(context, topic); isMoved && attached === round; ) {
           await sleep(20);
         }

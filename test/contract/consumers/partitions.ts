@@ -19,13 +19,13 @@ async function partitioned({ connect, topic, subscription }: CaseContext, label:
   };
 }
 
-/** Those of the texts that go to a partition, since messages without a key go round. */
+/** Returns the texts that round-robin routing assigns to a partition. */
 const ofPartition = (texts: readonly string[], index: number) => texts.filter((_, i) => i % partitions === index);
 
-/** A subscription of a partitioned topic is one subscription. */
+/** A subscription spans all partitions of a topic. */
 export const subscribedPartitionCases: Case[] = [
   {
-    name: "a subscription, shared or exclusive, gets the messages of all partitions, those of each in order",
+    name: "shared and exclusive subscriptions receive all partitions, in order within each",
     async run(context) {
       for (const type of ["exclusive", "shared"] as const) {
         const { subscribe, sendAll } = await partitioned(context, type);
@@ -46,7 +46,7 @@ export const subscribedPartitionCases: Case[] = [
     },
   },
   {
-    name: "consumers of a shared subscription get equal shares of all partitions",
+    name: "a shared subscription distributes a partitioned topic evenly among its consumers",
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "queue");
       const gathering = gather([
@@ -65,7 +65,7 @@ export const subscribedPartitionCases: Case[] = [
     },
   },
   {
-    name: "exclusive subscriptions of a partitioned topic get every message each",
+    name: "each exclusive subscription of a partitioned topic receives every message",
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "fan-out");
       const names = ["one", "two", "three"];
@@ -79,7 +79,7 @@ export const subscribedPartitionCases: Case[] = [
     },
   },
   {
-    name: "partitions can be divided among processes, by a share or by number",
+    name: 'the "partitions" option assigns partitions to consumers by share or by index',
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "divided");
       const type = "exclusive";

@@ -9,7 +9,7 @@ export const positionCases: Case[] = needing(
   ["adminWithClients"],
   [
     {
-      name: "a subscription from the beginning gets all messages of each partition in order, and keeps its place over a restart",
+      name: 'from: "beginning" replays each partition in order, and is ignored on resubscription',
       async run({ connect, topic }) {
         const { send } = await connect().createProducer({
           topic: topic(),
@@ -36,7 +36,7 @@ export const positionCases: Case[] = needing(
       },
     },
     {
-      name: "a subscription begins at a time, or at an offset",
+      name: "starts a subscription at a timestamp or an offset",
       async run(context) {
         const { sendAll } = await reliableTopic(context, "from");
         await sendAll(["a", "b"]);
@@ -56,7 +56,7 @@ export const positionCases: Case[] = needing(
       },
     },
     {
-      name: "two replicas that start together from the beginning miss no message",
+      name: "two consumers that subscribe concurrently from the beginning miss no messages",
       async run(context) {
         const { sendAll } = await reliableTopic(context, "replicas");
         await sendAll(numbered(30));

@@ -3,7 +3,7 @@ import type { Case, CaseContext } from "../world.ts";
 import { gather, numbered, take, textsOf } from "./gather.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
-/** A reliable topic with a subscription for which brokers wait half a second, and not thirty. */
+/** Creates a reliable topic whose subscription has an ack timeout of 500 ms instead of 30 s. */
 async function impatientTopic(context: CaseContext, label: string) {
   const reliable = await reliableTopic(context, label);
   const policy = { ackTimeoutMs: 500, baseRedeliveryDelayMs: 50, backoffStrategy: "fixed" } as const;
@@ -14,10 +14,10 @@ async function impatientTopic(context: CaseContext, label: string) {
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Reliable topics: no message is missed, and none is waited for in vain. */
+/** Delivery on reliable topics: bursts, deadlines, ack timeouts and failure policies. */
 export const redeliveryCases: Case[] = [
   {
-    name: "bursts of messages arrive whole and in order, also after a pause",
+    name: "delivers bursts of messages completely and in order across pauses",
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "bursts");
       const consumer = await subscribe("exclusive");
@@ -35,7 +35,7 @@ export const redeliveryCases: Case[] = [
     },
   },
   {
-    name: "messages whose deadline is over are left out, and the others come",
+    name: "skips messages whose deadline has passed and delivers the rest",
     needs: ["tasks"],
     async run(context) {
       const { subscribe } = await reliableTopic(context, "deadlines");
@@ -57,7 +57,7 @@ export const redeliveryCases: Case[] = [
     },
   },
   {
-    name: "who subscribes while messages are sent gets all from some message on, and that at once",
+    name: "a consumer that subscribes during publishing receives every subsequent message",
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "race");
       const texts = numbered(200);
@@ -68,7 +68,7 @@ export const redeliveryCases: Case[] = [
           sent++;
         }
       })();
-      // The client is closed before it has ended if subscribe() fails.
+      // If subscribe() fails, the client is closed while these sends are pending.
       sending.catch(() => {});
       const consumer = await subscribe("exclusive");
       const before = Math.min(sent, texts.length - 1);
@@ -83,13 +83,13 @@ export const redeliveryCases: Case[] = [
         }
       }
       equal(got, [...texts, "the last"].slice(-got.length));
-      ok(got.length > texts.length - before, `all ${texts.length - before} that were sent since, got ${got.length}`);
+      ok(got.length > texts.length - before, `all ${texts.length - before} subsequent messages, got ${got.length}`);
     },
   },
   {
-    name: "a message that takes longer than brokers wait for is handled once, and then the next one",
+    name: "handles a message once even if the handler exceeds the ack timeout",
     administers: true,
-    // Failure policies are as old.
+    // Failure policies were added in the same release as nack.
     needs: ["nack"],
     async run(context) {
       const { subscribe, sendAll } = await impatientTopic(context, "slow");
@@ -107,7 +107,7 @@ export const redeliveryCases: Case[] = [
     },
   },
   {
-    name: "a message that a consumer does not acknowledge in time goes to another one of a shared subscription",
+    name: "a shared subscription redelivers to another consumer after the ack timeout",
     administers: true,
     needs: ["nack"],
     async run(context) {
@@ -124,14 +124,14 @@ export const redeliveryCases: Case[] = [
     },
   },
   {
-    name: "a message that is never acknowledged is dropped, or is a dead letter, as the subscription's failure policy has it",
+    name: "drops or dead-letters a poison message according to the subscription's failure policy",
     administers: true,
     needs: ["nack"],
     async run(context) {
       const [dead, { subscriptions }] = [context.topic("dead"), context.admin()];
       await context.connect().createProducer({ topic: dead, dispatch: "reliable" });
       const letters = await context.connect().subscribe({ topic: dead, subscription: context.subscription("dead") });
-      // In a cluster, brokers up to 0.15.1 may send the dead letter to one that does not serve its topic, where it is lost.
+      // In a cluster, Danube 0.15.1 and earlier may lose a dead letter by sending it to the wrong broker.
       const policies = context.urls.length > 1 ? (["drop"] as const) : (["drop", "dead-letter"] as const);
       for (const poisonPolicy of policies) {
         const { subscribe, sendAll } = await reliableTopic(context, poisonPolicy);
@@ -151,7 +151,7 @@ export const redeliveryCases: Case[] = [
           equal([letter?.deadLetter?.topic, letter?.deadLetter?.offset], [context.topic(poisonPolicy), 0]);
           equal(letter?.deadLetter?.subscription, context.subscription(poisonPolicy));
         }
-        // As if this process had died: nothing is acknowledged.
+        // Simulates a crash: the message is not acknowledged.
         await consumer.close({ timeoutMs: 0 });
         const next = await subscribe("exclusive");
         await sendAll(["next"]);

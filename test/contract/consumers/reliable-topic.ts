@@ -3,9 +3,9 @@ import type { CaseContext } from "../world.ts";
 
 export interface ReliableTopic {
   send(payload: string | Uint8Array): Promise<unknown>;
-  /** Sends texts, one after the other. */
+  /** Sends the texts sequentially. */
   sendAll(texts: readonly string[]): Promise<void>;
-  /** Subscribes as another process would: by a client of its own. */
+  /** Subscribes with a new client, as another process would. */
   subscribe(type: "exclusive" | "shared", name?: string): Promise<Subscription>;
 }
 

@@ -5,7 +5,7 @@ import { gather, numbered, take, textsOf } from "./gather.ts";
 
 const types = ["shared", "exclusive"] as const;
 
-/** A client with a topic, its producer's `send` and a way to subscribe to it. */
+/** Creates a client and a topic, and returns functions to publish and subscribe to it. */
 async function started({ connect, topic, subscription }: CaseContext, dispatch?: "reliable") {
   const danube = connect();
   const { send } = await danube.createProducer({ topic: topic(), dispatch });
@@ -20,10 +20,10 @@ async function started({ connect, topic, subscription }: CaseContext, dispatch?:
   };
 }
 
-/** Who gets which messages. */
+/** Message distribution in shared and exclusive subscriptions. */
 export const subscriptionCases: Case[] = [
   {
-    name: "a subscription, shared or exclusive, gets a message with all that the producer gave it",
+    name: "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
     async run({ connect, topic, subscription }) {
       const danube = connect();
       const { send } = await danube.createProducer({ topic: topic(), name: "sender" });
@@ -43,7 +43,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "a key arrives with its message",
+    name: "a subscription receives the message key",
     needs: ["routingKey"],
     async run({ connect, topic, subscription }) {
       const danube = connect();
@@ -54,7 +54,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "exclusive subscriptions of one topic get every message each, in order",
+    name: "each exclusive subscription of a topic receives every message, in order",
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const all = await Promise.all(["one", "two", "three"].map((label) => subscribe(label, { type: "exclusive" })));
@@ -66,7 +66,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "consumers of a shared subscription get equal shares, and each message is for one of them",
+    name: "a shared subscription distributes messages evenly, each to one consumer",
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const gathering = gather([await subscribe("queue"), await subscribe("queue"), await subscribe("queue")]);
@@ -81,13 +81,13 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "a subscription with the producer's schema gets the values that were sent: text, JSON and integers",
+    name: "a subscription decodes text, JSON and int64 payloads with the producer's schema",
     async run({ connect, topic, subject, subscription }) {
       const integers = [0n, -1n, 12_345_678n, 2n ** 63n - 1n];
       const sent: [label: string, schema: Schema<unknown>, values: unknown[]][] = [
         ["text", text(subject("text")) as Schema<unknown>, ["Grüße", ""]],
         ["json", json(subject("json")), [{ id: 1 }, "text", null]],
-        // Eight digits are as long as an integer is to brokers from 0.6 on.
+        // An eight-digit number is as long as the binary encoding that Danube 0.6 or later uses.
         ["int64", int64(subject("int64")) as Schema<unknown>, integers],
       ];
       for (const [label, schema, values] of sent) {
@@ -104,7 +104,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "a shared subscription goes on while consumers come and go: each message is handled once",
+    name: "a shared subscription delivers each message once while consumers join and leave",
     needs: ["sharedBacklog"],
     async run(context) {
       const { subscribe, sendAll } = await started(context, "reliable");
@@ -119,7 +119,7 @@ export const subscriptionCases: Case[] = [
       await sendAll(numbered(15, 30));
       await gathering.until(45);
       equal(gathering.texts().flat().sort(), numbered(45).sort());
-      equal(gathering.texts()[0]?.length, left, "messages of the one that left");
+      equal(gathering.texts()[0]?.length, left, "messages of the closed consumer");
       ok(
         gathering.texts().every(({ length }) => length > 0),
         `messages for all three, got ${gathering.texts().map(({ length }) => length)}`,
@@ -127,7 +127,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "a subscription begins with the next message, and others do not notice who comes and goes",
+    name: "a new subscription starts at the next message and does not affect other subscriptions",
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const type = "exclusive";
@@ -144,7 +144,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "an exclusive subscription that one name holds is EXCLUSIVE_CONSUMER for another",
+    name: "an exclusive subscription rejects a second consumer name with EXCLUSIVE_CONSUMER",
     async run(context) {
       const { subscribe, sendAll } = await started(context, "reliable");
       const type = "exclusive";
@@ -155,7 +155,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "subscribe waits for a topic that does not exist, and is TOPIC_NOT_FOUND when its time is over",
+    name: "subscribe() waits for a missing topic, and fails with TOPIC_NOT_FOUND on timeout",
     async run({ connect, topic, subscription }) {
       const danube = connect();
       const missing = { topic: topic("missing"), subscription: subscription() };
@@ -168,7 +168,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "subscribe creates a topic that does not exist, if it is asked to",
+    name: 'subscribe() creates a missing topic if "create" is set',
     needs: ["dispatchCompared"],
     async run({ connect, topic, subscription }) {
       const danube = connect();

@@ -7,7 +7,7 @@ const create = { dispatch: "reliable" } as const;
 
 export const taskCases: Case[] = [
   {
-    name: "each request gets its own reply, or the error of its handler",
+    name: "each request resolves with its own reply, or rejects with HANDLER_FAILED",
     async run({ connect, topic }) {
       const service = await connect().subscribe({ topic: topic(), subscription: "service", create });
       void service.run(({ json, reply }) => reply({ twice: 2 * json<{ n: number }>().n }), { retries: 0 });
@@ -21,7 +21,7 @@ export const taskCases: Case[] = [
     },
   },
   {
-    name: "a message whose time to live is over is skipped",
+    name: "skips a message whose TTL has expired",
     needs: ["nack"],
     async run({ connect, topic }) {
       const danube = connect();
@@ -37,7 +37,7 @@ export const taskCases: Case[] = [
     },
   },
   {
-    name: "the next consumer of a message finds its checkpoint",
+    name: "a redelivered message carries the checkpoint saved by the previous consumer",
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, send } = await reliableTopic(context, "checkpoint");
@@ -53,7 +53,7 @@ export const taskCases: Case[] = [
     },
   },
   {
-    name: "the handler of a task that is cancelled is aborted",
+    name: "cancelling a task aborts its handler's signal",
     needs: ["tasks"],
     async run({ connect, topic }) {
       const jobs = await connect().subscribe({ topic: topic(), subscription: "workers", create });
