@@ -5,7 +5,7 @@ import { refusingPort } from "../refusing-port.ts";
 import type { Dialling, Told } from "./dialler.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
-// The byte stream of Workers, in workerd, and what it tells of all that can become of a connection.
+// Tests the Workers byte stream in workerd, and the events that it emits for each connection outcome.
 
 let worker: Worker;
 const closing: (() => void)[] = [];
@@ -25,7 +25,7 @@ afterEach(async () => {
 
 const dial = (dialling: Dialling) => worker.ask<Told>(dialling);
 
-/** A server that does `greet` with each connection. */
+/** Starts a server that calls `greet` for each connection. */
 async function listen(greet: (socket: Socket) => void, certificate?: string): Promise<string> {
   const onSocket = (socket: Socket) => {
     socket.on("error", () => {});
@@ -43,7 +43,7 @@ async function listen(greet: (socket: Socket) => void, certificate?: string): Pr
 
 const echo = (socket: Socket) => void socket.pipe(socket);
 
-test("nobody there: unreachable, told once", async () => {
+test("reports a refused connection as unreachable, once", async () => {
   const url = `http://127.0.0.1:${await refusingPort()}`;
   const told = await dial({ url, first: [10, 1_000_000] });
   expect(told.words).toEqual(["close unreachable"]);
@@ -51,18 +51,18 @@ test("nobody there: unreachable, told once", async () => {
   expect(told.failure).toContain(url);
 });
 
-test("no such host: unreachable", async () => {
+test("reports an unknown host as unreachable", async () => {
   expect((await dial({ url: "http://no-such-host.invalid:6650" })).words).toEqual(["close unreachable"]);
 });
 
-test("outside of a request: unreachable, and why", async () => {
+test("reports a connection attempt outside a request as unreachable, with the reason", async () => {
   expect(await dial({ url: "at start" })).toMatchObject({
     words: ["close unreachable"],
     failure: expect.stringMatching(/global scope/),
   });
 });
 
-test.each(["http", "https"])("%s: bytes there and back, then an end on either side", async (scheme) => {
+test.each(["http", "https"])("exchanges bytes over %s and closes gracefully", async (scheme) => {
   const url = await listen(echo, scheme === "https" ? "server" : undefined);
   expect(await dial({ url, on: { open: [1], bytes: ["end"] } })).toEqual({
     words: ["open", "bytes \0", "close undefined"],
@@ -71,13 +71,13 @@ test.each(["http", "https"])("%s: bytes there and back, then an end on either si
   });
 });
 
-test("what is written before it stands goes out when it does", async () => {
+test("buffers writes until the connection is open", async () => {
   const url = await listen(echo);
   const { words } = await dial({ url, first: [2], on: { bytes: ["destroy"] } });
   expect(words).toEqual(["open", "bytes \0\0", "close undefined"]);
 });
 
-test("IPv6", async () => {
+test("connects to an IPv6 address", async () => {
   const server = createServer(echo);
   await new Promise<void>((resolve) => server.listen(0, "::1", resolve));
   closing.push(() => server.close());
@@ -85,17 +85,20 @@ test("IPv6", async () => {
   expect((await dial({ url, first: [1], on: { bytes: ["destroy"] } })).words[0]).toBe("open");
 });
 
-test("a certificate for another host: unreachable, and certificates are spoken of", async () => {
+test("reports a certificate for another host as unreachable, with a certificate hint", async () => {
   const { words, failure } = await dial({ url: await listen(echo, "client"), first: [1] });
-  expect([words, failure]).toEqual([["close unreachable"], expect.stringMatching(/certificate is not for this host/)]);
+  expect([words, failure]).toEqual([
+    ["close unreachable"],
+    expect.stringMatching(/certificate .* issued for another host/),
+  ]);
 });
 
-test("TLS to a server without: unreachable", async () => {
+test("reports TLS to a plaintext server as unreachable", async () => {
   const url = (await listen((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"))).replace("http", "https");
   expect((await dial({ url, first: [1] })).words).toEqual(["close unreachable"]);
 });
 
-test("destroyed by us, before it stands and after: no failure of anybody's", async () => {
+test("destroy() closes without an error, before or after the connection opens", async () => {
   const mute = (await listen((socket) => socket.pause())).replace("http", "https");
   expect((await dial({ url: mute, first: [1, "destroy", 1] })).words).toEqual(["close undefined"]);
   const url = await listen(() => {});
@@ -105,14 +108,14 @@ test("destroyed by us, before it stands and after: no failure of anybody's", asy
   ]);
 });
 
-test("destroyed by us, the peer learns of it while the request goes on", async () => {
+test("destroy() closes the connection before the request ends", async () => {
   const events: string[] = [];
   const url = await listen((socket) => socket.resume().on("end", () => events.push("end")));
   await dial({ url, on: { open: [1, "destroy"] }, lingerMs: 500 }).then(() => events.push("answer"));
   expect(events).toEqual(["end", "answer"]);
 });
 
-test("a peer that closes, with words and without", async () => {
+test("reports a close by the peer without an error, with or without data", async () => {
   expect((await dial({ url: await listen((socket) => socket.end("bye")) })).words).toEqual([
     "open",
     "bytes bye",
@@ -124,13 +127,13 @@ test("a peer that closes, with words and without", async () => {
   ]);
 });
 
-test("a peer that breaks off: the end is told", async () => {
+test("emits close when the peer resets the connection", async () => {
   const url = await listen((socket) => socket.once("data", () => socket.resetAndDestroy()));
   const { words } = await dial({ url, on: { open: [1] } });
   expect(words).toEqual(["open", expect.stringMatching(/^close (lost|undefined)$/)]);
 });
 
-test("a peer that says its last word and takes no more: what was still to be written holds nothing up", async () => {
+test("closes despite pending writes when the peer ends the connection without reading", async () => {
   const url = await listen((socket) => {
     socket.pause();
     setTimeout(() => socket.end("bye"), 50);
@@ -139,13 +142,13 @@ test("a peer that says its last word and takes no more: what was still to be wri
   expect([words, writes]).toEqual([["open", "bytes bye", "close undefined"], [false]]);
 });
 
-test("a peer that takes nothing: a writer is told to stop, and nothing else", async () => {
+test("write() signals backpressure when the peer does not read", async () => {
   const url = await listen((socket) => socket.pause());
   const { words, writes } = await dial({ url, on: { open: [100_000, 100_000, 100_000, 30_000_000] }, withinMs: 300 });
   expect([words, writes]).toEqual([["open"], [true, true, false, false]]);
 });
 
-test("a writer is told once when there is room again; what was written before the end still goes out", async () => {
+test("emits drain once, and flushes data written before end()", async () => {
   let got = 0;
   let changed = 0;
   const url = await listen((socket) => {
@@ -160,14 +163,14 @@ test("a writer is told once when there is room again; what was written before th
   const on: Dialling["on"] = { open: [...Array(100).fill(100_000)], drain: [1_000, "end", 1_000] };
   const { words, writes, taken } = await dial({ url, on });
   expect(words).toEqual(["open", "drain", "close undefined"]);
-  // Also what came after the end, which nobody has looked at; and until then nobody has changed it.
+  // Includes the write after end(), which is discarded. No buffer is released for reuse before it is sent.
   expect({ taken, changed }).toEqual({ taken: 102, changed: 0 });
   expect(writes.slice(0, 4)).toEqual([true, true, false, false]);
-  // With room again; and after the end nothing is taken, nor waited for.
+  // Neither the write after drain nor the discarded write after end() signals backpressure.
   expect([writes.slice(-2), got]).toEqual([[true, true], 10_001_000]);
 });
 
-test("30 MB from a peer that does not wait", async () => {
+test("receives 30 MB sent in one burst", async () => {
   let sent = 0;
   const url = await listen((socket) => {
     for (let i = 0; i < 300; i++) {
@@ -180,7 +183,7 @@ test("30 MB from a peer that does not wait", async () => {
   expect([words[0], words.at(-1), length, sent]).toEqual(["open", "close undefined", 30_000_000, 30_000_000]);
 });
 
-test("many at once, each with its own bytes", async () => {
+test("keeps the data of 20 concurrent connections separate", async () => {
   const url = await listen(echo);
   const all = Array.from({ length: 20 }, (_, i) => dial({ url, first: [i + 1], on: { bytes: ["end"] } }));
   const words = (await Promise.all(all)).map((told) => told.words);

@@ -1,32 +1,32 @@
-// A Worker that dials what a request names, does as it says, and answers with what it was told.
+// A Worker that connects to the requested URL, performs the requested actions, and responds with the stream's events.
 
 import { CallFailure } from "../../src/transport/call-failure.ts";
 import type { ByteStream } from "../../src/transport/dial/byte-stream.ts";
 import { dialWorkerd } from "../../src/transport/dial/workerd.ts";
 
-/** What to do when a word is told: bytes to write by their number, `end` or `destroy`. */
+/** An action on the stream: write this number of bytes, `end` or `destroy`. */
 export type Deed = number | "end" | "destroy";
 
 export interface Dialling {
   url: string;
-  /** Done at once. */
+  /** Actions to perform immediately. */
   first?: Deed[];
-  /** Done when the first word of that kind is told. */
+  /** Actions to perform on the first event of each kind. */
   on?: Partial<Record<"open" | "drain" | "bytes" | "close", Deed[]>>;
-  /** When it is looked at, if it has not ended before. Default 2,000. */
+  /** Time to wait for the stream to close before responding. Default 2,000. */
   withinMs?: number;
-  /** How long the request goes on after the end: whatever is told then is told too late. Default 50. */
+  /** Time that the request stays open after the stream closes, to catch late events. Default 50. */
   lingerMs?: number;
 }
 
 export interface Told {
-  /** What the dialler told. */
+  /** The events that the stream emitted. */
   words: string[];
-  /** What `write` gave. */
+  /** The return values of `write`. */
   writes: boolean[];
-  /** How many of the writes were on their way. */
+  /** Number of written buffers that the stream has released. */
   taken: number;
-  /** The failure's text. */
+  /** The error message. */
   failure?: string | undefined;
 }
 
@@ -42,7 +42,7 @@ function dial({ url, first = [], on = {}, withinMs = 2_000, lingerMs = 50 }: Dia
     const looking = setInterval(() => {
       if (stream.isTaken()) {
         told.taken += written.length;
-        // Whoever looks at them still sees it.
+        // Overwrites the buffers, so that the peer detects any that were released too early.
         written.forEach((bytes) => void bytes.fill(255));
         written = [];
       }
@@ -63,7 +63,7 @@ function dial({ url, first = [], on = {}, withinMs = 2_000, lingerMs = 50 }: Dia
         }
       }
       if (told.words.length > words) {
-        told.words.push("told while it was spoken to");
+        told.words.push("event emitted synchronously during a call");
       }
     };
     const tell = (word: string, kind: keyof NonNullable<Dialling["on"]>) => {
@@ -84,14 +84,14 @@ function dial({ url, first = [], on = {}, withinMs = 2_000, lingerMs = 50 }: Dia
       },
     });
     if (told.words.length > 0) {
-      told.words.push("told before the dialler returned");
+      told.words.push("event emitted before dialWorkerd() returned");
     }
     act(first);
     setTimeout(end, withinMs);
   });
 }
 
-// Outside of a request, Workers have no sockets.
+// Workers cannot open sockets outside a request.
 let atStart: Told | undefined;
 const stream = dialWorkerd("http://nobody.invalid:6650", undefined, {
   onOpen() {},

@@ -7,13 +7,13 @@ import { refusingPort } from "../refusing-port.ts";
 import type { Answer } from "./publisher.ts";
 import { pem, serveWorker, type Worker } from "./workerd.ts";
 
-// What a Worker is told of calls over fetch that fail. (That the rest works over it: the contract suite, through Envoy.)
+// Errors of the fetch transport in a Worker. The contract suite covers successful calls, through Envoy.
 
 let worker: Worker;
 const closing: (() => unknown)[] = [];
 
 beforeAll(async () => {
-  // The small entry for Workers has no fetch.
+  // Requires the full client: the publish-only build for Workers has no fetch transport.
   const { code } = await bundle(new URL("publisher.ts", import.meta.url), "workerd");
   worker = await serveWorker(code);
 });
@@ -43,46 +43,46 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("nobody there: UNAVAILABLE, with what it may be, and nothing of pages", async () => {
+test("reports a refused connection as UNAVAILABLE, with possible causes but no browser hints", async () => {
   const url = `http://127.0.0.1:${await refusingPort()}`;
   const failure = await failureAt(url);
-  expect(failure).toMatch(/^UNAVAILABLE: .* may be away, or be no Envoy with gRPC-Web/);
-  expect(failure).toContain(`${url} gave no answer`);
+  expect(failure).toMatch(/^UNAVAILABLE: .* the server is unavailable, or it is not an Envoy proxy with gRPC-Web/);
+  expect(failure).toContain(`no response from ${url}`);
   expect(failure).not.toMatch(/CORS|browser|page/);
 });
 
-test("a broker, which wants an Envoy in front of it", async () => {
+test("suggests an Envoy proxy when fetch connects directly to a broker", async () => {
   const broker = await startBroker();
   closing.push(broker.close);
-  expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* be no Envoy with gRPC-Web/);
+  expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* it is not an Envoy proxy with gRPC-Web/);
 });
 
-test("a certificate that is not trusted", async () => {
-  // By an authority that is trusted, for another host.
+test("lists an untrusted certificate as a possible cause of a failed HTTPS call", async () => {
+  // Issued by a trusted CA, but for another host.
   const broker = await startBroker({ tls: { cert: pem("client.pem"), key: pem("client.key") } });
   closing.push(broker.close);
-  expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* have a certificate that is not trusted/);
+  expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* its certificate is not trusted/);
 });
 
-test("a web server that is no proxy", async () => {
+test("reports an HTML response as PROTOCOL", async () => {
   const url = await serve((_, response) => response.setHeader("content-type", "text/html").end("<p>hello</p>"));
-  expect(await failureAt(url)).toMatch(/^PROTOCOL: .* in text\/html instead of gRPC-Web/);
+  expect(await failureAt(url)).toMatch(/^PROTOCOL: .* responded with text\/html instead of gRPC-Web/);
 });
 
-test("one that would send the call elsewhere is not followed", async () => {
+test("does not follow HTTP redirects", async () => {
   let followed = 0;
   const elsewhere = await serve((_, response) => response.end(String(++followed)));
   const url = await serve((_, response) => response.writeHead(307, { location: elsewhere }).end());
   expect(await failureAt(url)).toMatch(
-    /^PROTOCOL: .* answered with HTTP 307 \(a redirect to .*, which is not followed\)/,
+    /^PROTOCOL: .* responded with HTTP 307 \(a redirect to .*, which is not followed\)/,
   );
   expect(followed).toBe(0);
 });
 
-test("an answer that is broken off", async () => {
+test("reports an interrupted response as UNAVAILABLE", async () => {
   const url = await serve((_, response) => {
     response.writeHead(200, { "content-type": "application/grpc-web+proto" }).write(Uint8Array.of(0, 0));
     setTimeout(() => response.destroy(), 50);
   });
-  expect(await failureAt(url)).toMatch(/^UNAVAILABLE: .*the answer of .* was broken off/);
+  expect(await failureAt(url)).toMatch(/^UNAVAILABLE: .*the response from .* was interrupted/);
 });

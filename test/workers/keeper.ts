@@ -1,4 +1,4 @@
-// A Worker that keeps its clients from one request to the next, as a user would write it, beside one that makes one for each.
+// A Worker that either reuses its clients across requests, as a user would, or creates one per request.
 import {
   type CacheStore,
   type ConnectOptions,
@@ -11,32 +11,32 @@ import {
   text,
 } from "@danube-messaging/client";
 
-/** What a request asks for. All of it can be said in JSON. */
+/** The JSON body of a request. */
 export interface Errand {
-  /** Which of the clients that are kept; made when first named. */
+  /** The name of the client to reuse. It is created on first use. */
   client: string;
   options: ConnectOptions;
   /** Rewrites the brokers' addresses. */
   map?: Record<string, string>;
   producer?: ProducerOptions;
-  /** The subject of a schema of strings, which is kept too. */
+  /** The subject of a text schema, which is reused too. */
   subject?: string;
   /**
-   * What is kept. `"client"` (default): a producer is created in each request. `"producer"`: that too. `"nothing"`: there is a client for each
-   * request, and it is closed.
+   * The objects to reuse. `"client"` (default): each request creates a producer. `"producer"`: the producer is reused
+   * too. `"nothing"`: each request creates and closes a client.
    */
   keeps?: "client" | "producer" | "nothing";
   messages?: string[];
   /** Waits before each message, and after the last. */
   pauseMs?: number;
-  /** The same buffer for each message, written over at once. */
+  /** Uses one buffer for all messages, and overwrites it immediately after each send. */
   reuses?: boolean;
-  /** What the client knows. */
+  /** Includes the client's status in the response. */
   status?: boolean;
   closes?: "client" | "producer";
-  /** Remembers producers in the KV namespace. */
+  /** Caches producers in the KV namespace. */
   cached?: boolean;
-  /** Served by the Durable Object of this name, which keeps a client of its own. */
+  /** The name of a Durable Object that serves the request with its own client. */
   object?: string;
 }
 
@@ -47,21 +47,21 @@ export interface Done {
   error?: { name: string; code: string | undefined; outcome: string | undefined; message: string };
 }
 
-// What nobody caught.
+// Uncaught errors.
 const problems: string[] = [];
 addEventListener("unhandledrejection", (event) => problems.push(String(event.reason?.stack ?? event.reason)));
 addEventListener("error", (event) => problems.push(event.message));
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-// No I/O yet: this may be done outside of a request. The rest may not.
+// connect() performs no I/O, so it is allowed outside a request. createProducer() is not.
 const outside = connect("http://nobody.invalid:6650");
 let toldOutside: unknown;
 outside.createProducer({ topic: "/default/outside" }).catch((error) => {
   toldOutside = described(error);
 });
 
-/** Runs errands, with what it keeps. */
+/** Returns a request handler with its own set of reused clients, producers and schemas. */
 function createKeeper() {
   const clients = new Map<string, Danube>();
   const producers = new Map<string, Producer>();
@@ -95,7 +95,7 @@ function createKeeper() {
     }
     const key = JSON.stringify([errand.client, errand.producer]);
     const made = producers.get(key) ?? (await danube.createProducer(optionsOf(errand)));
-    // Several may have begun with it.
+    // A concurrent request may have created one in the meantime.
     const producer = producers.get(key) ?? made;
     producers.set(key, producer);
     return producer;
@@ -159,7 +159,7 @@ interface Env {
   };
 }
 
-/** Long-lived, and with one context for all its requests. */
+/** A long-lived Durable Object, whose requests all share one I/O context. */
 export class Keeper {
   readonly #run = createKeeper();
 

@@ -5,7 +5,7 @@ import type { Done, Errand } from "./keeper.ts";
 import { createWire, type Wire } from "./wire.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
-// Workers that keep their client, their producer, or nothing, from one request to the next; in workerd, with requests that overlap.
+// Workers that reuse their client, their producer or nothing across overlapping requests, in workerd.
 
 let worker: Worker;
 let clients = 0;
@@ -29,7 +29,7 @@ async function cluster(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   return broker;
 }
 
-/** Gives a function that runs errands with a client of their own, that no other test has. */
+/** Returns a function that sends requests to the Worker, using a client that no other test shares. */
 function errands(brokers: readonly string[] | string, more: Partial<Errand> = {}) {
   const client = `client ${++clients}`;
   return (errand: Partial<Errand> = {}, signal?: AbortSignal) => {
@@ -38,7 +38,7 @@ function errands(brokers: readonly string[] | string, more: Partial<Errand> = {}
   };
 }
 
-/** So many at once, until all are done. */
+/** Runs `work` `count` times, with a concurrency of `lanes`. */
 async function inLanes<T>(count: number, lanes: number, work: (i: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   let next = 0;
@@ -59,7 +59,7 @@ describe.each<[string, BrokerOptions]>([
   ["h2c", {}],
   ["TLS", { tls: { cert: pem("server.pem"), key: pem("server.key") } }],
 ])("over %s", (_, brokerOptions) => {
-  test.each(keeping)("keeps %s: 200 requests, 20 at once, the owner restarted in the middle", async (keeps) => {
+  test.each(keeping)("serves 200 requests across an owner restart (reuses %s)", async (keeps) => {
     const broker = await cluster(brokerOptions);
     const producer = { topic, dispatch: "reliable" } as const;
     const ask = errands(broker.urls, { keeps, producer });
@@ -80,7 +80,7 @@ describe.each<[string, BrokerOptions]>([
     expect(all.filter(({ error }) => error && !error.code)).toEqual([]);
     const receipts = all.flatMap(({ ids }, i) => (ids.length > 0 ? [String(i + 1)] : []));
     expect(receipts).toEqual(upTo(200));
-    // Some may have arrived twice; none is missing, and none is there that nobody sent.
+    // Duplicates are allowed, but missing or unexpected messages are not.
     const texts = new Set(broker.messages(topic).map(({ text }) => text));
     expect([...texts].sort()).toEqual(upTo(200).sort());
   });
@@ -89,8 +89,8 @@ describe.each<[string, BrokerOptions]>([
 describe.each([
   ["h2c", false],
   ["TLS", true],
-])("turns, counted on the wire, over %s", (_, tls) => {
-  // What a client does before the broker's settings are there is part of it: the wire keeps them back until the first call.
+])("round trips over %s", (_, tls) => {
+  // The relay withholds the broker's SETTINGS until the first call, so the client must not wait for them.
   async function counted(broker: EmbeddedBroker): Promise<{ wire: Wire; options: Partial<Errand> }> {
     const wire = createWire();
     closing.push(wire.close);
@@ -105,7 +105,7 @@ describe.each([
     return { dials: wire.dials(), turns: wire.turns() };
   }
 
-  test("cold: the owner is looked up, the producer created; warm: one, for the message", async () => {
+  test("a cold send takes three round trips, and a warm send takes one", async () => {
     const broker = await cluster({ brokers: 1 });
     const { wire, options } = await counted(broker);
     const others = errands(broker.urls);
@@ -121,13 +121,13 @@ describe.each([
     expect(await count(wire, () => ask({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 3 });
   });
 
-  test("cold, and the topic is new: whether it has partitions is asked, too", async () => {
+  test("a cold send to a new topic takes an extra round trip to query partitions", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
     const { wire, options } = await counted(broker);
     expect(await count(wire, () => errands([], options)({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 4 });
   });
 
-  test("cold, and the owner is another broker: that is asked, too; warm: straight to it", async () => {
+  test("a cold send follows the redirect to the owner, and a warm send connects to it directly", async () => {
     const broker = await cluster();
     const others = errands(broker.urls);
     expect(await others({ messages: ["the topic is there"] })).not.toHaveProperty("error");
@@ -141,7 +141,7 @@ describe.each([
     expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
   });
 
-  test("warm, with a schema and partitions: one", async () => {
+  test("a warm send with a schema and partitions takes one round trip", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
     const { wire, options } = await counted(broker);
     const ask = errands([], { ...options, subject: "words", producer: { topic, partitions: 3 } });
@@ -151,17 +151,17 @@ describe.each([
     expect(messages.map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1]);
   });
 
-  test("a new isolate that finds the producer in KV: one", async () => {
+  test("a new client that finds the producer cached in KV sends in one round trip", async () => {
     const broker = await cluster();
     const { wire, options } = await counted(broker);
     expect(await errands([], { ...options, cached: true })({ messages: ["cold"] })).not.toHaveProperty("error");
-    // It is put there while the request goes on.
+    // The cache entry is written in the background during a request.
     await errands([], { ...options, cached: true })({ pauseMs: 50 });
     const ask = errands([], { ...options, cached: true });
     expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
   });
 
-  test("a Durable Object dials once, however many requests it serves", async () => {
+  test("a Durable Object uses one connection for all of its requests", async () => {
     const broker = await cluster({ brokers: 1 });
     const { wire, options } = await counted(broker);
     const ask = errands([], { ...options, object: `object ${tls}`, keeps: "producer" });
@@ -171,7 +171,7 @@ describe.each([
   });
 });
 
-test("1,000 requests: one producer of each partition at the broker", async () => {
+test("1,000 requests register only one producer per partition on the broker", async () => {
   const broker = await cluster({ brokers: 1 });
   const ask = errands(broker.urls, { producer: { topic, partitions: 2 } });
   await inLanes(1_000, 50, async (i) =>
@@ -181,12 +181,12 @@ test("1,000 requests: one producer of each partition at the broker", async () =>
   expect(producers.sort()).toEqual([0, 1].map((i) => [`${topic}-part-${i}`, [`danube-js-${i}`]]));
   const messages = [0, 1].flatMap((i) => broker.messages(`${topic}-part-${i}`));
   expect(new Set(messages.map(({ text }) => text)).size).toBe(1_000);
-  // Also of those that have a producer for each message.
+  // Requests that create a producer per message also spread their messages across the partitions.
   expect(broker.messages(`${topic}-part-1`).length).toBeGreaterThan(300);
 });
 
-describe("requests that overlap", () => {
-  test("one producer: each message once, in the order of its request, under an id of its own", async () => {
+describe("concurrent requests", () => {
+  test("a shared producer sends each message once, in per-request order, with a unique ID", async () => {
     const broker = await cluster();
     const ask = errands(broker.urls, { keeps: "producer", pauseMs: 3, reuses: true });
     const all = await inLanes(40, 40, (i) => ask({ messages: upTo(5).map((n) => `${i}.${n}`) }));
@@ -200,7 +200,7 @@ describe("requests that overlap", () => {
     }
   });
 
-  test("a topic that is new to 20 of them at once is created once, and served by one broker", async () => {
+  test("20 requests for a new topic create it once, on a single broker", async () => {
     const broker = await cluster({ loadMs: 200 });
     const ask = errands(broker.urls);
     const all = await inLanes(20, 20, (i) => ask({ messages: [String(i)] }));
@@ -209,7 +209,7 @@ describe("requests that overlap", () => {
     expect(broker.messages(topic)).toHaveLength(20);
   });
 
-  test.each(keeping)("keeps %s: some of them are given up by who asked, and the others go on", async (keeps) => {
+  test.each(keeping)("aborted requests do not affect other requests (reuses %s)", async (keeps) => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps });
     expect(await ask({ messages: ["first"] })).not.toHaveProperty("error");
@@ -233,8 +233,8 @@ describe("requests that overlap", () => {
   });
 });
 
-describe("what is remembered, and has changed", () => {
-  test("the topic has moved between requests", async () => {
+describe("stale cached state", () => {
+  test("follows a topic that moved between requests", async () => {
     const broker = await cluster();
     for (const keeps of keeping) {
       const ask = errands(broker.urls, { keeps, producer: { topic, dispatch: "reliable" } });
@@ -245,7 +245,7 @@ describe("what is remembered, and has changed", () => {
     expect(broker.messages(topic)).toHaveLength(6);
   });
 
-  test("the broker has restarted, and knows no producer; then it is down, and another one has the topic", async () => {
+  test("recreates the producer after a broker restart and after a failover", async () => {
     const broker = await cluster();
     const ask = errands(broker.urls, { keeps: "producer", status: true });
     const lost = async () => (await ask({ messages: ["one"] })).status?.["counters"] as Record<string, number>;
@@ -258,21 +258,21 @@ describe("what is remembered, and has changed", () => {
     expect(await lost()).toMatchObject({ messagesAcknowledged: "3", messagesFailed: "0" });
   });
 
-  test("partitions were added", async () => {
+  test("uses added partitions when they are requested or the client is new", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls);
     expect(await ask({ producer: { topic, partitions: 2 }, messages: ["one"] })).not.toHaveProperty("error");
     expect((await ask({ messages: ["two"] })).partitions).toBe(2);
     const grown = await errands(broker.urls)({ producer: { topic, partitions: 3, grow: true }, messages: ["three"] });
     expect(grown.partitions).toBe(3);
-    // Who says how many there are, and is wrong, goes on with those: as every producer does that was there before.
+    // An outdated partition count keeps working, as it does for any producer that predates the change.
     expect(await ask({ producer: { topic, partitions: 2 }, messages: ["four"] })).not.toHaveProperty("error");
     expect((await ask({ producer: { topic, partitions: 3 }, messages: ["five"] })).partitions).toBe(3);
-    // Another client asks.
+    // A new client queries the partition count.
     expect((await errands(broker.urls)({ messages: ["six"] })).partitions).toBe(3);
   });
 
-  test("a token that is refused: UNAUTHENTICATED", async () => {
+  test("reports a rejected token as UNAUTHENTICATED", async () => {
     const broker = await cluster({ brokers: 1, tokens: ["the-first-token"] });
     const ask = errands([], { options: { brokers: broker.urls, token: "the-first-token" } });
     expect(await ask({ messages: ["one"] })).not.toHaveProperty("error");
@@ -283,16 +283,16 @@ describe("what is remembered, and has changed", () => {
   });
 });
 
-describe("the client itself", () => {
-  test("outside of a request: connect() may be called, and what needs I/O says why it cannot be done", async () => {
+describe("client lifecycle", () => {
+  test("allows connect() outside a request, but rejects I/O there with an explanation", async () => {
     expect(await worker.look("/outside")).toMatchObject({
       name: "DanubeError",
       code: "UNAVAILABLE",
-      message: expect.stringMatching(/outside of a request/),
+      message: expect.stringMatching(/outside a request/),
     });
   });
 
-  test("status(): counters of all requests, also of those that it has let go of; the rest is about the one that asks", async () => {
+  test("status() aggregates counters across all requests, and scopes other fields to the current one", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps: "producer" });
     await inLanes(60, 30, async (i) => expect(await ask({ messages: [`${i}`] })).not.toHaveProperty("error"));
@@ -306,7 +306,7 @@ describe("the client itself", () => {
     });
   });
 
-  test("a request that goes on for long is found again, though many have come and gone", async () => {
+  test("a long-running request keeps sending while many others start and finish", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps: "producer" });
     expect(await ask({ messages: ["first"] })).not.toHaveProperty("error");
@@ -317,7 +317,7 @@ describe("the client itself", () => {
     expect(status).toMatchObject({ counters: { messagesAcknowledged: "71" } });
   });
 
-  test("closed: what comes after it is CLOSED, in that request and in others", async () => {
+  test("rejects sends with CLOSED in later requests after close()", async () => {
     const broker = await cluster({ brokers: 1 });
     for (const closes of ["producer", "client"] as const) {
       const ask = errands(broker.urls, { keeps: "producer", producer: { topic, name: closes } });

@@ -6,7 +6,7 @@ import type { Answer, Order } from "./publisher.ts";
 import { relay } from "./relay.ts";
 import { pem, startWorker, type Worker } from "./workerd.ts";
 
-// A Worker that makes a client for each request, on a cluster of three.
+// A Worker that creates a client per request, against a cluster of three brokers.
 
 let worker: Worker;
 const closing: (() => unknown)[] = [];
@@ -47,7 +47,7 @@ describe.each<[string, BrokerOptions]>([
     options = { brokers: broker.urls };
   });
 
-  test("what it publishes arrives, in order", async () => {
+  test("publishes messages in order", async () => {
     expect(await ask({ options, messages: ["first"] })).toEqual({ ids: [{ topic, sequence: "1" }] });
     const reader = await openReader({ ...options, tls: brokerOptions.tls && { ca: pem("ca.pem") } }, topic);
     closing.push(reader.close);
@@ -56,7 +56,7 @@ describe.each<[string, BrokerOptions]>([
     expect((await reader.take(3)).map(({ text }) => text)).toEqual(["one", "two", "drei ✓"]);
   });
 
-  test("partitions, attributes of a name, a reliable topic", async () => {
+  test("publishes to a reliable partitioned topic with a named producer", async () => {
     const producer = { topic, name: "edge", partitions: 3, dispatch: "reliable" } as const;
     const { ids, error } = await ask({ options, producer, messages: upTo(6) });
     const first = ids[0]?.partition ?? 0;
@@ -65,27 +65,27 @@ describe.each<[string, BrokerOptions]>([
     expect(states.sort()).toEqual([0, 1, 2].map((i) => [`${topic}-part-${i}`, "reliable", `edge-${i}`]));
   });
 
-  test("a JSON Schema: what fits goes, marked with its version, and what does not is refused", async () => {
+  test("tags valid messages with the JSON Schema version, and rejects invalid ones", async () => {
     const schema = { subject: "orders", schema: { type: "object", required: ["id"] } };
     const { ids, error } = await ask({ options, schema, messages: [{ id: 1 }, { name: "none" }] });
     expect([ids.length, error?.code]).toEqual([1, "SCHEMA_REJECTED"]);
     expect(broker.messages(topic).map(({ text, schemaVersion }) => [text, schemaVersion])).toEqual([['{"id":1}', 1]]);
   });
 
-  test("a message of a MiB", async () => {
+  test("publishes a 1 MiB message", async () => {
     const message = "0123456789abcdef".repeat(65_536);
     expect(sequences(await ask({ options, messages: [message] }))).toEqual(["1"]);
     expect(broker.messages(topic)[0]?.text).toBe(message);
   });
 
-  test("64 sends at once", async () => {
+  test("publishes 64 messages concurrently", async () => {
     const answer = await ask({ options, producer: { topic, order: "none" }, messages: upTo(64), atOnce: true });
     expect(sequences(answer).sort()).toEqual(upTo(64).sort());
     const texts = broker.messages(topic).map(({ text }) => text);
     expect(texts.sort()).toEqual(upTo(64).sort());
   });
 
-  test("20 requests at once, each with a client of its own", async () => {
+  test("serves 20 concurrent requests, each with its own client", async () => {
     const answers = await Promise.all(
       upTo(20).map((i) => ask({ options, producer: { topic, name: `request-${i}` }, messages: [i, i] })),
     );
@@ -94,7 +94,7 @@ describe.each<[string, BrokerOptions]>([
     expect(texts.sort()).toEqual([...upTo(20), ...upTo(20)].sort());
   });
 
-  test("the owner is killed, and starts again, in the middle of a request: no message is lost", async () => {
+  test("loses no messages when the owner restarts during a request", async () => {
     const answer = ask({ options, producer: { topic, dispatch: "reliable" }, messages: upTo(100), pauseMs: 10 });
     while (broker.messages(topic).length < 20) {
       await sleep(20);
@@ -109,7 +109,7 @@ describe.each<[string, BrokerOptions]>([
 });
 
 describe("connections", () => {
-  test("are closed with the client, before the request ends", async () => {
+  test("close() closes the connection before the request ends", async () => {
     const broker = await cluster({ brokers: 1 });
     const way = await relay(broker.urls[0] as string);
     closing.push(way.close);
@@ -124,7 +124,7 @@ describe("connections", () => {
     expect(sequences(await answer)).toEqual(["1"]);
   });
 
-  test("end with the request when nobody closes the client", async () => {
+  test("the connection of an unclosed client is closed when the request ends", async () => {
     const broker = await cluster({ brokers: 1 });
     const way = await relay(broker.urls[0] as string);
     closing.push(way.close);
@@ -134,8 +134,8 @@ describe("connections", () => {
   });
 });
 
-describe("what fails", () => {
-  test("a broker that is not there: UNAVAILABLE, with its address", async () => {
+describe("errors", () => {
+  test("reports an unreachable broker as UNAVAILABLE, with its address", async () => {
     const broker = await cluster({ brokers: 1 });
     await broker.close();
     const [url] = broker.urls;
@@ -145,35 +145,45 @@ describe("what fails", () => {
     expect(error?.message).not.toContain("certificate");
   });
 
-  test("a certificate that is not trusted: UNAVAILABLE, and certificates are spoken of", async () => {
-    // By an authority that is trusted, for another host.
+  test("reports an untrusted certificate as UNAVAILABLE, with a certificate hint", async () => {
+    // Issued by a trusted CA, but for another host.
     const broker = await cluster({ brokers: 1, tls: { cert: pem("client.pem"), key: pem("client.key") } });
     const { error } = await ask({ options: { brokers: broker.urls }, onlyReady: true });
     expect(error).toMatchObject({ name: "DanubeError", code: "UNAVAILABLE" });
-    expect(error?.message).toMatch(/cannot connect to https:.*or its certificate is not for this host/);
+    expect(error?.message).toMatch(
+      /cannot connect to https:.*certificate may also be untrusted or issued for another host/,
+    );
   });
 
-  test("TLS to a broker without, and the other way round", async () => {
+  test("fails if the client and the broker disagree on TLS", async () => {
     const plain = await cluster({ brokers: 1 });
     const options = { brokers: (plain.urls[0] as string).replace("http:", "https:") };
     expect((await ask({ options, onlyReady: true })).error?.code).toBe("UNAVAILABLE");
     const secure = await cluster({ brokers: 1, tls: { cert: pem("server.pem"), key: pem("server.key") } });
     const without = { brokers: (secure.urls[0] as string).replace("https:", "http:"), attemptTimeoutMs: 2_000 };
     const { error } = await ask({ options: without, onlyReady: true });
-    expect(error?.message).toContain("For TLS the URL begins with https://");
+    expect(error?.message).toContain("if it requires TLS, use an https:// URL");
   });
 
   test.each<[string, ConnectOptions, RegExp]>([
-    ["node", { brokers: "http://b", transport: "node" }, /"transport" cannot be "node" here: .*Workers/],
-    ["tls.ca", { brokers: "https://b", tls: { ca: "pem" } }, /"tls.ca" cannot be honoured here: .*authorities/],
-    ["tls.cert", { brokers: "https://b", tls: { cert: "c", key: "k" } }, /"tls.cert" cannot be honoured here/],
-    ["tls.serverName", { brokers: "https://b", tls: { serverName: "n" } }, /"tls.serverName" cannot be honoured here/],
-  ])("%s is refused", async (_, options, message) => {
+    ["node", { brokers: "http://b", transport: "node" }, /"transport" cannot be "node" in this environment: .*Workers/],
+    ["tls.ca", { brokers: "https://b", tls: { ca: "pem" } }, /"tls.ca" is not supported by this transport: .*CAs/],
+    [
+      "tls.cert",
+      { brokers: "https://b", tls: { cert: "c", key: "k" } },
+      /"tls.cert" is not supported by this transport/,
+    ],
+    [
+      "tls.serverName",
+      { brokers: "https://b", tls: { serverName: "n" } },
+      /"tls.serverName" is not supported by this transport/,
+    ],
+  ])("rejects the unsupported setting %s with a TypeError", async (_, options, message) => {
     const { error } = await ask({ options });
     expect(error).toMatchObject({ name: "TypeError", message: expect.stringMatching(message) });
   });
 
-  test.each(["auto", "socket"] as const)("%s, with tls that asks for nothing, is not", async (transport) => {
+  test.each(["auto", "socket"] as const)("the %s transport accepts an empty tls object", async (transport) => {
     const broker = await cluster({ brokers: 1, tls: { cert: pem("server.pem"), key: pem("server.key") } });
     const brokers = broker.urls.map((url) => url.replace("https://", ""));
     expect(await ask({ options: { brokers, tls: {}, transport }, onlyReady: true })).toEqual({ ids: [] });

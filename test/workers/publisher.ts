@@ -1,7 +1,7 @@
-// A Worker that publishes what a request asks for, as a user would write it, and answers with the ids.
+// A typical Worker that publishes the requested messages and responds with their IDs.
 import { type ConnectOptions, connect, isDanubeError, json, type ProducerOptions } from "@danube-messaging/client";
 
-/** What a request asks for. All of it can be said in JSON. */
+/** The JSON body of a request. */
 export interface Order {
   options: ConnectOptions;
   producer: ProducerOptions;
@@ -9,15 +9,15 @@ export interface Order {
   messages: unknown[];
   /** The subject and the JSON Schema. */
   schema?: { subject: string; schema: object };
-  /** Without waiting for each. */
+  /** Sends concurrently. */
   atOnce?: boolean;
   /** Waits between messages. */
   pauseMs?: number;
-  /** Only whether a broker answers. */
+  /** Only calls `ready()`. */
   onlyReady?: boolean;
   /** Leaves the client open. */
   leavesOpen?: boolean;
-  /** How long the request goes on after that. */
+  /** Time that the request stays open after publishing. */
   lingerMs?: number;
 }
 
@@ -26,7 +26,7 @@ export interface Answer {
   error?: { name: string; code: string | undefined; message: string; causes: string };
 }
 
-// What nobody caught.
+// Uncaught errors.
 const problems: string[] = [];
 addEventListener("unhandledrejection", (event) => problems.push(String(event.reason?.stack ?? event.reason)));
 addEventListener("error", (event) => problems.push(event.message));

@@ -1,11 +1,11 @@
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
-/** A way to a server that counts the connections on it. */
+/** A TCP relay that counts connections. */
 export interface Relay {
   url: string;
-  /** Connections since it began. */
+  /** Number of connections since the relay started. */
   opened(): number;
-  /** Those that are open now. */
+  /** Number of open connections. */
   open(): number;
   close(): void;
 }

@@ -1,14 +1,14 @@
-// A Worker that consumes, as a user would write it: for a while in one request, and in a Durable Object for as long as that lives.
+// A typical consuming Worker. It consumes either within one request, or for the lifetime of a Durable Object.
 import { connect, type Danube } from "@danube-messaging/client/edge/full";
 
-/** What a request asks for. */
+/** The JSON body of a request. */
 export interface Reading {
   brokers: string[];
   topic: string;
-  /** Reads that many, and for so long at most, and closes the subscription. */
+  /** Closes the subscription after `limit` messages or `forMs`, whichever is first. */
   limit?: number;
   forMs?: number;
-  /** The Durable Object of this name subscribes with its first request, and tells what it has handled until now. */
+  /** The name of a Durable Object that subscribes on its first request, and returns the messages handled so far. */
   object?: string;
   /** Closes the object's client. */
   closes?: boolean;

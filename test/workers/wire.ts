@@ -5,17 +5,17 @@ import { DATA, END_STREAM, HEADERS, prefaceText } from "../unit/transport/http2/
 import { pem } from "./workerd.ts";
 
 /**
- * Ways to brokers on which calls are counted, by the frames of HTTP/2. None of them lets a broker hear or say anything before the
- * client's first call is there: a client that waited for the broker's settings would wait for ever.
+ * Relays that count calls by inspecting HTTP/2 frames. They forward nothing until the client's first call is complete,
+ * so a client that waited for the broker's SETTINGS would hang.
  */
 export interface Wire {
-  /** A way to the broker at `to`, which takes TLS where `tls` says so, and goes on without. Gives its URL. */
+  /** Starts a relay to the broker at `to` and returns its URL. With `tls`, the relay terminates TLS. */
   relay(to: string, tls?: boolean): Promise<string>;
   /** Connections so far. */
   dials(): number;
-  /** How often calls were begun when none was under way: those that are begun together are one turn. */
+  /** Number of round trips: calls started while no other was in flight. Concurrent calls count as one. */
   turns(): number;
-  /** Counts from 0. */
+  /** Resets the counters. */
   reset(): void;
   close(): void;
 }

@@ -8,34 +8,34 @@ export const pem = (name: string): string => readFileSync(new URL(name, certific
 
 /** A Worker in workerd. */
 export interface Worker {
-  /** Has a request served, with the JSON of `order`, and gives the JSON of the answer. */
+  /** Sends `order` as a JSON request, and returns the parsed response. */
   ask<A>(order: unknown, signal?: AbortSignal): Promise<A>;
-  /** What it answers at a path. */
+  /** Sends a GET request, and returns the parsed response. */
   look<A>(path: string): Promise<A>;
-  /** What nobody caught in it, and what workerd has to complain about. */
+  /** Returns uncaught errors and errors that workerd logged. */
   problems(): Promise<string[]>;
   close(): Promise<void>;
 }
 
-/** A file of this folder, for Workers. */
+/** Bundles a file in this folder for Workers. */
 export function bundle(file: string): Promise<Bundle> {
   return bundleFor(new URL(file, import.meta.url), "workerd");
 }
 
-/** What a Worker has besides its code, in miniflare's words. */
+/** Bindings, as miniflare options. */
 interface Bindings {
   durableObjects?: Record<string, string>;
   kvNamespaces?: string[];
 }
 
-/** Starts workerd with a Worker of this folder. It trusts the tests' authority. */
+/** Starts workerd with a Worker from this folder. It trusts the test CA. */
 export async function startWorker(file: string, bindings: Bindings = {}): Promise<Worker> {
   return serveWorker((await bundle(file)).code, bindings);
 }
 
 /** Starts workerd with a Worker, in miniflare. */
 export async function serveWorker(code: string, bindings: Bindings = {}): Promise<Worker> {
-  // Read when it is loaded.
+  // miniflare reads this variable when it is imported.
   process.env["NODE_EXTRA_CA_CERTS"] = fileURLToPath(new URL("ca.pem", certificates));
   const { Miniflare } = await import("miniflare");
   let complaints = "";
@@ -57,7 +57,7 @@ export async function serveWorker(code: string, bindings: Bindings = {}): Promis
     const response = await miniflare.dispatchFetch(`http://worker.test${path}`, init);
     const text = await response.text();
     if (!response.ok) {
-      throw new Error(`the Worker answered with ${response.status}: ${text}`);
+      throw new Error(`the Worker responded with ${response.status}: ${text}`);
     }
     return JSON.parse(text);
   };
@@ -65,7 +65,7 @@ export async function serveWorker(code: string, bindings: Bindings = {}): Promis
     ask: (order, signal) => fetch({ method: "POST", body: JSON.stringify(order), ...(signal && { signal }) }),
     look: (path) => fetch({ method: "GET" }, path),
     async problems() {
-      // That nobody could be reached is said there too, and no complaint about the Worker.
+      // workerd also logs failed connections, which are not errors in the Worker.
       const lines = complaints
         .split("\n")
         .filter((line) => /uncaught|unhandled|promise|hang|hung|different request/i.test(line));
