@@ -3,24 +3,24 @@ import { type BuildOptions, build } from "esbuild";
 
 export interface Bundle {
   code: string;
-  /** The files in it. */
+  /** The input files that the bundle contains. */
   files: string[];
-  /** What it imports from the runtime. */
+  /** The external modules that the bundle imports. */
   imports: string[];
 }
 
-/** The conditions by which packages are found for a runtime. */
+/** The `exports` condition of a runtime. */
 export type Condition = "workerd" | "edge-light" | "browser";
 
-/** As each runtime's own tools bundle: no node:, and packages by its conditions. */
+/** Mirrors each runtime's own bundler: no `node:` modules, and packages resolved with its conditions. */
 const targets: Readonly<Record<Condition, BuildOptions>> = {
   workerd: { conditions: ["workerd", "worker", "browser"], format: "esm", external: ["cloudflare:*"] },
-  // A program that edge-runtime runs is a script.
+  // edge-runtime executes scripts, not modules.
   "edge-light": { conditions: ["edge-light", "worker", "browser"], format: "iife" },
   browser: { conditions: ["browser"], format: "esm" },
 };
 
-/** What esbuild is told of a runtime, and to give what it makes. */
+/** Returns the esbuild options for an in-memory build for a runtime. */
 export const optionsFor = (condition: Condition): BuildOptions & { metafile: true; write: false } => ({
   bundle: true,
   platform: "neutral",
@@ -41,7 +41,7 @@ export const withEntry = (entry: "edge" | "edge-full" | "web" | "web-full"): Rea
   "@danube-messaging/client": built(entry),
 });
 
-/** Bundles a file for a runtime. `instead`: files for specifiers. */
+/** Bundles a file for a runtime. `instead` maps import specifiers to replacement files. */
 export async function bundle(
   file: URL,
   condition: Condition,

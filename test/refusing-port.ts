@@ -2,9 +2,9 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { nextPort } from "../src/testing/ports.ts";
 
 /**
- * A port of this machine where connections are refused. Nobody else can get it meanwhile: it is the near end of a connection that the
- * test has to itself. It is none of those that systems give to outgoing connections: one from such a port to the same port would be
- * accepted, by itself.
+ * Returns a local port that refuses connections. The port is reserved as the client end of a loopback connection, so no
+ * other process can bind it. It is outside the ephemeral range, where an outgoing connection could get the same port
+ * and connect to itself.
  */
 export async function refusingPort(): Promise<number> {
   const server = createServer((socket) => void socket.on("error", () => {}).unref());
@@ -14,7 +14,7 @@ export async function refusingPort(): Promise<number> {
     const localPort = await nextPort();
     try {
       const socket = await connected(port, localPort);
-      // They end with the process.
+      // Both stay open until the process exits.
       server.unref();
       socket.unref();
       return localPort;

@@ -1,4 +1,4 @@
-// Static checks of the files. `npm run checks -- -t WORDS` selects by title.
+// Static checks of the repository. `npm run checks -- -t FILTER` selects by title.
 
 import { test } from "vitest";
 import { bundles, checkSize, titleOf } from "../../scripts/bundles.ts";
@@ -19,31 +19,30 @@ import { rulesHaveOneName } from "../../scripts/checks/rules.ts";
 import { command } from "../../scripts/checks/support.ts";
 import { checkVersion } from "../../scripts/release.ts";
 
-/** Each throws what is wrong. */
+/** Each check throws if it finds a problem. */
 const checks: Record<string, () => Promise<void> | void> = {
-  "types (tsc)": () => command("tsc", ["-p", "tsconfig.json"]),
-  "format and lint (biome)": () => command("biome", ["check", "--error-on-warnings", "."]),
+  "types compile without errors (tsc)": () => command("tsc", ["-p", "tsconfig.json"]),
+  "files pass format and lint checks (biome)": () => command("biome", ["check", "--error-on-warnings", "."]),
   "every file, export and dependency is used (knip)": () => command("knip", ["--no-progress"]),
-  "proto files, of every generation (buf lint)": protoFiles,
-  "gen/ is what buf makes of proto/": generated,
+  "the proto files of every protocol version are valid (buf lint)": protoFiles,
+  "gen/ is up to date with proto/": generated,
   "package.json and deno.json agree": manifests,
-  "the version is the same everywhere": checkVersion,
-  "dependencies are justified": dependencies,
-  "docs/errors.md has every code": codesAreDocumented,
-  "files that the docs name exist, and pages that files name": pathsExist,
-  "every error of brokers has a result that is as its row says": () =>
+  "the package version is consistent across files": checkVersion,
+  "every dependency has a documented reason": dependencies,
+  "docs/errors.md lists every error code": codesAreDocumented,
+  "paths referenced in the docs and in source files exist": pathsExist,
+  "the recorded result of every broker error matches its expectation": () =>
     command("node", ["scripts/error-rows.ts", "table"]),
   "the tables of broker versions are up to date": () => command("node", ["scripts/broker-table.ts", "check"]),
-  "rules for faults of brokers have one name in the code, the embedded broker, the tests and the docs":
-    rulesHaveOneName,
-  "names: links in comments lead to symbols": linksLeadSomewhere,
-  "names: no two exported types have the same": typesHaveOwnNames,
-  "names: comments say who acts": commentsNameWhoActs,
-  "no file of a few lines has one user only": smallFilesHaveSeveralUsers,
-  "imports between folders run one way, and the core depends on no runtime": layers,
-  "no file of src/ imports itself by way of others": noCircles,
-  "who sends bytes loads no heavy codec": weight,
-  "the entries for Workers and for browsers export what the main one does, and load nothing of Node's": entries,
+  "each broker bug workaround has the same name in the code, embedded broker, tests and docs": rulesHaveOneName,
+  "JSDoc links resolve to symbols": linksLeadSomewhere,
+  "exported type names are unique": typesHaveOwnNames,
+  "comments avoid indefinite pronouns": commentsNameWhoActs,
+  "very small files have more than one importer": smallFilesHaveSeveralUsers,
+  "imports respect the layer order, and the core is runtime-independent": layers,
+  "src/ has no import cycles": noCircles,
+  "the main entry point does not load heavy codecs eagerly": weight,
+  "the Workers and browser entry points match the main exports and import no Node modules": entries,
   ...Object.fromEntries(bundles.map((bundle) => [titleOf(bundle), () => checkSize(bundle)])),
   "npm accepts the package (npm publish --dry-run)": () => npmAccepts(),
   "npm accepts a prerelease": () => npmAccepts("0.2.0-rc.1"),

@@ -12,7 +12,7 @@ export interface Block {
 
 export const pages = (): string[] => globSync(["*.md", "docs/**/*.md", "examples/**/*.md"]).sort();
 
-/** Blank lines before it keep the line numbers of the page. */
+/** Returns the TypeScript blocks of a page, padded with blank lines to preserve their line numbers. */
 export function blocksOf(page: string): Block[] {
   const text = readFileSync(page, "utf8");
   return [...text.matchAll(/^( *)```ts\n(.*?)^\1```$/gms)].map(({ index, 2: code = "" }) => {

@@ -1,13 +1,13 @@
-// What the code of the docs takes for granted where it is no program of its own: docs.test.ts compiles each block beside this.
+// Globals that code snippets in the docs assume. docs.test.ts compiles each block together with this file.
 
-/** As the first program of the README makes it. */
+/** The client from the README's first example. */
 declare const danube: import("@danube-messaging/client").Danube;
-/** Of docs/administration.md. */
+/** Used in docs/administration.md. */
 declare const admin: import("@danube-messaging/client/admin").Admin;
 declare const producer: import("@danube-messaging/client").Producer;
-/** Of a producer whose schema takes anything. */
+/** The `send` of a producer whose schema accepts any value. */
 declare const send: import("@danube-messaging/client").Producer<unknown>["send"];
-/** The consumer's, of docs/consuming.md. */
+/** The subscription in docs/consuming.md. */
 declare const orders: import("@danube-messaging/client").Subscription;
 declare function handle(message: import("@danube-messaging/client").Message): Promise<void>;
 declare function insert(rows: readonly { id: string; order: unknown }[]): Promise<void>;
@@ -34,7 +34,7 @@ declare module "cloudflare:workers" {
   export function waitUntil(promise: Promise<unknown>): void;
 }
 
-/** What protoc-gen-es makes. */
+/** The output of protoc-gen-es. */
 declare module "*/invoice_pb.js" {
   export const InvoiceSchema: import("@bufbuild/protobuf/codegenv2").GenMessage<
     import("@bufbuild/protobuf").Message<"Invoice"> & { id: string }

@@ -1,5 +1,5 @@
-// The TypeScript in the README, in docs/ and in examples/: every block compiles, and those that are programs run, on the embedded broker.
-// Also that links lead somewhere, and that the `danube` command has the options that are used.
+// Checks the README, docs/ and examples/: every TypeScript block compiles, complete programs run against the embedded
+// broker, links resolve, and the CLI accepts the documented options.
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -10,7 +10,7 @@ import { type Runtime, runOn, runtimes } from "../../scripts/runtimes.ts";
 import { type EmbeddedBroker, startBroker } from "../../src/entries/testing.ts";
 import { type Block, blocksOf, docsBroker, pages } from "./blocks.ts";
 
-/** Below the package, whose name the blocks import. */
+/** Inside the package, so that the blocks can import it by name. */
 const folder = ".test-results/docs";
 /** Where the servers in the docs listen. */
 const docsPort = "listen(8080)";
@@ -33,11 +33,11 @@ async function compile(blocks: readonly Block[]): Promise<void> {
   }
 }
 
-/** Those that bring a broker, or name the one that `danube broker` runs. */
+/** Whether a block is a complete program: it is self-contained, or uses the URL of `danube broker`. */
 const isProgram = ({ code }: Block) =>
   /^import /m.test(code) && [docsBroker, "startBroker(", "createTestMessage("].some((word) => code.includes(word));
 
-/** Ends a program that reads for ever: soon after it has printed something. */
+/** Makes a long-running consumer exit shortly after its first output. */
 const endsWhenItPrints = `const { log } = console;
 console.log = (...words) => {
   log(...words);
@@ -45,7 +45,7 @@ console.log = (...words) => {
 };
 `;
 
-/** Publishes to the topic that a program subscribes to, until `ended`. Gives whether a message was acknowledged. */
+/** Publishes to `topic` until `ended` settles. Returns whether any message was acknowledged. */
 async function feed(broker: EmbeddedBroker, topic: string, ended: Promise<unknown>): Promise<boolean> {
   let over = false;
   const stop = () => {
@@ -60,7 +60,7 @@ async function feed(broker: EmbeddedBroker, topic: string, ended: Promise<unknow
   return broker.calls("Ack") > 0;
 }
 
-/** Runs a program to its end. What would go on serving is told to stop, as programs in production are. */
+/** Runs a program until it exits. A program that handles SIGTERM receives one, as it would in production. */
 async function runProgram(runtime: Runtime, { name, file, code }: Block): Promise<void> {
   await using broker = await startBroker({ generation: "0.19" });
   const topic = /\.subscribe\(\{\s*topic: "([^"]+)"/.exec(code)?.[1];
@@ -75,12 +75,12 @@ async function runProgram(runtime: Runtime, { name, file, code }: Block): Promis
   const sends = code.includes("send(") && !code.includes("startBroker(") && stopped === "";
   if (finished.code !== 0 || !acknowledged || (sends && broker.calls("SendMessage") === 0)) {
     throw new Error(
-      `${name} on ${runtime} ended with ${finished.code}, ${broker.calls("SendMessage")} messages:\n${finished.output}`,
+      `${name} on ${runtime} exited with code ${finished.code} after ${broker.calls("SendMessage")} sends:\n${finished.output}`,
     );
   }
 }
 
-/** As GitHub names a heading. */
+/** Returns GitHub's anchor for a heading. */
 const anchorOf = (heading: string) =>
   heading
     .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, "$1")
@@ -102,11 +102,11 @@ function links(): void {
     }),
   );
   if (wrong.length > 0) {
-    throw new Error(`links that lead nowhere:\n${wrong.join("\n")}`);
+    throw new Error(`broken links:\n${wrong.join("\n")}`);
   }
 }
 
-/** The `danube` commands in shell blocks have the options that are given to them. */
+/** Checks that the `danube` commands in shell blocks use only existing options. */
 async function commands(): Promise<void> {
   const blocks = pages().flatMap((page) =>
     [...readFileSync(page, "utf8").matchAll(/^ *```sh\n(.*?)^ *```$/gms)].map(([, code = ""]) => code),
@@ -127,7 +127,7 @@ async function commands(): Promise<void> {
     }
   }
   if (wrong.length > 0 || lines.length === 0) {
-    throw new Error(`not what the command takes:\n${wrong.join("\n")}`);
+    throw new Error(`unknown CLI commands or options:\n${wrong.join("\n")}`);
   }
 }
 
@@ -139,9 +139,9 @@ const programs = blocks.filter(isProgram).flatMap((block) => {
   return on.map((runtime) => ({ runtime, block }));
 });
 
-test("every link has a target", links);
+test("every link in the docs has a target", links);
 
-test("every TypeScript block compiles", async () => {
+test("every TypeScript block in the docs compiles", async () => {
   expect(programs).not.toEqual([]);
   await compile(blocks);
 });

@@ -1,4 +1,4 @@
-// Has each package that may be beside this one do its part.
+// Exercises every dependency and optional peer dependency.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
@@ -14,7 +14,7 @@ import * as api from "@opentelemetry/api";
 const broker = await startBroker();
 const [url = ""] = broker.urls;
 
-/** Sends what fits a schema and what does not, and reads the first. */
+/** Sends an invalid and a valid value, and consumes the valid one. */
 async function tryOut(transport, name, schema, value, wrong) {
   const calls = [];
   const interceptors = [(next) => (request) => next(request).finally(() => calls.push(request.method.name))];

@@ -1,5 +1,5 @@
-// The package as package managers bring it from a registry: on the oldest Node that it takes, for a single command, and with the lowest and the
-// newest of the packages that may be beside it.
+// Installs the package from a registry with each package manager: on the oldest supported Node, for a one-off command,
+// and with the lowest and newest allowed versions of its dependencies.
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -9,7 +9,7 @@ import { environment, must, printing, run } from "../../scripts/run.ts";
 import { installRuntime } from "../versions/install.ts";
 
 export const programs: string = resolve("test/package");
-/** Where the tools of users are. */
+/** The folder of the third-party tools. */
 export const tools: string = join(programs, "tools/node_modules");
 export const node20: string = await installRuntime("node", "20.20.2");
 
@@ -29,7 +29,7 @@ const yarn1: Command = ["node", join(tools, "yarn/bin/yarn.js")];
 const yarn4: Command = ["node", join(tools, "yarn4/bin/yarn.js")];
 const bun: Command = ["bun"];
 
-/** The package managers, and how each runs the command of a package that is not installed: as its users call that, too. */
+/** The package managers. `once` runs a CLI without installing it, and `call` is how users type that command. */
 const managers: readonly { add: Command; once?: Command; call?: string }[] = [
   { add: [...npm, "install"], once: ["npx", "--yes"], call: "npx" },
   { add: [...pnpm, "add"], once: [...pnpm, "dlx"], call: "pnpm dlx" },
@@ -38,12 +38,12 @@ const managers: readonly { add: Command; once?: Command; call?: string }[] = [
   { add: [...bun, "add"], once: [...bun, "x"], call: "bunx" },
 ];
 
-/** On Node 20, with the managers' checks of Node's version on. Yarn 1 has them by default. */
+/** Installs on Node 20 with each manager's `engines` check enabled. Yarn 1 enables it by default. */
 export async function byEachManager(folder: string, tarball: string): Promise<void> {
   const { name } = manifest();
   const registry = await serve(tarball);
   try {
-    // One after the other, they would wait for registries most of the time.
+    // Concurrently, because most of the time is spent waiting for registries.
     const tried = managers.map(async ({ add, once, call }, i) => {
       const home = join(folder, `manager-${i}`);
       const env = settings(home, registry.url);
@@ -51,7 +51,7 @@ export async function byEachManager(folder: string, tarball: string): Promise<vo
       mkdirSync(elsewhere, { recursive: true });
       mkdirSync(project);
       writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, type: "module" }));
-      // By which Yarn 4 knows that this is a project of its own.
+      // A lockfile makes Yarn 4 treat the folder as a standalone project.
       writeFileSync(join(project, "yarn.lock"), "");
       cpSync(join(programs, "main.mjs"), join(project, "main.mjs"));
       const [program, ...args] = add;
@@ -59,7 +59,7 @@ export async function byEachManager(folder: string, tarball: string): Promise<vo
       await printing("hello", "node", ["main.mjs"], { cwd: project, env });
       if (once) {
         const [runner, ...options] = once;
-        const told = `\`${call} ${name} --help\` shows`;
+        const told = `Run \`${call} ${name} --help\` for usage`;
         await printing(told, runner, [...options, name, "no-such-command"], { cwd: elsewhere, env, code: 2 });
       }
     });
@@ -69,7 +69,7 @@ export async function byEachManager(folder: string, tarball: string): Promise<vo
   }
 }
 
-/** For package managers that know nothing of this machine's other packages and settings. */
+/** Returns an environment that isolates package managers from this machine's caches and settings. */
 function settings(home: string, registry: string): Record<string, string> {
   return {
     PATH: `${dirname(node20)}${delimiter}${environment()["PATH"]}`,
@@ -88,7 +88,7 @@ function settings(home: string, registry: string): Record<string, string> {
   };
 }
 
-/** A registry that has the packed package. It asks the usual one for others. */
+/** Starts a registry that serves the packed package, and forwards other requests to the configured registry. */
 async function serve(tarball: string): Promise<{ url: string; close(): void }> {
   const own = manifest();
   const file = readFileSync(tarball);
@@ -99,7 +99,7 @@ async function serve(tarball: string): Promise<{ url: string; close(): void }> {
       response.end(file);
     } else if (decodeURIComponent(path) === `/${own.name}`) {
       const versions = { [own.version]: { ...own, dist: { tarball: `http://${host}/client.tgz`, integrity } } };
-      // Yarn leaves out what is younger than a day.
+      // Yarn ignores versions that are less than a day old.
       const time = { [own.version]: "2026-01-01T00:00:00Z" };
       response.end(JSON.stringify({ name: own.name, "dist-tags": { latest: own.version }, time, versions }));
     } else {
@@ -111,7 +111,7 @@ async function serve(tarball: string): Promise<{ url: string; close(): void }> {
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => server.close() };
 }
 
-/** With the lowest or the newest versions of its dependencies and peers that package.json allows. */
+/** Tests the package with the lowest or newest dependency and peer versions that package.json allows. */
 export async function besides(which: "lowest" | "newest", folder: string, tarball: string): Promise<void> {
   const { dependencies, peerDependencies } = manifest();
   const cwd = join(folder, which);

@@ -1,4 +1,4 @@
-// The main job, by the package's name.
+// Imports the package by name and publishes a message.
 import { connect } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
 

@@ -1,4 +1,4 @@
-// Classes and state exist once, whichever entries a program loads, and by whichever of import and require.
+// Classes and state are shared across entry points, whether they are loaded with import or require.
 import { deepEqual, equal } from "node:assert/strict";
 import { createRequire } from "node:module";
 
@@ -14,10 +14,10 @@ for (const other of others) {
 const broker = await require(`${name}/testing`).startBroker();
 const admin = require(`${name}/admin`).connectAdmin(broker.adminUrl);
 const refusal = await admin.topics.describe("/default/none").catch((error) => error);
-// Not by instanceof, which also takes errors of other copies.
+// Not instanceof, which also matches errors from other copies of the package.
 equal(refusal.constructor, main.DanubeError);
 
-// The messages that were handled are known to the whole process.
+// The record of handled messages is shared by all clients in the process.
 const topic = "/default/once";
 await broker.createTopic(topic);
 const clients = [main, require(name)].map(({ connect }) => connect({ brokers: broker.urls, onEvent() {} }));

@@ -1,8 +1,8 @@
-// A test of a user's, for jest, in CommonJS.
+// A typical user test for Jest, in CommonJS.
 const { connect } = require("@danube-messaging/client");
 const { startBroker } = require("@danube-messaging/client/testing");
 
-test("an order is published", async () => {
+test("publishes an order", async () => {
   const broker = await startBroker();
   const danube = connect(broker.urls[0]);
   const { send } = await danube.createProducer({ topic: "/default/orders" });

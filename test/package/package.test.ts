@@ -1,5 +1,5 @@
-// The package as its users get it: packed once, installed beside nothing but its dependencies, and there imported, type-checked, bundled and
-// tested with by their tools, which test/package/tools pins.
+// Tests the published package: packs it once, installs it with only its dependencies, and then imports, type-checks,
+// bundles and tests it with the tools that test/package/tools pins.
 import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -17,7 +17,7 @@ const command = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 /** Where the package is installed, and how. */
 interface Project {
   folder: string;
-  /** Whether `@cfworker/json-schema` is there, too. */
+  /** Whether `@cfworker/json-schema` is installed too. */
   validating: boolean;
 }
 
@@ -34,7 +34,7 @@ test("publint --strict reports nothing", () => must("node", [join(toolbox, "lint
 
 test("attw reports nothing", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
 
-test("installs on Node 20 with each package manager, and its CLI runs without installing", () =>
+test("installs on Node 20 with each package manager, and runs the CLI without installation", () =>
   byEachManager(folder, tarball));
 
 test("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
@@ -45,7 +45,7 @@ test.each(["node", node20])("shares classes and state across entry points, impor
   printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
 );
 
-test("reports on Node 18 that it requires Node 20", () => onOldNode(plain));
+test("reports that Node 20 is required when run on Node 18", () => onOldNode(plain));
 
 test("has types for TypeScript 5.9 and 7 under every module resolution", () => types(plain));
 
@@ -55,7 +55,7 @@ test.each(["lowest", "newest"] as const)("works with the %s allowed versions of 
 
 test("works beside an application's own Connect 2.3.2", () => besideOwnConnect("2.3.2", folder, tarball));
 
-test("reports to the OpenTelemetry SDK", () => observed(plain));
+test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plain));
 
 test("works in CommonJS tests under jest", () => jest(plain));
 
@@ -73,7 +73,7 @@ test.each(["esbuild-page", "vite7-page", "vite8-page"])("bundles for browsers wi
 });
 
 async function install(): Promise<void> {
-  // Kept from run to run, as node_modules is.
+  // Cached between runs, like node_modules.
   const pinned = () => readFileSync(join(toolbox, "package-lock.json"), "utf8");
   const marker = join(tools, ".pinned");
   if (!existsSync(marker) || readFileSync(marker, "utf8") !== pinned()) {
@@ -90,7 +90,7 @@ async function install(): Promise<void> {
   }
   for (const optional of ["@cfworker", "@opentelemetry", "avsc"]) {
     if (existsSync(join(plain.folder, "node_modules", optional))) {
-      throw new Error(`${optional} was installed, though it is optional`);
+      throw new Error(`optional dependency ${optional} was unexpectedly installed`);
     }
   }
   cpSync(plain.folder, validating.folder, { recursive: true });
@@ -101,8 +101,8 @@ async function install(): Promise<void> {
 const arrived = "hello";
 
 /**
- * From a repository that has what this folder has, but for the development dependencies that the build does without: npm installs them
- * all for a package from git. Bun runs no scripts of one that it was not told to trust, and then runs the sources.
+ * Installs from a git copy of this checkout. The copy omits the dev dependencies that the build does not need, because
+ * npm installs them all for a git dependency. Bun skips the scripts of an untrusted package, and runs its sources.
  */
 async function fromGit(folder: string): Promise<void> {
   const repository = join(folder, "repository");
@@ -152,10 +152,10 @@ async function onRuntimes({ folder: cwd }: Project): Promise<void> {
 
 async function onOldNode({ folder: cwd }: Project): Promise<void> {
   const node18 = await installRuntime("node", "18.20.8");
-  const told = "needs Node 20 or later, and this is Node 18.";
+  const told = "requires Node 20 or later; found Node 18.";
   await printing(told, node18, ["main.mjs"], { cwd, code: 1 });
   await printing(told, node18, [command, "quickstart"], { cwd, code: 1 });
-  const required = "needs Node 20.19, 22.12 or later, and this is Node 18.";
+  const required = "needs Node 20.19, 22.12 or later; found Node 18.";
   await printing(required, node18, ["-e", "require('@danube-messaging/client')"], { cwd, code: 1 });
 }
 
@@ -167,12 +167,12 @@ async function types({ folder }: Project): Promise<void> {
     "nodenext, CommonJS": { options: { module: "nodenext", ...node } },
     commonjs: { options: { module: "commonjs", ...node } },
     bundler: { type: "module", options: { module: "esnext", moduleResolution: "bundler", ...node } },
-    // Which TypeScript is told of in projects for Bun.
+    // Bun projects set this condition.
     "bundler, with the condition bun": {
       type: "module",
       options: { module: "esnext", moduleResolution: "bundler", customConditions: ["bun"], ...node },
     },
-    // Our declarations are looked at themselves, and those of packages that they name.
+    // Without skipLibCheck, so that our declarations and those that they import are checked too.
     "a page": { type: "module", options: { module: "nodenext", lib: ["es2023", "dom"], types: [] } },
   };
   for (const [name, { type, options }] of Object.entries(projects)) {
@@ -197,7 +197,7 @@ async function types({ folder }: Project): Promise<void> {
   }
 }
 
-/** By OpenTelemetry's own SDK, whose types the program is checked with. */
+/** Type-checks and runs a program that uses the OpenTelemetry SDK. */
 async function observed({ folder: plain }: Project): Promise<void> {
   const cwd = join(plain, "../observed");
   const scope = "@opentelemetry";
@@ -219,13 +219,13 @@ async function observed({ folder: plain }: Project): Promise<void> {
 
 async function jest({ folder: cwd }: Project): Promise<void> {
   await must("node", ["--experimental-vm-modules", join(tools, "jest/bin/jest.js"), "--rootDir", cwd], { cwd });
-  // The recipe of the manual, with the preset where it is installed here.
+  // Uses the configuration from the docs, with the path of the locally installed preset.
   const [, recipe = ""] = /## Jest.*?```json\n(.*?)```/s.exec(readFileSync("docs/testing.md", "utf8")) ?? [];
   const config = recipe.replace('"@babel/preset-env"', JSON.stringify(join(tools, "@babel/preset-env"))).trim();
   await must(node20, [join(tools, "jest/bin/jest.js"), "--rootDir", cwd, "--config", config], { cwd });
 }
 
-/** Bundles a program, and gives the folder that has what came of it, which has no packages beside it. */
+/** Bundles a program and returns the output folder, from which no packages can be resolved. */
 async function bundle({ folder: cwd }: Project, bundler: string, file: string): Promise<string> {
   const out = mkdtempSync(join(cwd, "../out-"));
   const main = join(out, "main.mjs");
@@ -238,7 +238,7 @@ async function bundle({ folder: cwd }: Project, bundler: string, file: string): 
   return out;
 }
 
-/** What the programs print: with the validator installed it is in the bundle, and without it the program says so. */
+/** The expected output: an installed validator is bundled, and a missing one is reported as UNSUPPORTED. */
 const wanted = ({ validating }: Project) => `1 sent, ${validating ? "SCHEMA_REJECTED" : "UNSUPPORTED"}`;
 
 async function bundled(project: Project, bundler: string): Promise<void> {
@@ -262,7 +262,7 @@ async function onWorkers(project: Project): Promise<void> {
   try {
     const told = await (await worker.dispatchFetch("http://worker.invalid/")).text();
     if (told !== wanted(project)) {
-      throw new Error(`the Worker said ${told}, not ${wanted(project)}`);
+      throw new Error(`unexpected Worker response: expected ${wanted(project)}, received ${told}`);
     }
   } finally {
     await worker.dispose();

@@ -1,4 +1,4 @@
-// What a user bundles for Node: says how many messages arrived, and what became of one that its schema does not allow.
+// A user program to bundle for Node. Prints the number of messages sent, and the error code for an invalid one.
 import { connect, json } from "@danube-messaging/client";
 
 async function main() {

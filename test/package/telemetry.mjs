@@ -1,4 +1,4 @@
-// A program that OpenTelemetry watches. Its types are checked, too.
+// A program instrumented with OpenTelemetry. It is also type-checked.
 import { connect } from "@danube-messaging/client";
 import { openTelemetry } from "@danube-messaging/client/otel";
 import { startBroker } from "@danube-messaging/client/testing";
@@ -34,7 +34,7 @@ function look(message) {
   /** @type {api.Context} */
   const context = telemetry.contextOf(message);
   if (!api.trace.getActiveSpan() || api.trace.getSpan(context) !== api.trace.getActiveSpan()) {
-    throw new Error("the message is handled in another context");
+    throw new Error("the handler is not running in the context of its message");
   }
 }
 await orders.run(look, { limit: 1, retries: 0 });
@@ -44,7 +44,7 @@ for await (const message of orders.messages({ limit: 1 })) {
 await danube.close();
 await broker.close();
 
-// From each span to its child.
+// Follows the spans from parent to child.
 /** @type {string[]} */
 const names = [];
 const all = spans.getFinishedSpans();

@@ -1,4 +1,4 @@
-// Every entry, as TypeScript finds it in a user's project.
+// Checks that TypeScript resolves every entry point in a user's project.
 import {
   type ConnectOptions,
   connect,
@@ -30,7 +30,7 @@ export class Orders {
   }
 
   async send(order: Order, options: SendOptions): Promise<bigint | undefined> {
-    // @ts-expect-error: an order has a number
+    // @ts-expect-error: id must be a number
     await this.producer?.send({ id: "1" });
     return (await this.producer?.send(order, options))?.sequence;
   }
@@ -40,11 +40,11 @@ export class Orders {
   }
 }
 
-/** `api`: what a program has of `@opentelemetry/api`, which is not installed here. */
+/** `api` stands for `@opentelemetry/api`, which is not installed here. */
 export function watched<Context>(api: Parameters<typeof openTelemetry<Context>>[0]): OpenTelemetry<Context> {
   const telemetry = openTelemetry(api);
   connect({ brokers: [], telemetry });
-  // @ts-expect-error: it is more than a function
+  // @ts-expect-error: telemetry requires the result of openTelemetry(), not the function
   connect({ brokers: [], telemetry: openTelemetry });
   return telemetry;
 }
@@ -61,5 +61,5 @@ const all = [
   onPagesWithAll,
 ];
 
-// @ts-expect-error: none of them is a string, which they would be if they were any
+// @ts-expect-error: this would compile if the imports resolved to any
 export const names: string[] = all;

@@ -138,7 +138,7 @@ export const suites: Readonly<Record<string, Suite>> = {
       ...onEachRuntime({ ...cluster, proxy: "envoy" }),
       { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
       ...onEachRuntime(overGrpcWeb),
-      // Our own HTTP/2 talks to nghttpx, and Envoy covers each runtime's sockets.
+      // nghttpx tests the built-in HTTP/2 implementation. The Envoy runs cover each runtime's sockets.
       ...onNodeByDefault.map(
         ({ run, ...rest }): Run => ({ run: { ...run, generation: "0.15", brokers: 1, proxy: "nghttpx" }, ...rest }),
       ),

@@ -1,17 +1,17 @@
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
 import { startBroker } from "../../src/testing/start.ts";
 
-/** Where to find brokers that a program in another process may ill-treat. */
+/** Brokers that a program in another process can kill, restart and make unresponsive. */
 export interface ControlledBrokers {
-  /** What DANUBE_TEST_RELAY_URL, DANUBE_TEST_SILENT_URL and DANUBE_TEST_CONTROL are to be. */
+  /** The values of DANUBE_TEST_RELAY_URL, DANUBE_TEST_SILENT_URL and DANUBE_TEST_CONTROL. */
   readonly env: Record<string, string>;
   close(): Promise<void>;
 }
 
 /**
- * A cluster behind relays that see what there is of connections, and a seed that accepts and says nothing. One line to the
- * control port is a command: `connections` gives how many there are at all of these, `kill` and `restart` end the brokers and
- * start them again, `silence` lets nothing through any more, `speak` does again.
+ * Starts a cluster behind relays that count connections, and a seed that accepts connections but never responds. The
+ * control port accepts one-line commands: `connections` returns the number of open connections, `kill` and `restart`
+ * stop and start the brokers, `silence` drops all traffic, and `speak` forwards it again.
  */
 export async function controlledBrokers(): Promise<ControlledBrokers> {
   const cluster = await startBroker({ brokers: 2, failoverMs: 100, loadMs: 10 });
@@ -44,7 +44,7 @@ export async function controlledBrokers(): Promise<ControlledBrokers> {
   );
   const silentSeed = listen((socket) => {
     count(socket);
-    // Read, or its end would not be seen.
+    // The socket must be read for its close to be detected.
     socket.resume();
   });
 
@@ -71,7 +71,7 @@ export async function controlledBrokers(): Promise<ControlledBrokers> {
       DANUBE_TEST_RELAY_URL: urls.slice(0, 2).join(","),
       DANUBE_TEST_SILENT_URL: urls[2] as string,
       DANUBE_TEST_CONTROL: urls[3] as string,
-      // What brokers call themselves, as it is told them by others.
+      // The URLs that the brokers advertise in lookups.
       DANUBE_TEST_ADVERTISED: cluster.urls.join(","),
     },
     async close() {

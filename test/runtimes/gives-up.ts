@@ -1,5 +1,5 @@
-// Run natively by each runtime: a seed that accepts and says nothing. createProducer ends in its time, nothing is
-// closed by hand, and the process must end by itself, soon: no timer and no socket is left behind.
+// Run directly by each runtime, against a seed that accepts connections but never responds. createProducer times out,
+// nothing is closed explicitly, and the process must exit promptly, without leaking a timer or socket.
 import { createServer, type Socket } from "node:net";
 import { connect, DanubeError } from "@danube-messaging/client";
 

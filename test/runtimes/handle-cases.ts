@@ -1,4 +1,4 @@
-// What is closed in the middle of; see handles.ts.
+// The situations in which a client is closed. See handles.ts.
 import { connect as dial } from "node:net";
 import process from "node:process";
 import type { ConnectOptions, Danube } from "@danube-messaging/client";
@@ -12,7 +12,7 @@ const urls = variable("DANUBE_TEST_RELAY_URL").split(",");
 const advertised = variable("DANUBE_TEST_ADVERTISED").split(",");
 const silentSeed = variable("DANUBE_TEST_SILENT_URL");
 
-/** Tells the brokers what to do, over a connection that is gone when the answer is there. */
+/** Sends a command to the control port. Resolves after the connection has closed. */
 export function command(words: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = dial({ host: "127.0.0.1", port: Number(new URL(variable("DANUBE_TEST_CONTROL")).port) });
@@ -31,7 +31,7 @@ async function client(options: Partial<ConnectOptions> = {}): Promise<Danube> {
   return connect({
     brokers: urls,
     transport: variable("DANUBE_TEST_TRANSPORT") as "node" | "socket",
-    // Not past the relays, which look.
+    // Routes all connections through the relays, which count them.
     mapBrokerUrl: (url) => urls[advertised.indexOf(url)] ?? url,
     onEvent: () => {},
     ...options,
@@ -51,11 +51,11 @@ const codeOf = (promise: Promise<unknown>) =>
 
 function same(what: string, is: unknown, wanted: unknown): void {
   if (JSON.stringify(is) !== JSON.stringify(wanted)) {
-    throw new Error(`${what}: ${JSON.stringify(is)}, not ${JSON.stringify(wanted)}`);
+    throw new Error(`${what}: expected ${JSON.stringify(wanted)}, received ${JSON.stringify(is)}`);
   }
 }
 
-/** Brokers that are away while `work` is done, and back afterwards. */
+/** Stops the brokers while `work` runs, and restarts them afterwards. */
 async function away(work: () => Promise<void>): Promise<void> {
   await command("kill");
   try {
@@ -65,7 +65,7 @@ async function away(work: () => Promise<void>): Promise<void> {
   }
 }
 
-/** A subscription, and who publishes to it. */
+/** Creates a subscription and a producer for its topic. */
 async function consumer() {
   const danube = await client();
   const name = topic();
@@ -74,7 +74,7 @@ async function consumer() {
 }
 
 export const cases: Record<string, (context: TestContext) => Promise<void>> = {
-  async "after publishing"() {
+  async "closes cleanly after publishing"() {
     const { text } = await import("@danube-messaging/client");
     const danube = await client();
     await danube.ready();
@@ -84,7 +84,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "after the restart of all brokers"() {
+  async "closes cleanly after all brokers have restarted"() {
     const danube = await client();
     const { send } = await danube.createProducer({ topic: topic(), dispatch: "reliable" });
     await send("before");
@@ -93,7 +93,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "during recovery"() {
+  async "closes cleanly while a producer is reconnecting"() {
     const danube = await client();
     const { send } = await danube.createProducer({ topic: topic(), dispatch: "reliable" });
     await send("before");
@@ -105,7 +105,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     });
   },
 
-  async "while a producer waits for brokers"() {
+  async "closes cleanly while createProducer() waits for a broker"() {
     await away(async () => {
       const danube = await client();
       const code = codeOf(danube.createProducer({ topic: topic() }));
@@ -115,20 +115,20 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     });
   },
 
-  async "with messages in flight, at once"() {
+  async "closes cleanly with a zero timeout and messages in flight"() {
     const danube = await client();
     const { send } = await danube.createProducer({ topic: topic(), order: "none" });
     const codes = Array.from({ length: 100 }, (_, i) => codeOf(send(String(i))));
     await danube.close({ timeoutMs: 0 });
     const settled = new Set(await Promise.all(codes));
     same(
-      "other ends",
+      "unexpected error codes",
       [...settled].filter((code) => code !== "CLOSED" && code !== "none"),
       [],
     );
   },
 
-  async "while no answer comes"() {
+  async "closes cleanly while the broker is unresponsive"() {
     const danube = await client({ attemptTimeoutMs: 100, sendTimeoutMs: 300 });
     const { send } = await danube.createProducer({ topic: topic() });
     await send("before");
@@ -143,7 +143,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     }
   },
 
-  async "while a seed says nothing"() {
+  async "closes cleanly while the seed is unresponsive"() {
     const danube = await client({ brokers: silentSeed });
     const codes = [codeOf(danube.createProducer({ topic: topic() })), codeOf(danube.ready())];
     await sleep(100);
@@ -151,7 +151,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED"]);
   },
 
-  async "in the middle of a TLS handshake"() {
+  async "closes cleanly during a TLS handshake"() {
     const danube = await client({ brokers: silentSeed.replace("http:", "https:") });
     const codes = [codeOf(danube.createProducer({ topic: topic() })), codeOf(danube.schemas.subjects())];
     await sleep(100);
@@ -159,14 +159,14 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED"]);
   },
 
-  async "at once, with everything just begun"() {
+  async "closes cleanly immediately after calls have started"() {
     const danube = await client();
     const codes = [danube.createProducer({ topic: topic() }), danube.ready(), danube.schemas.subjects()].map(codeOf);
     await danube.close();
     same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED", "CLOSED"]);
   },
 
-  async "when createProducer was aborted"() {
+  async "closes cleanly after createProducer() was aborted"() {
     const danube = await client({ brokers: [silentSeed, ...urls] });
     const aborted = new AbortController();
     const code = codeOf(danube.createProducer({ topic: topic(), signal: aborted.signal }));
@@ -176,7 +176,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "while the token is awaited"() {
+  async "closes cleanly while the token function is pending"() {
     const danube = await client({ token: () => new Promise(() => {}) });
     const codes = [danube.createProducer({ topic: topic() }), danube.ready(), danube.schemas.subjects()].map(codeOf);
     await sleep(20);
@@ -184,7 +184,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("the calls", await Promise.all(codes), ["CLOSED", "CLOSED", "CLOSED"]);
   },
 
-  async "twice, and once more"() {
+  async "closes cleanly when close() is called repeatedly"() {
     const danube = await client();
     const producer = await danube.createProducer({ topic: topic() });
     const code = codeOf(producer.send("x"));
@@ -193,7 +193,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close({ timeoutMs: 0 });
   },
 
-  async "after consuming"() {
+  async "closes cleanly after consuming"() {
     const { danube, send, subscription } = await consumer();
     await Promise.all(["a", "b", "c"].map((word) => send(word)));
     const { handled } = await subscription.run(() => {}, {
@@ -206,7 +206,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "while a loop waits, a message waits for its retry, and another one for its handler"() {
+  async "closes cleanly with a suspended iterator, a scheduled retry and a queued message"() {
     const { danube, send, subscription } = await consumer();
     const other = await danube.subscribe({ topic: subscription.topic, subscription: "other" });
     const waiting = subscription[Symbol.asyncIterator]().next();
@@ -218,7 +218,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("run", (await running).reason, "stopped");
   },
 
-  async "while a message that was refused waits"() {
+  async "closes cleanly while a nacked message waits for redelivery"() {
     const { danube, send, subscription } = await consumer();
     await send("a");
     for await (const message of subscription.messages({ limit: 1 })) {
@@ -227,7 +227,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "while the broker of a subscription is away"() {
+  async "closes cleanly while a subscription's broker is unavailable"() {
     const { danube, subscription } = await consumer();
     const loop = subscription[Symbol.asyncIterator]().next();
     await away(async () => {
@@ -237,7 +237,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("the loop", (await loop).done, true);
   },
 
-  async "from inside a handler, twice, and the subscription before"() {
+  async "closes cleanly when a handler closes its subscription and client twice"() {
     const { danube, send, subscription } = await consumer();
     await send("a");
     const { handled } = await subscription.run(async () => {
@@ -247,7 +247,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("handled", handled, 1);
   },
 
-  async "after a loop and a batch that threw"() {
+  async "closes cleanly after a message loop and a batch loop threw"() {
     const { danube, send, subscription } = await consumer();
     await send("a");
     const fail = async (messages: AsyncIterable<unknown>) => {
@@ -260,7 +260,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "while subscribe() was aborted, and no answer comes"() {
+  async "closes cleanly after subscribe() was aborted on an unresponsive broker"() {
     const danube = await client({ attemptTimeoutMs: 200 });
     const name = topic();
     await danube.createProducer({ topic: name, dispatch: "reliable" });
@@ -278,7 +278,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     }
   },
 
-  async "while it subscribes"() {
+  async "closes cleanly while subscribe() is pending"() {
     const danube = await client();
     const code = codeOf(danube.subscribe({ topic: topic(), subscription: "s" }));
     await sleep(20);

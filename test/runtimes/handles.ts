@@ -1,35 +1,35 @@
-// Run natively by each runtime, on test/runtimes/controlled-brokers.ts: whatever a client was doing when it was closed, nothing
-// of it is open afterwards. Deno looks for itself (`deno test`, with its sanitizers); elsewhere this file does. Prints TAP.
+// Run directly by each runtime, against test/runtimes/controlled-brokers.ts. Checks that a closed client leaves nothing
+// open, whatever it was doing. On Deno, the sanitizers of `deno test` check this too. Prints TAP.
 import { channel } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
 import process from "node:process";
 import type { TestContext } from "./handle-cases.ts";
 import { cases, command } from "./handle-cases.ts";
 
-// Before the library is loaded, which is done by each case: also the timers that hold no process are counted.
+// Installed before the cases load the library, so that unreferenced timers are counted too.
 const timers = watchTimers();
 const sockets = new Set<Socket>();
-// Published by Node alone.
+// Only Node publishes to this channel.
 channel("net.client.socket").subscribe((message) => sockets.add((message as { socket: Socket }).socket));
 const problems: unknown[] = [];
 const note = (problem: unknown) => problems.push(problem);
 process.on("unhandledRejection", note);
 process.on("uncaughtException", note);
 
-/** The client lets go of its own at once. */
+/** The client releases its resources immediately. */
 const patienceMs = 500;
-/** Brokers see it when they come to it, on a machine that may be busy. */
+/** On a busy machine, brokers may take longer to notice a closed connection. */
 const brokersPatienceMs = 10_000;
 
-/** What the client has open. In the end there is to be nothing. */
+/** Lists the client's open resources and any uncaught errors. */
 function left(): string[] {
   const resources = process.getActiveResourcesInfo?.() ?? [];
   return [
     ...[...timers.values()].map((where) => `a timer set ${where}`),
     ...[...sockets].filter(({ closed }) => !closed).map(() => "a socket"),
-    // The output is one.
+    // Filtered, because stdout is an active resource too.
     ...resources.filter((name) => /Timeout|TCP|TLS|HTTP/.test(name)),
-    ...problems.splice(0).map((problem) => `nobody caught ${String((problem as Error)?.stack ?? problem)}`),
+    ...problems.splice(0).map((problem) => `uncaught error: ${String((problem as Error)?.stack ?? problem)}`),
   ];
 }
 
@@ -38,11 +38,11 @@ async function check(work: (context: TestContext) => Promise<void>): Promise<voi
   await gone(patienceMs, left);
   await gone(brokersPatienceMs, async () => {
     const connections = await command("connections");
-    return connections === "0" ? [] : [`${connections} connections that the brokers see`];
+    return connections === "0" ? [] : [`${connections} open connections at the brokers`];
   });
 }
 
-/** Throws what is still found after so many milliseconds. */
+/** Throws if `look` still returns entries after `withinMs`. */
 async function gone(withinMs: number, look: () => string[] | Promise<string[]>): Promise<void> {
   const until = Date.now() + withinMs;
   let found = await look();
@@ -51,11 +51,11 @@ async function gone(withinMs: number, look: () => string[] | Promise<string[]>):
     found = await look();
   }
   if (found.length > 0) {
-    throw new Error(`left: ${found.join("\n")}`);
+    throw new Error(`leaked: ${found.join("\n")}`);
   }
 }
 
-/** The timers that are set, and from where. */
+/** Tracks the active timers and where each was created. */
 function watchTimers(): Map<unknown, string> {
   const set = new Map<unknown, string>();
   for (const [start, end, again] of [

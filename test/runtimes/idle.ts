@@ -1,4 +1,4 @@
-// Run natively by each runtime against the broker in its argument: publishes, closes nothing, and must end by itself all the same.
+// Run directly by each runtime, with a broker URL as its argument. Publishes, closes nothing, and must still exit.
 import process from "node:process";
 import { connect } from "@danube-messaging/client";
 

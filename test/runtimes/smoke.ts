@@ -1,5 +1,5 @@
-// Run natively by each runtime, not by vitest: the package by its name, from one process, that ends by itself.
-// Prints one line of JSON that programs.test.ts looks at.
+// Run directly by each runtime, without vitest. Imports the package by name, publishes across a broker failure, and
+// must exit by itself. Prints one line of JSON for programs.test.ts.
 import { connect } from "@danube-messaging/client";
 import { startBroker } from "@danube-messaging/client/testing";
 

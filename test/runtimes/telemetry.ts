@@ -1,4 +1,5 @@
-// Run natively by each runtime: with OpenTelemetry's SDK, code is in the context of the message that it handles. Prints "in context" if so.
+// Run directly by each runtime. Prints "in context" if loops and handlers run in the OpenTelemetry context of their
+// message.
 import { connect } from "@danube-messaging/client";
 import { openTelemetry } from "@danube-messaging/client/otel";
 import { startBroker } from "@danube-messaging/client/testing";
@@ -22,7 +23,7 @@ const orders = await danube.subscribe({ topic, subscription: "billing", create: 
 const { send } = await danube.createProducer({ topic });
 const found: (string | undefined)[] = [];
 
-/** Also later, and in functions that are called. */
+/** Records the active span in a nested function, before and after an await. */
 async function look(): Promise<void> {
   const now = api.trace.getActiveSpan()?.spanContext().spanId;
   await new Promise((resolve) => setTimeout(resolve, 10));

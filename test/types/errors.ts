@@ -1,4 +1,4 @@
-// Errors as programs make them up and derive from them. Nothing here runs: `npm run types` reads it.
+// Type tests for mocking and subclassing errors. This file is only compiled, by `npm run types`.
 import { DanubeError, type RetryingEvent } from "@danube-messaging/client";
 
 export const error: DanubeError = {

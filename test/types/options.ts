@@ -1,4 +1,4 @@
-// What programs do with options that they keep. Nothing here runs: `npm run types` reads it.
+// Type tests for stored options. This file is only compiled, by `npm run types`.
 import {
   type ConnectOptions,
   connect,
@@ -12,7 +12,7 @@ declare function dial(tls: TlsOptions | undefined): void;
 declare function read(path: string): Promise<string>;
 declare const transport: TransportFactory;
 
-/** `tls` in options that are kept is made of values, for who reads them. */
+/** By default, `tls` in `ConnectOptions` holds only values, so that applications can read them. */
 export function reads(options: ConnectOptions): Danube {
   const ca: string | Uint8Array | (string | Uint8Array)[] | undefined = options.tls?.ca;
   const { cert, key }: TlsOptions = options.tls ?? {};
@@ -27,7 +27,7 @@ export function functions(brokers: string): void {
   connect({ brokers, tls: async () => ({ ca: await read("ca.pem") }) });
   const kept: ConnectOptions<TlsSource> = { brokers, tls: { ca: () => read("ca.pem") } };
   connect(kept);
-  // @ts-expect-error: who reads these options would not expect a function
+  // @ts-expect-error: code that reads ConnectOptions does not expect a function
   const values: ConnectOptions = kept;
   connect(values);
 }

@@ -1,5 +1,4 @@
-// What `send` takes, decided by the schema. Nothing here runs: `npm run types` reads it, and each line below an
-// `@ts-expect-error` must be an error.
+// Type tests for the values that `send` accepts with each schema. This file is only compiled, by `npm run types`.
 import type { BinaryData } from "@danube-messaging/client";
 import {
   bytes,
@@ -37,39 +36,39 @@ export async function types(danube: Danube): Promise<void> {
   same<Awaited<ReturnType<typeof plain.send>>, MessageId>(true);
   await plain.send("text");
   await plain.send(new Uint8Array());
-  // @ts-expect-error: a number is no payload
+  // @ts-expect-error: a number is not a payload
   await plain.send(5);
-  // @ts-expect-error: an object is no payload without a schema
+  // @ts-expect-error: an object requires a schema
   await plain.send({ id: "1" });
 
-  // @ts-expect-error: nothing says what an order becomes
+  // @ts-expect-error: encoding an Order requires a schema
   await danube.createProducer<Order>({ topic });
-  // @ts-expect-error: without a schema it is a producer of bytes and strings
+  // @ts-expect-error: a producer without a schema accepts only bytes and strings
   const wrong: Producer<Order> = plain;
-  // @ts-expect-error: a schema of texts is none of numbers
+  // @ts-expect-error: text() does not accept numbers
   const schemaOfMore: Schema<string | number> = text("subject");
   await danube.createProducer<string | number>({ topic, schema: schemaOfMore });
   await wrong.close();
 
   const raw = await danube.createProducer({ topic, schema: bytes("subject") });
   await raw.send(new Uint8Array());
-  // @ts-expect-error: a schema of bytes takes bytes
+  // @ts-expect-error: bytes() requires bytes
   await raw.send("text");
 
   const { send: sendText } = await danube.createProducer({ topic, schema: text("subject") });
   await sendText("text", { key: "k" });
-  // @ts-expect-error: a schema of text takes text
+  // @ts-expect-error: text() requires a string
   await sendText(new Uint8Array());
 
   const whole = await danube.createProducer({ topic, schema: int64("subject") });
   await whole.send(1n);
   await whole.send(1);
-  // @ts-expect-error: a text is no number
+  // @ts-expect-error: int64() does not accept a string
   await whole.send("1");
 
   const real = await danube.createProducer({ topic, schema: double("subject") });
   await real.send(0.5);
-  // @ts-expect-error: a bigint has no fraction
+  // @ts-expect-error: double() does not accept a bigint
   await real.send(1n);
 
   const orders = await danube.createProducer({ topic, schema: json<Order>("orders", { schema: { type: "object" } }) });
@@ -77,7 +76,7 @@ export async function types(danube: Danube): Promise<void> {
   await orders.send({ id: "1", total: 2 });
   // @ts-expect-error: the total is missing
   await orders.send({ id: "1" });
-  // @ts-expect-error: what is no order
+  // @ts-expect-error: a string is not an Order
   await orders.send("1");
 
   const users = await danube.createProducer({
@@ -85,14 +84,14 @@ export async function types(danube: Danube): Promise<void> {
     schema: avro<Order>("orders", { schema: { type: "record" }, encoding: "container" }),
   });
   await users.send({ id: "1", total: 2 });
-  // @ts-expect-error: the id is no number
+  // @ts-expect-error: id must be a string
   await users.send({ id: 1, total: 2 });
-  // @ts-expect-error: how it is encoded has no default
+  // @ts-expect-error: encoding is required
   avro("orders", { schema: { type: "record" } });
 
   const messages = await danube.createProducer({ topic, schema: protobuf("messages", StreamMessageSchema) });
   await messages.send({ producerName: "p" });
-  // @ts-expect-error: the field is a text
+  // @ts-expect-error: producerName must be a string
   await messages.send({ producerName: 1 });
   const schema = protobuf("messages", StreamMessageSchema);
   same<ReturnType<NonNullable<typeof schema.decode>>, StreamMessage>(true);
@@ -100,7 +99,7 @@ export async function types(danube: Danube): Promise<void> {
   const rows: Schema<string[]> = { subject: "rows", encode: (row) => new TextEncoder().encode(row.join(",")) };
   const own = await danube.createProducer({ topic, schema: rows });
   await own.send(["a", "b"]);
-  // @ts-expect-error: numbers are no texts
+  // @ts-expect-error: the row must contain strings
   await own.send([1]);
 
   const lines = orders.writable({ key: (order) => order.id });

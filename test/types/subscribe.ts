@@ -1,5 +1,4 @@
-// What a subscription gives, decided by the schema. Nothing here runs: `npm run types` reads it, and each line below an
-// `@ts-expect-error` must be an error.
+// Type tests for the payloads of a subscription with each schema. This file is only compiled, by `npm run types`.
 import {
   bytes,
   type Danube,
@@ -46,7 +45,7 @@ export async function payloads(danube: Danube): Promise<void> {
     same<ReturnType<typeof message.text>, string>(true);
     same<ReturnType<typeof message.json>, unknown>(true);
     message.json<Order>().total.toFixed();
-    // @ts-expect-error: a message is read, and not changed
+    // @ts-expect-error: messages are read-only
     message.payload = { id: "1", total: 1 };
   }
   const withDefault = z.object({ total: z.number().default(0) });
@@ -81,10 +80,10 @@ export async function payloads(danube: Danube): Promise<void> {
 export async function handlers(orders: Subscription<Order>, handle: Handler<Order>): Promise<void> {
   same<Awaited<ReturnType<typeof orders.run>>, RunResult>(true);
   await orders.run(handle, { concurrency: 8, order: "key", retries: (_error, attempt) => attempt < 3 && 100 });
-  // What a handler returns has no meaning: none needs to be written around.
+  // A handler may return any value.
   await orders.run(({ payload }) => payload.total, { limit: 1 });
   await orders.run(async ({ payload }, { signal }) => void (await fetch(payload.id, { signal })));
-  // @ts-expect-error: the handler is for other messages
+  // @ts-expect-error: the handler expects a different payload type
   await orders.run((message: Message<string>) => message.payload.length);
 }
 
@@ -99,10 +98,10 @@ export function options(danube: Danube): void {
   });
   void danube.subscribe({ ...kept, type: "key-shared", keys: ["eu-*"] });
   void danube.subscribe({ ...kept, type: "failover" });
-  // @ts-expect-error: keys are several
+  // @ts-expect-error: keys must be an array
   void danube.subscribe({ ...kept, type: "key-shared", keys: "eu-*" });
-  // @ts-expect-error: a subscription has a name
+  // @ts-expect-error: subscription is required
   void danube.subscribe({ topic: "/default/t" });
-  // @ts-expect-error: there is no such type
+  // @ts-expect-error: unknown subscription type
   void danube.subscribe({ ...kept, type: "single" });
 }

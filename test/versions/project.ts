@@ -34,7 +34,7 @@ export async function createNpmProject(folder: string): Promise<string> {
   return project;
 }
 
-/** Copies what a fresh clone has of the package to `danube-client` in `folder`. */
+/** Copies the package files of a fresh clone to `danube-client` in `folder`. */
 export function createClone(folder: string): string {
   const clone = join(folder, "danube-client");
   const files = globSync(["{src,gen}/**/*.ts", "data/*", "scripts/build.js", "*.{json,js,md}", "LICENSE"]);

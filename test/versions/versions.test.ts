@@ -1,4 +1,4 @@
-// The package as users have it, on the oldest and newest version of each runtime and on those with workarounds.
+// Tests the installed package on the oldest and newest version of each runtime, and on versions that need workarounds.
 
 import { once } from "node:events";
 import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -44,7 +44,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test("docs/compatibility.md lists these versions", () => {
+test("docs/compatibility.md lists the tested runtime versions", () => {
   expect(readFileSync("docs/compatibility.md", "utf8")).toContain(`| ${versions.join(", ")} |`);
 });
 
@@ -147,7 +147,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     expect(proxy.asked).not.toEqual([]);
   });
 
-  test.concurrent("reconnects its producer and its consumer after a restart of the broker", async () => {
+  test.concurrent("reconnects a producer and a consumer after a broker restart", async () => {
     await using broker = await startBroker({ generation: "0.19", tls: serverTls });
     await Promise.all(["/default/in", "/default/out"].map((topic) => broker.createTopic(topic)));
     const published = () => broker.messages("/default/out").map(({ text }) => text);
@@ -160,7 +160,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     expect([...new Set(published())]).toEqual(["before", "after"]);
   });
 
-  test.concurrent("exits with a client that is idle and not closed", async () => {
+  test.concurrent("an idle, unclosed client does not prevent the process from exiting", async () => {
     await using broker = await startBroker({ tls: serverTls });
     expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls: { ca } }))).toContain("sent");
   });
@@ -214,7 +214,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       const bin = mkdtempSync(join(folder, "bin-"));
       symlinkSync(executable, join(bin, runtime));
       symlinkSync("/bin/sh", join(bin, "sh"));
-      // Under npm, Bun takes these for a Node that it can use.
+      // Under npm, Bun uses these variables to locate Node.
       const bare = { ...env, PATH: bin, NODE: undefined, npm_node_execpath: undefined };
       const commands = readFileSync("README.md", "utf8").match(/^.* quickstart$/gm);
       const command = String(commands?.find((line) => line.startsWith(runtime)));
@@ -224,7 +224,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   if (runtime === "deno") {
-    test.concurrent("the Deno.serve example publishes what it receives", async () => {
+    test.concurrent("the Deno.serve example publishes the request body", async () => {
       await using broker = await startBroker();
       const port = await freePort();
       cpSync("examples/deno/function.ts", join(project, "function.ts"));
@@ -275,7 +275,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   if (runtime === "deno" && version === current) {
-    test("deno check accepts the manual's way to pass a payload to a web API", async () => {
+    test("deno check accepts the documented way to pass a payload to a web API", async () => {
       const block = blocksOf("docs/consuming.md").find(({ code }) => code.includes("new Response(payload)"));
       const imports = 'import { connect } from "@danube-messaging/client";\nconst danube = connect("localhost");';
       expect(block).toBeDefined();
@@ -298,7 +298,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 });
 
-/** Wraps a block of the manual in a Deno test. Its own `test` calls run inside that one. */
+/** Wraps a code block from the docs in a Deno test. The block's own `test` call runs inline. */
 function asDenoTest(name: string, code: string): string {
   const imports = code.match(/^import .*/gm)?.filter((line) => !line.includes("node:test")) ?? [];
   const body = code.replace(/^import .*/gm, "").replace(/^test\(/m, "await ((_, run) => run())(");

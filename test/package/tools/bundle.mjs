@@ -1,12 +1,12 @@
-// node bundle.mjs BUNDLER FILE OUT, in the user's project: bundles FILE into OUT/main.mjs or OUT/main.cjs, as each bundler does it for Node
-// where it is told little, and everything into it, or a page into OUT.
+// Usage, in the user's project: node bundle.mjs BUNDLER FILE OUT. Bundles FILE and its dependencies with minimal
+// configuration: for Node into OUT/main.mjs or OUT/main.cjs, or for browsers into OUT.
 import { join, resolve } from "node:path";
 import process from "node:process";
 
 const [bundler, file, out] = process.argv.slice(2);
 const root = process.cwd();
 
-/** Where ES modules are made of packages that use require(). */
+/** Provides require() to CommonJS packages in an ES module bundle. */
 const banner = 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 
 async function byEsbuild(options) {

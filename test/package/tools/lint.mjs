@@ -1,4 +1,4 @@
-// node lint.mjs TARBALL: what publint has to say of it.
+// Usage: node lint.mjs TARBALL. Prints the findings of publint.
 import { readFile } from "node:fs/promises";
 import process from "node:process";
 import { publint } from "publint";

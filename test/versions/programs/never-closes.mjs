@@ -1,4 +1,4 @@
-// Publishes one message and prints the result. It closes nothing, and must exit all the same.
+// Publishes one message and prints the result. It closes nothing, and must still exit.
 import process from "node:process";
 import { connect } from "@danube-messaging/client";
 
