@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true }));
 
-/** What a shell prints that has read its script. */
+/** Runs `code` in a shell and returns the lines that it prints. */
 function printed(program: string, code: string, ...args: string[]): string[] {
   const { stdout, stderr, status } = spawnSync(program, ["-c", code, ...args], { cwd: folder, encoding: "utf8" });
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
@@ -42,38 +42,38 @@ const cases: [line: string, expected: string[]][] = [
   ["danube consume --tls-ca my", ["my schema.avsc"]],
 ];
 
-test.each(cases)("bash: %s", (line, expected) => {
-  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is bash's own
+test.each(cases)("bash completes %j", (line, expected) => {
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: bash parameter expansion
   const code = 'source ./bash; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _danube; printf "%s\\n" "${COMPREPLY[@]}"';
   expect(printed("bash", code, "bash", ...line.split(" ")).toSorted()).toEqual(expected);
 });
 
-test("bash: what cannot be known is not completed, by files for example", () => {
-  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is bash's own
+test("bash offers no file names or other completions for a free-form value", () => {
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: bash parameter expansion
   const code = 'source ./bash; COMP_WORDS=(danube consume --name ""); COMP_CWORD=3; _danube; echo ${#COMPREPLY[@]}';
   expect(printed("bash", code)).toEqual(["0"]);
 });
 
 describe("fish", () => {
-  test.each(cases)("%s", (line, expected) => {
+  test.each(cases)("completes %j", (line, expected) => {
     const found = printed("fish", `source ./fish; complete -C "${line}"`).map((text) => text.split("\t")[0]);
     expect(found.map((text) => text?.replaceAll("\\", "")).toSorted()).toEqual(expected);
   });
 });
 
 describe("zsh", () => {
-  test("knows commands, and the options of each", () => {
-    // What a terminal would show is made by these.
+  test("completes commands and their options", () => {
+    // Stub the zsh functions that would display completions on a terminal.
     const stubs = "compdef() {}; _describe() { print -rl -- $known }; _arguments() { state=command; print -rl -- $@ }";
     const shown = (name: string) => printed("zsh", `${stubs}; source ./zsh; ${name}`);
-    expect(shown("_danube")).toContain("schema:read and write the schema registry");
+    expect(shown("_danube")).toContain("schema:manage the schema registry");
     expect(shown("_danube_schema")).toContainEqual(expect.stringMatching(/^register:/));
     expect(shown("_danube_broker")).toContainEqual(expect.stringMatching(/^--mode\[.*\]:MODE:\(standalone cluster\)$/));
     expect(shown("_danube_consume")).toContainEqual(expect.stringMatching(/^--tls-ca\[.*\]:FILE:_files$/));
   });
 });
 
-test("accepts the official CLI's words, and completes the names of topics and subscriptions", async () => {
+test("accepts the official CLI's command names, and completes topic and subscription names", async () => {
   const { broker, danube } = await world();
   for (const subscription of ["billing", "$(false)"]) {
     await danube.subscribe({ topic: "/default/orders", subscription, create: { dispatch: "reliable", partitions: 2 } });
@@ -94,7 +94,7 @@ test("accepts the official CLI's words, and completes the names of topics and su
   expect(stdout).toBe("$(false)\nbilling\n/default/orders\nbilling\nbilling\n");
 });
 
-describe("called by another name, as beside the official program", () => {
+describe("when invoked as danube-js", () => {
   let folder: string;
   let named: string;
   beforeAll(() => {
@@ -105,7 +105,7 @@ describe("called by another name, as beside the official program", () => {
   afterAll(() => rmSync(folder, { recursive: true }));
   const printed = (...args: string[]) => spawnSync(process.execPath, [named, ...args], { encoding: "utf8", env: {} });
 
-  test("the help has it in every line that can be typed", () => {
+  test("uses the invoked name in every command line in the help", () => {
     for (const args of [["--help"], ["produce", "--help"], ["topics", "--help"], ["completion", "--help"]]) {
       const { stdout } = printed(...args);
       expect(stdout).toMatch(/^danube-js /);
@@ -114,7 +114,7 @@ describe("called by another name, as beside the official program", () => {
     expect(printed("prduce").stderr).toContain("`danube-js --help`");
   });
 
-  test("completion is for it, and takes nothing from the other's", () => {
+  test("registers completion only for the invoked name", () => {
     const { stdout } = printed("completion", "bash");
     expect(stdout).toMatch(/^complete -F _danube_js danube-js$/m);
     expect(stdout).not.toMatch(/_danube(?!_js)|\bdanube /);

@@ -7,7 +7,7 @@ import { broker, environment, newTopic, subscribed, subscriptionsOf, texts } fro
 import { shell } from "../unit/support/command.ts";
 import { world } from "../unit/support/world.ts";
 
-test("what danube produce is given comes out whole, whatever it is", async () => {
+test("round-trips arbitrary bytes through produce and consume --raw", async () => {
   const topic = await newTopic();
   const input = Buffer.from([...Array(256).keys(), 10, 0xc3, 10, 10, 13, 10].filter((byte) => byte !== 13));
   const copy = await mkdtemp(join(tmpdir(), "danube-consume-"));
@@ -21,7 +21,7 @@ test("what danube produce is given comes out whole, whatever it is", async () =>
   await rm(copy, { recursive: true });
 });
 
-test("a pipe copies a topic: payloads that are no text, keys and attributes", async () => {
+test("copies binary payloads, keys and attributes between topics through a pipe", async () => {
   const [topic, copy] = [await newTopic(), await newTopic()];
   const ended = shell(
     `danube consume ${topic} --subscription copy --count 3 --json | danube produce ${copy} --format messages`,
@@ -42,9 +42,9 @@ test("a pipe copies a topic: payloads that are no text, keys and attributes", as
   expect(copied.map(bytes)).toEqual(sent.map(bytes));
 });
 
-describe("a reader of a pipe that goes away: at once and quietly, and what it has not read is for others", () => {
+describe("consume with a pipe as standard output", () => {
   test.each(["head -n 3", "{ sleep 0.3; for i in 1 2 3; do read -r line; echo $line; done; }"])(
-    "%s",
+    "exits quietly when the reader exits, and leaves unread messages for other consumers: %s",
     async (reader) => {
       const topic = await newTopic();
       const work = `danube consume ${topic} --subscription work`;
@@ -57,14 +57,14 @@ describe("a reader of a pipe that goes away: at once and quietly, and what it ha
       expect(first).toEqual({
         code: 0,
         stdout: "job 0\njob 1\njob 2\n",
-        stderr: `subscribed to ${topic} as work (shared); Ctrl-C ends it\n`,
+        stderr: `subscribed to ${topic} as work (shared); press Ctrl-C to stop\n`,
       });
       const next = await shell(`${work} --count 9 | cat`, environment());
       expect(next.stdout.trimEnd().split("\n")).toEqual(jobs.slice(3));
     },
   );
 
-  test("also while nothing comes, and with a subscription of its own", async () => {
+  test("exits and deletes its temporary subscription when the reader exits while the topic is idle", async () => {
     const topic = await newTopic();
     const sign = join(tmpdir(), `danube-read-${process.pid}`);
     const reader = `while [ ! -e ${sign} ]; do sleep 0.1; done; rm ${sign}`;
@@ -75,7 +75,7 @@ describe("a reader of a pipe that goes away: at once and quietly, and what it ha
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("--for ends it also if the reader takes nothing", async () => {
+  test("exits after --for even if the reader never reads", async () => {
     const topic = await newTopic();
     const work = `danube consume ${topic} --subscription work --quiet`;
     const ended = shell(`{ ${work} --for 2s; echo "ended with $?" >&2; } | sleep 8`, environment());
@@ -86,11 +86,11 @@ describe("a reader of a pipe that goes away: at once and quietly, and what it ha
   });
 });
 
-test("a copy to another cluster has the payloads, keys, attributes, times and schemas", async () => {
+test("copies payloads, keys, attributes, publish times and schemas to another cluster", async () => {
   const topic = "/default/orders";
   const [from, to] = [await world({ brokers: 3 }), await world()];
   const versions = ["a", "b"].map((title) => json("orders", { schema: { title }, register: "evolve" }));
-  // There the versions get other numbers.
+  // Make the version numbers differ in the target cluster.
   await to.danube.schemas.register("orders", { type: "json_schema", definition: { title: "b" } });
   const { send } = await from.danube.createProducer({ topic, dispatch: "reliable" });
   for (const schema of [...versions, ...versions]) {
@@ -112,14 +112,14 @@ test("a copy to another cluster has the payloads, keys, attributes, times and sc
   expect(await from.admin.subscriptions.list(topic)).toEqual([]);
 });
 
-describe("output that cannot be written", () => {
-  test("a full disk is a failure", async () => {
+describe("unwritable standard output", () => {
+  test("exits 1 when the disk is full", async () => {
     const { code, stderr } = await shell("danube --help > /dev/full");
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^danube: the output cannot be written: .*ENOSPC/);
+    expect(stderr).toMatch(/^danube: cannot write to standard output: .*ENOSPC/);
   });
 
-  test("a reader that has seen enough is none", async () => {
+  test("exits 0 when the reader closes the pipe early", async () => {
     expect(await shell("set -o pipefail; danube --help | head -n 1")).toEqual({
       code: 0,
       stdout: "danube COMMAND [OPTIONS]\n",
@@ -128,9 +128,9 @@ describe("output that cannot be written", () => {
   });
 });
 
-describe("standard error that cannot be written", () => {
+describe("unwritable standard error", () => {
   test.each(["2>&-", "2>/dev/full", "2>&1 | true"])(
-    "%s: the lines arrive, and the exit code is right",
+    "publishes all lines and exits with the correct code: %s",
     async (where) => {
       const topic = await newTopic();
       const produce = `danube produce ${topic} --broker ${broker.urls[0]}`;
@@ -143,7 +143,7 @@ describe("standard error that cannot be written", () => {
   );
 });
 
-test("on a terminal, messages cannot tell it to do anything", async () => {
+test("escapes control characters on a terminal unless --raw is set", async () => {
   const topic = await newTopic();
   const onTerminal = (options: string) =>
     shell(`script -qec "$NODE $MAIN consume ${topic} --count 1 ${options}" /dev/null`, environment());
@@ -151,7 +151,7 @@ test("on a terminal, messages cannot tell it to do anything", async () => {
   await subscribed(topic);
   await broker.publish(topic, "\x1b[2J gone \x9b");
   expect((await shown).stdout.split("\r\n")).toEqual([
-    `subscribed to ${topic} from the next message on; Ctrl-C ends it`,
+    `subscribed to ${topic} from the next message; press Ctrl-C to stop`,
     "\\x1b[2J gone \\x9b",
     `1 message from ${topic}`,
     "",

@@ -3,7 +3,7 @@ import { broker, consuming, environment, newTopic, subscriptionsOf, texts } from
 import { run, start } from "../unit/support/command.ts";
 
 describe("consume", () => {
-  test("Ctrl-C: 130, all that was written is acknowledged, and its subscription is gone", async () => {
+  test("exits 130 on SIGINT after writing its messages, and deletes its temporary subscription", async () => {
     const topic = await newTopic();
     const { child, ended } = await consuming(topic);
     const first = new Promise((resolve) => child.stdout.once("data", resolve));
@@ -14,10 +14,10 @@ describe("consume", () => {
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("Ctrl-Z does not stop it, since producers would have to wait", async () => {
+  test("refuses to suspend on SIGTSTP, which would block producers", async () => {
     const topic = await newTopic();
     const { child, ended } = await consuming(topic, "--count", "1");
-    const told = new Promise((resolve) => child.stderr.on("data", (text) => /would make/.test(text) && resolve(text)));
+    const told = new Promise((resolve) => child.stderr.on("data", (text) => /would block/.test(text) && resolve(text)));
     const stopping = setInterval(() => child.kill("SIGTSTP"), 200);
     await told;
     clearInterval(stopping);
@@ -26,10 +26,10 @@ describe("consume", () => {
   });
 });
 
-describe("produce, on Ctrl-C", () => {
-  test("sends what was read, reports, and ends with 130, though the input goes on", async () => {
+describe("produce on SIGINT", () => {
+  test("sends the lines already read, prints a summary and exits 130 while input is still open", async () => {
     const topic = await newTopic();
-    // The first message is still under way, and the others behind it, when the signal comes.
+    // When the signal arrives, the first message is in flight and the others are queued.
     const end = broker.fault({ rpc: "SendMessage", delayMs: 300 });
     const before = broker.calls("SendMessage");
     const { child, ended } = start(["produce", topic], environment());
@@ -44,14 +44,14 @@ describe("produce, on Ctrl-C", () => {
     expect(stderr).toContain("interrupted after 3 lines");
   });
 
-  test("a second one does not wait", async () => {
+  test("exits immediately on a second signal", async () => {
     // Longer than the test.
     const end = broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
     const before = broker.calls("SendMessage");
     const { child, ended } = start(["produce", await newTopic()], environment());
     child.stdin.write("one\n");
     await expect.poll(() => broker.calls("SendMessage"), { timeout: 20_000, interval: 5 }).toBe(before + 1);
-    // Two of the same that wait to be delivered would be one.
+    // Use different signals, because identical pending signals are merged.
     child.kill("SIGINT");
     child.kill("SIGTERM");
     const { code } = await ended;
@@ -60,7 +60,7 @@ describe("produce, on Ctrl-C", () => {
   });
 });
 
-test("broker runs until Ctrl-C, and messages can be sent to it", async () => {
+test("broker accepts messages until SIGINT", async () => {
   const { child, ended } = start(["broker", "--port", "0", "--json"]);
   let output = "";
   child.stdout.on("data", (text: string) => (output += text));
@@ -84,13 +84,13 @@ test("broker --web-origin serves gRPC-Web to that origin", async () => {
   expect(await ended).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("schema register: Ctrl-C ends the wait for standard input", async () => {
+test("schema register exits on SIGINT while waiting for standard input", async () => {
   const words = ["schema", "register", "orders", "--type", "avro"];
   const { child, ended } = start(words, environment());
   child.stdin.write("{");
-  // It is being read once the process no longer starts up; before that the signal ends it as well.
+  // Wait for startup to finish and reading to begin. An earlier signal also terminates the process.
   await new Promise((resolve) => setTimeout(resolve, 1_000));
   child.kill("SIGINT");
-  // A shell makes 130 of this.
+  // A shell reports this as exit code 130.
   expect(await ended).toEqual({ code: "SIGINT", stdout: "", stderr: "" });
 });

@@ -30,7 +30,7 @@ const groups = { topics, subscriptions, namespaces };
 type Group = keyof typeof groups;
 const commandOf = (group: Group, name: string) => groups[group].commands[name] as Command;
 
-/** What a command prints that ends well, in this process. */
+/** Runs a command in this process, expects exit code 0, and returns its output. */
 async function told(group: Group, name: string, ...words: string[]): Promise<string> {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   try {
@@ -43,7 +43,7 @@ async function told(group: Group, name: string, ...words: string[]): Promise<str
 const json = async (...words: Parameters<typeof told>) => JSON.parse(await told(...words, "--json")) as unknown;
 const failure = (group: Group, name: string, ...words: string[]) => rejection(commandOf(group, name).run(words));
 
-/** A topic with a subscription that nobody uses. */
+/** Creates a topic with a subscription that has no consumers. */
 async function subscribedTopic(subscription: string): Promise<string> {
   const topic = newTopic();
   await (await danube.subscribe({ topic, subscription, create: { dispatch: "reliable" } })).close();
@@ -51,7 +51,7 @@ async function subscribedTopic(subscription: string): Promise<string> {
 }
 
 describe("topics", () => {
-  test("create, once", async () => {
+  test("create is idempotent and defaults to non-reliable", async () => {
     const topic = newTopic();
     expect(await told("topics", "create", topic, "--reliable", "--partitions", "2")).toBe(
       `${topic}: created, reliable`,
@@ -63,7 +63,7 @@ describe("topics", () => {
     expect(await told("topics", "create", plain)).toBe(`${plain}: created, non-reliable`);
   });
 
-  test("list has a partitioned topic once; describe has its subscriptions", async () => {
+  test("list shows a partitioned topic once, and describe shows subscriptions", async () => {
     const topic = newTopic();
     await told("topics", "create", topic, "--reliable", "--partitions", "2");
     const partitions = [0, 1].map((i) => ({ topic: `${topic}-part-${i}`, dispatch: "reliable" }));
@@ -77,16 +77,16 @@ describe("topics", () => {
     expect(await json("topics", "describe", topic)).toEqual({ ...listed, subscriptions: [] });
   });
 
-  test("delete says what goes, and wants --yes where nobody can be asked", async () => {
+  test("delete lists what it would remove, and requires --yes in non-interactive mode", async () => {
     const topic = await subscribedTopic("billing");
     const error = await failure("topics", "delete", topic);
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(`${topic}, with all messages, and the subscriptions billing`);
     expect(await told("topics", "delete", topic, "--yes")).toBe(`${topic}: deleted`);
-    expect(await told("topics", "delete", topic)).toBe(`${topic}: there is none`);
+    expect(await told("topics", "delete", topic)).toBe(`${topic}: not found`);
   });
 
-  test("unload, where a topic can go to another broker", async () => {
+  test("unload moves a reliable topic to another broker, and rejects a non-reliable one", async () => {
     await using cluster = await startBroker({ brokers: 2, loadMs: 5 });
     vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
     const [topic, other] = [newTopic(), newTopic()];
@@ -96,19 +96,19 @@ describe("topics", () => {
       ((await json("topics", "describe", topic)) as { partitions: { broker?: string }[] }).partitions[0]?.broker;
     await expect.poll(ownerOf).toBeDefined();
     const before = await ownerOf();
-    expect(await told("topics", "unload", topic)).toBe(`${topic}: goes to another broker`);
+    expect(await told("topics", "unload", topic)).toBe(`${topic}: moving to another broker`);
     await expect.poll(ownerOf).not.toBe(before);
     expect(await failure("topics", "unload", other, "--yes")).toMatchObject({ code: "UNSUPPORTED" });
   });
 });
 
 describe("subscriptions", () => {
-  test("create, once, in each partition; what is published then waits for its first consumer", async () => {
+  test("create is idempotent and retains messages on every partition for the first consumer", async () => {
     const [topic, url] = [newTopic(), broker.urls[0] as string];
     const create = ["subscriptions", "create", topic, "billing", "--type", "exclusive", "--broker", url] as const;
     expect(await failure(...create)).toMatchObject({ code: "TOPIC_NOT_FOUND" });
     await told("topics", "create", topic, "--reliable", "--partitions", "2");
-    // It is listed from then on, and keeps nothing yet.
+    // With a failure policy the subscription is listed, but it retains no messages yet.
     await told("subscriptions", "policy", topic, "billing", "--ack-timeout-ms", "60000");
     expect(await told(...create)).toBe(`billing of ${topic}: created, exclusive`);
     expect(await json(...create)).toEqual({ subscription: "billing", topic, created: false });
@@ -121,7 +121,7 @@ describe("subscriptions", () => {
     await orders.close();
   });
 
-  test("create is not for topics that keep nothing, nor for brokers that keep nothing for this type", async () => {
+  test("create rejects non-reliable topics, unsupported brokers and a missing --broker", async () => {
     const [plain, reliable, url] = [newTopic(), newTopic(), broker.urls[0] as string];
     await told("topics", "create", plain);
     await told("topics", "create", reliable, "--reliable");
@@ -134,19 +134,19 @@ describe("subscriptions", () => {
     expect(await failure("subscriptions", "create", reliable, "billing")).toBeInstanceOf(UsageError);
   });
 
-  test("list, and unsubscribe", async () => {
+  test("list shows subscriptions, and unsubscribe deletes one with --yes", async () => {
     const topic = await subscribedTopic("billing");
     expect(await told("subscriptions", "list", topic)).toBe("billing");
     expect(await failure("subscriptions", "unsubscribe", topic, "billing")).toBeInstanceOf(UsageError);
     const deleted = { subscription: "billing", topic, deleted: true };
     expect(await json("subscriptions", "unsubscribe", topic, "billing", "--yes")).toEqual(deleted);
     expect(await json("subscriptions", "list", topic)).toEqual([]);
-    expect(await told("subscriptions", "unsubscribe", topic, "billing")).toBe(`billing of ${topic}: there is none`);
+    expect(await told("subscriptions", "unsubscribe", topic, "billing")).toBe(`billing of ${topic}: not found`);
     const other = await subscribedTopic("team/billing");
     expect(await told("subscriptions", "unsubscribe", other, "team/billing", "--yes")).toMatch(/: deleted$/);
   });
 
-  test("a failure policy keeps what is not changed", async () => {
+  test("policy preserves the settings that are not specified", async () => {
     const topic = newTopic();
     await told("topics", "create", topic, "--reliable");
     expect(await json("subscriptions", "policy", topic, "s")).toBeNull();
@@ -163,7 +163,7 @@ describe("subscriptions", () => {
     expect(await told("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
   });
 
-  test("the backlog is in the metrics of brokers", async () => {
+  test("backlog reads the lag from broker metrics", async () => {
     const topic = await subscribedTopic("billing");
     const lag = (of: string, subscription: string, value: number) =>
       `danube_subscription_lag_messages{broker="1",topic="${of}",subscription="${subscription}"} ${value}\n`;
@@ -187,7 +187,7 @@ describe("subscriptions", () => {
   });
 });
 
-test("the cluster is the one that is named, by options before the environment", async () => {
+test("selects the cluster from flags before environment variables", async () => {
   await using other = await startBroker({ generation: "0.17", namespaces: ["other"] });
   const [url = ""] = other.urls;
   const nobody = `http://127.0.0.1:${await refusingPort()}`;
@@ -201,12 +201,14 @@ test("the cluster is the one that is named, by options before the environment", 
   vi.stubEnv("DANUBE_URL", url);
   expect(await listed()).toBe(true);
   vi.stubEnv("DANUBE_URL", "ftp://a");
-  expect(await failure("namespaces", "list")).toMatchObject({ message: expect.stringMatching(/^DANUBE_URL has/) });
+  expect(await failure("namespaces", "list")).toMatchObject({
+    message: expect.stringMatching(/^DANUBE_URL contains an invalid URL/),
+  });
 });
 
-test("namespaces", async () => {
+test("creates, lists, describes and deletes namespaces", async () => {
   expect(await told("namespaces", "create", "shop")).toBe("shop: created");
-  expect(await told("namespaces", "create", "shop")).toBe("shop: is there already");
+  expect(await told("namespaces", "create", "shop")).toBe("shop: already exists");
   expect(await json("namespaces", "list")).toEqual(["default", "shop", "system"]);
   expect(await told("namespaces", "describe", "shop")).toMatch(/^max message size +none$/m);
   expect(await failure("namespaces", "delete", "shop")).toBeInstanceOf(UsageError);
@@ -215,19 +217,24 @@ test("namespaces", async () => {
 });
 
 test.each<[Group, string, string[], string]>([
-  ["topics", "create", ["orders"], "is /default/orders meant?"],
-  ["topics", "create", ["/default/a", "--reliable", "--non-reliable"], "exclude"],
-  ["topics", "list", ["--admin", "tcp://a"], "--admin is no URL"],
-  ["topics", "describe", [], "TOPIC is missing"],
-  ["subscriptions", "policy", ["/default/a", "s", "--poison", "drop", "--dead-letter", "/default/b"], "exclude"],
-  ["namespaces", "create", ["a/b"], "NAMESPACE must be"],
-])("called wrongly: %s %s %j", async (group, name, words, text) => {
+  ["topics", "create", ["orders"], "did you mean /default/orders?"],
+  ["topics", "create", ["/default/a", "--reliable", "--non-reliable"], "mutually exclusive"],
+  ["topics", "list", ["--admin", "tcp://a"], "--admin is not a valid broker URL"],
+  ["topics", "describe", [], "missing argument TOPIC"],
+  [
+    "subscriptions",
+    "policy",
+    ["/default/a", "s", "--poison", "drop", "--dead-letter", "/default/b"],
+    "mutually exclusive",
+  ],
+  ["namespaces", "create", ["a/b"], "NAMESPACE must contain only"],
+])("reports a usage error for %s %s %j", async (group, name, words, text) => {
   const error = await failure(group, name, ...words);
   expect(error).toBeInstanceOf(UsageError);
   expect((error as Error).message).toContain(text);
 });
 
-test("the command, with --admin", { timeout: 60_000 }, async () => {
+test("prints results and errors when run as a process with --admin", { timeout: 60_000 }, async () => {
   expect(await run(["namespaces", "list", "--admin", broker.adminUrl])).toEqual({
     code: 0,
     stdout: "default\nsystem\n",

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { CommandGroup, Listed } from "../../../src/cli/command.ts";
 import { danube } from "../../../src/cli/commands.ts";
 
-/** The help of a command, and of all behind it. */
+/** Returns the help of a command and of all its subcommands. */
 async function helpOf(name: string, listed: Listed | CommandGroup): Promise<[name: string, help: string][]> {
   const loaded = "load" in listed ? await listed.load() : listed;
   const inner = "commands" in loaded ? Object.entries(loaded.commands) : [];
@@ -10,7 +10,7 @@ async function helpOf(name: string, listed: Listed | CommandGroup): Promise<[nam
   return [[name, loaded.help], ...behind.flat()];
 }
 
-test("the help of every command begins with its name, and fits 80 columns", async () => {
+test("every command's help starts with its name and fits in 80 columns", async () => {
   const all = await helpOf("danube", danube);
   expect(all.length).toBeGreaterThan(20);
   for (const [name, help] of all) {

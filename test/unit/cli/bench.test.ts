@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => broker.close());
 
-test("latencies: percentiles to half a percent, and the longest exactly", () => {
+test("reports latency percentiles within 0.5% and the exact maximum", () => {
   const latencies = createLatencies();
   for (let ms = 1; ms <= 1_000; ms++) {
     latencies.add(ms);
@@ -28,8 +28,8 @@ test("latencies: percentiles to half a percent, and the longest exactly", () => 
   expect(createLatencies().percentile(99)).toBe(0);
 });
 
-test("a broker that stands still makes all messages late that were due meanwhile", async () => {
-  // For the first 300 ms nothing is answered; then everything is, at once.
+test("includes a broker stall in the latency of every message scheduled during it", async () => {
+  // No send completes for the first 300 ms. After that, sends complete immediately.
   const answers = new Promise<void>((resolve) => setTimeout(resolve, 300));
   const arrivals: Arrivals = { of: async () => {}, onMessage: () => {}, ended: new Promise(() => {}) };
   const send = async (payload: Uint8Array) => {
@@ -41,14 +41,15 @@ test("a broker that stands still makes all messages late that were due meanwhile
   const load = { producer, size: 10, forMs: 600, signal: new AbortController().signal };
   const { acknowledged, received, planned, failed } = await onSchedule(load, 200, arrivals);
   expect([acknowledged.count, received.count, planned, failed]).toEqual([120, 120, 120, 0]);
-  // 60 were due before; a third of these waited for more than 200 ms, and a loop that waits for each answer would have sent one.
+  // 60 messages were due during the stall, and a third of them waited over 200 ms. A loop that awaits each send
+  // would have recorded only one.
   for (const latencies of [acknowledged, received]) {
     const [, , late = 0] = latencies.between([100, 200, 10_000]);
     expect(late).toBeGreaterThan(10);
   }
 });
 
-test("the command measures, prints, and leaves no topic behind", { timeout: 120_000 }, async () => {
+test("bench prints its measurements and deletes its temporary topic", { timeout: 120_000 }, async () => {
   const environment = { DANUBE_URL: broker.urls[0] as string, DANUBE_ADMIN_URL: broker.adminUrl };
   const { code, stdout, stderr } = await run(["bench", "--for", "300ms", "--json"], "", environment);
   expect(code).toBe(0);
@@ -62,7 +63,7 @@ test("the command measures, prints, and leaves no topic behind", { timeout: 120_
   expect(broker.topics()).toEqual([]);
 });
 
-test("the report says what failed and what was lost", () => {
+test("reports throughput, latency, and failed and lost messages", () => {
   const [acknowledged, received] = [createLatencies(), createLatencies()];
   for (const ms of [0.3, 0.7, 0.8, 30]) {
     acknowledged.add(ms);
@@ -72,7 +73,7 @@ test("the report says what failed and what was lost", () => {
   const about = { topic: "/default/t", dispatch: "reliable", size: 1_000, atOnce: 64, rate: 10 };
   const rates = { published: { messages: 2_000, ms: 1_000 }, consumed: { messages: 1_500, ms: 1_000 } };
   const text = asText({ ...about, ...rates, timed });
-  expect(text).toContain("published                    2,000 messages a second, 2.0 MB");
+  expect(text).toContain("published                    2,000 messages/s, 2.0 MB/s");
   expect(text).toMatch(/ {2}received +0\.7 ms +30 ms +30 ms +30 ms +30 ms\n/);
   expect(text).toContain("2 messages of 10 failed");
   expect(text).toContain("4 messages of 10 did not arrive");
@@ -85,5 +86,7 @@ test("the report says what failed and what was lost", () => {
     "  < 20 ms        0.0 %",
     `  < 50 ms       25.0 %  ${"#".repeat(20)}`,
   ]);
-  expect(asText({ ...about, published: undefined, consumed: undefined, timed })).toMatch(/^At 10 messages a second/);
+  expect(asText({ ...about, published: undefined, consumed: undefined, timed })).toMatch(
+    /^Latency at a fixed rate of 10 messages\/s/,
+  );
 });

@@ -3,15 +3,15 @@ import { expect, test, vi } from "vitest";
 import { broker } from "../../../src/cli/broker.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 
-// It would take the ports that everybody uses.
+// A real start would bind the default ports, which other processes may be using.
 vi.mock("../../../src/testing/start.ts");
 
 test.each<[string, string[], (number | undefined)[]]>([
-  ["the usual one", [], [50_051]],
-  ["any, beside a port that was chosen", ["--port", "0"], [undefined]],
-  ["the one that was chosen", ["--admin-port", "0"], [0]],
-  ["that of clients, from 0.17 on", ["--generation", "0.17"], [undefined]],
-])("the port for administration is %s", async (_, words, expected) => {
+  ["50051 by default", [], [50_051]],
+  ["a free port if --port is set", ["--port", "0"], [undefined]],
+  ["the value of --admin-port", ["--admin-port", "0"], [0]],
+  ["the client port for 0.17 or later", ["--generation", "0.17"], [undefined]],
+])("the admin port is %s", async (_, words, expected) => {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   const start = vi.mocked(startBroker).mockReset();
   const running = { urls: ["http://a"], adminUrl: "http://b", close: async () => {} };
@@ -21,11 +21,11 @@ test.each<[string, string[], (number | undefined)[]]>([
   process.emit("SIGINT");
   expect(await ended).toBe(0);
   expect(start.mock.calls.map(([options]) => options?.adminPort)).toEqual(expected);
-  expect(log.mock.calls).toEqual([["embedded broker at http://a; Ctrl-C ends it\nadministration at http://b"]]);
+  expect(log.mock.calls).toEqual([["embedded broker at http://a; press Ctrl-C to stop\nadmin API at http://b"]]);
   log.mockRestore();
 });
 
-test("another port for administration, where the usual one is taken", async () => {
+test("falls back to a free admin port when 50051 is in use", async () => {
   const start = vi.mocked(startBroker).mockReset();
   start.mockRejectedValue(new Error("taken"));
   await expect(broker.run([])).rejects.toThrow("taken");

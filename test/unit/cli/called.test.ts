@@ -5,7 +5,7 @@ const main = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 const npx = { npm_lifecycle_event: "npx" };
 const bunx = { npm_lifecycle_event: "bunx" };
 
-// The paths and variables are those that these programs were seen to set.
+// The paths and environment variables were recorded from the real package managers.
 test.each<[call: string, script: string, env: Record<string, string>]>([
   ["danube", "/usr/local/bin/danube", {}],
   ["danube-js", "/usr/local/bin/danube-js", {}],
@@ -24,6 +24,6 @@ test.each<[call: string, script: string, env: Record<string, string>]>([
     {},
   ],
   ["danube", "/home/ada/client/node_modules/vitest/dist/workers/forks.js", npx],
-])("%s: %s", (call, script, env) => {
+])("detects the invocation %s from script path %s", (call, script, env) => {
   expect(callOf(script, env)).toBe(call);
 });

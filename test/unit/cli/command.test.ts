@@ -6,7 +6,7 @@ import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.t
 import { refusingPort } from "../../refusing-port.ts";
 import { run } from "../support/command.ts";
 
-// Each test starts a process, which takes its time on a busy machine.
+// Each test starts a process, which is slow on a busy machine.
 const patience = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
@@ -32,22 +32,22 @@ const file = async (name: string, content: string | Uint8Array) => {
   return path;
 };
 
-describe("produce, exit code 0", () => {
-  test("standard input: every line arrives, in order, and the summary tells", patience, async () => {
+describe("produce exits 0", () => {
+  test("publishes every line of standard input in order and prints a summary", patience, async () => {
     const topic = newTopic();
     const input = Array.from({ length: 2_000 }, (_, i) => `line ${i}`);
     const { code, stdout, stderr } = await run(produce(topic), `${input.join("\n")}\n`);
     expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
     expect(texts(topic)).toEqual(input);
-    expect(stderr).toMatch(new RegExp(`^standard input to ${topic}: 2,000 messages, .* a second\n$`));
+    expect(stderr).toMatch(new RegExp(`^standard input to ${topic}: 2,000 messages, .* messages/s\n$`));
   });
 
-  test("a file: CRLF, empty lines, no end of the last line, and bytes that are no UTF-8", patience, async () => {
+  test("handles CRLF, empty lines, a missing final newline and invalid UTF-8 in a file", patience, async () => {
     const topic = newTopic();
     const path = await file("odd.txt", Buffer.concat([Buffer.from("one\r\n\ntwo é\n"), Buffer.from([0xff, 0xfe])]));
     const { code, stderr } = await run(produce(topic, path));
     expect(code).toBe(0);
-    expect(stderr).toMatch(/line 4 of .* is no UTF-8, and is sent as it is; --encoding/);
+    expect(stderr).toMatch(/line 4 of .* is not valid UTF-8 and is sent unchanged; use --encoding/);
     expect(broker.messages(topic).map(({ payload }) => [...payload])).toEqual([
       [...Buffer.from("one")],
       [],
@@ -57,7 +57,7 @@ describe("produce, exit code 0", () => {
     expect(stderr).toContain(`${path} to ${topic}: 4 messages`);
   });
 
-  test("name, key, attributes and dispatch go with every message", patience, async () => {
+  test("applies --name, --key, --attribute and --reliable", patience, async () => {
     const topic = newTopic();
     const options = ["--name", "cmd", "--key", "k", "-a", "source=test", "--attribute", "equation=a=b", "--reliable"];
     expect((await run(produce(topic, "-", ...options), "x\ny\n")).code).toBe(0);
@@ -69,21 +69,21 @@ describe("produce, exit code 0", () => {
     expect(broker.topics().find((state) => state.topic === topic)?.dispatch).toBe("reliable");
   });
 
-  test("--quiet says nothing", patience, async () => {
+  test("prints nothing with --quiet", patience, async () => {
     const topic = newTopic();
     const ended = await run(produce(topic, "--quiet"), "x\n");
     expect(ended).toEqual({ code: 0, stdout: "", stderr: "" });
     expect(texts(topic)).toEqual(["x"]);
   });
 
-  test("no input at all is no failure", patience, async () => {
+  test("accepts empty input", patience, async () => {
     const topic = newTopic();
     const { code, stderr } = await run(produce(topic));
     expect(code).toBe(0);
     expect(stderr).toContain("0 messages");
   });
 
-  test("DANUBE_URL names the broker", patience, async () => {
+  test("reads broker URLs from DANUBE_URL", patience, async () => {
     const topic = newTopic();
     const { code } = await run(["produce", topic], "x\n", {
       DANUBE_URL: `http://127.0.0.1:${await refusingPort()},${url()}`,
@@ -92,7 +92,7 @@ describe("produce, exit code 0", () => {
     expect(texts(topic)).toEqual(["x"]);
   });
 
-  test("more lines than the queue holds, with many in flight, each once", patience, async () => {
+  test("publishes each line exactly once when the input exceeds the send queue", patience, async () => {
     const topic = newTopic();
     const input = Array.from({ length: 3_000 }, (_, i) => String(i));
     expect((await run(produce(topic, "--order", "none", "--max-in-flight", "64"), input.join("\n"))).code).toBe(0);
@@ -100,8 +100,8 @@ describe("produce, exit code 0", () => {
   });
 });
 
-describe("produce, exit code 1", () => {
-  test("no broker: the error's code is on stderr", patience, async () => {
+describe("produce exits 1", () => {
+  test("prints the error code and URL when no broker is reachable", patience, async () => {
     const nobody = `http://127.0.0.1:${await refusingPort()}`;
     const args = ["produce", newTopic(), "--broker", nobody, "--timeout-ms", "200"];
     const { code, stdout, stderr } = await run(args, "x\n");
@@ -110,13 +110,13 @@ describe("produce, exit code 1", () => {
     expect(stderr).toContain(nobody);
   });
 
-  test("a namespace that does not exist", patience, async () => {
+  test("reports a missing namespace", patience, async () => {
     const { code, stderr } = await run(produce("/no-such-namespace/topic"), "x\n");
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: NAMESPACE_NOT_FOUND: /);
   });
 
-  test("a file that is not there leaves no topic behind", patience, async () => {
+  test("does not create the topic when the input file is missing", patience, async () => {
     const topic = newTopic();
     const { code, stderr } = await run(produce(topic, join(folder, "missing.txt")));
     expect(code).toBe(1);
@@ -124,7 +124,7 @@ describe("produce, exit code 1", () => {
     expect(broker.topics().map((state) => state.topic)).not.toContain(topic);
   });
 
-  test("a line that fails is named, and nothing is begun after it", patience, async () => {
+  test("reports the first failed line and sends no later lines", patience, async () => {
     const topic = newTopic();
     const large = "x".repeat(4_200_000);
     const path = await file("large.txt", `first\n${large}\n${"later\n".repeat(5_000)}`);
@@ -136,7 +136,7 @@ describe("produce, exit code 1", () => {
     expect(texts(topic)).toEqual(["first"]);
   });
 
-  test("--keep-going: all other lines arrive, and the code is still 1", patience, async () => {
+  test("publishes all other lines with --keep-going", patience, async () => {
     const topic = newTopic();
     const large = "x".repeat(4_200_000);
     const { code, stderr } = await run(produce(topic, "--keep-going"), `first\n${large}\nthird\n${large}\nlast\n`);
@@ -150,7 +150,7 @@ describe("produce, exit code 1", () => {
     expect(stderr).toContain("2 lines failed");
   });
 
-  test("what the broker refuses is named too, also when quiet", patience, async () => {
+  test("reports a line that the broker rejects, even with --quiet", patience, async () => {
     const topic = newTopic();
     const end = broker.fault({ rpc: "SendMessage", code: 7, message: "no binding grants Produce on Topic" });
     const { code, stderr } = await run(produce(topic, "--quiet"), "x\n");
@@ -160,7 +160,7 @@ describe("produce, exit code 1", () => {
   });
 });
 
-test("--version is that of the package, for npm and for JSR", patience, async () => {
+test("--version matches the npm and JSR package versions", patience, async () => {
   const packages = await Promise.all(["package.json", "deno.json"].map((file) => readFile(file, "utf8")));
   const versions = packages.map((text) => `${JSON.parse(text).version}\n`);
   for (const option of ["--version", "-v"]) {
@@ -169,46 +169,46 @@ test("--version is that of the package, for npm and for JSR", patience, async ()
   }
 });
 
-describe("exit code 2: called wrongly, and told so in few lines", () => {
+describe("usage errors", () => {
   test.each<[string, string[], string]>([
-    ["no command", [], "danube COMMAND"],
-    ["an unknown command", ["prodcue"], "no command prodcue; is produce meant?"],
-    ["an unknown one of a group", ["schema", "gte"], "no command schema gte; is schema get meant?"],
-    ["what other tools call it", ["publish"], "is produce meant?"],
-    ["a name that every object inherits", ["constructor"], "no command constructor"],
-    ["no topic", ["produce"], "TOPIC is missing"],
-    ["too many arguments", ["consume", "/default/t", "b"], '"b" is too much'],
-    ["an unknown option", ["produce", "/default/t", "--fast"], "no option --fast"],
-    ["a misspelt option", ["produce", "/default/t", "--relaible"], "is --reliable meant?"],
-    ["a topic without its namespace", ["produce", "orders"], "is /default/orders meant?"],
-    ["a wrong topic", ["produce", "/a//c"], "TOPIC must be /namespace/topic"],
-    ["a wrong number", ["produce", "/default/t", "--max-in-flight", "0"], "--max-in-flight"],
-    ["a wrong order", ["produce", "/default/t", "--order", "any"], "--order"],
-    ["a wrong attribute", ["produce", "/default/t", "-a", "novalue"], "--attribute"],
+    ["a missing command", [], "danube COMMAND"],
+    ["an unknown command", ["prodcue"], "unknown command prodcue; did you mean produce?"],
+    ["an unknown subcommand", ["schema", "gte"], "unknown command schema gte; did you mean schema get?"],
+    ["a command name from other tools", ["publish"], "did you mean produce?"],
+    ["an Object.prototype property as the command", ["constructor"], "unknown command constructor"],
+    ["a missing topic", ["produce"], "missing argument TOPIC"],
+    ["too many arguments", ["consume", "/default/t", "b"], 'unexpected argument "b"'],
+    ["an unknown option", ["produce", "/default/t", "--fast"], "unknown option --fast"],
+    ["a misspelt option", ["produce", "/default/t", "--relaible"], "did you mean --reliable?"],
+    ["a topic without its namespace", ["produce", "orders"], "did you mean /default/orders?"],
+    ["an invalid topic", ["produce", "/a//c"], "TOPIC must be /namespace/topic"],
+    ["an invalid number", ["produce", "/default/t", "--max-in-flight", "0"], "--max-in-flight"],
+    ["an invalid order", ["produce", "/default/t", "--order", "any"], "--order"],
+    ["an invalid attribute", ["produce", "/default/t", "-a", "novalue"], "--attribute"],
     ["an attribute without a name", ["produce", "/default/t", "-a", "=x"], "--attribute"],
-    ["both dispatches", ["produce", "/default/t", "--reliable", "--non-reliable"], "--non-reliable"],
-    ["a wrong URL", ["produce", "/default/t", "--broker", "ftp://x"], "--broker has"],
+    ["conflicting dispatch modes", ["produce", "/default/t", "--reliable", "--non-reliable"], "--non-reliable"],
+    ["an invalid URL", ["produce", "/default/t", "--broker", "ftp://x"], "--broker contains an invalid URL"],
     [
-      "a token in plaintext",
+      "a token without TLS",
       ["produce", "/default/t", "--broker", "http://x.invalid:6650", "--token", "t"],
       "--allow-insecure",
     ],
     ["quickstart with arguments", ["quickstart", "now"], '"now"'],
-    ["broker with a wrong port", ["broker", "--port", "many"], "--port"],
-  ])("%s", patience, async (_, args, text) => {
+    ["broker with an invalid port", ["broker", "--port", "many"], "--port"],
+  ])("exits 2 with a short message for %s", patience, async (_, args, text) => {
     const { code, stdout, stderr } = await run(args, "x\n");
     expect(code).toBe(2);
     expect(stdout + stderr).toContain(text);
     if (args.length > 0) {
       expect(stdout).toBe("");
-      expect(stderr).toMatch(/^danube: .*\n`danube .*--help` shows how to call it\n$/);
+      expect(stderr).toMatch(/^danube: .*\nRun `danube .*--help` for usage\n$/);
     }
   });
 });
 
 describe("help", () => {
   test.each([["--help"], ["help"], ["produce --help"], ["help schema register"], ["quickstart -h"], ["broker --help"]])(
-    "%s",
+    "danube %s prints help and exits 0",
     patience,
     async (words) => {
       const { code, stdout, stderr } = await run(words.split(" "));
@@ -219,7 +219,7 @@ describe("help", () => {
 });
 
 describe("quickstart", () => {
-  test("exits 0, and says that every line arrived", patience, async () => {
+  test("exits 0 and reports that every line arrived", patience, async () => {
     const { code, stdout, stderr } = await run(["quickstart"]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toContain("every line arrived, once and in order");
@@ -227,9 +227,9 @@ describe("quickstart", () => {
 });
 
 describe("broker", () => {
-  test("takes the names of faults, and exits 2 at one that does not exist", patience, async () => {
+  test("exits 2 for an unknown name in --faults", patience, async () => {
     const { code, stderr } = await run(["broker", "--port", "0", "--faults", "lag-is-lost,nonsense"]);
     expect(code).toBe(2);
-    expect(stderr).toContain('not "nonsense"');
+    expect(stderr).toContain('received "nonsense"');
   });
 });

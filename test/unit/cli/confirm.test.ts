@@ -19,19 +19,19 @@ test.each<[string, boolean]>([
   ["no\n", false],
   ["yet\n", false],
   ["", false],
-])("%j at a terminal", async (typed, expected) => {
+])("response %j at the confirmation prompt resolves to %s", async (typed, expected) => {
   const one = terminal(typed);
   expect(await isConfirmed("This deletes it", {}, one)).toBe(expected);
-  expect(one.written()).toMatch(/^This deletes it\. Go on\? \[y\/N\] /);
+  expect(one.written()).toMatch(/^This deletes it\. Continue\? \[y\/N\] /);
 });
 
-test("--yes is not asked", async () => {
+test("skips the prompt with --yes", async () => {
   const one = terminal("");
   expect(await isConfirmed("This deletes it", { yes: true }, one)).toBe(true);
   expect(one.written()).toBe("");
 });
 
-test("where nobody can be asked, it wants --yes", async () => {
+test("requires --yes in non-interactive mode", async () => {
   const error = await rejection(isConfirmed("This deletes it", {}, terminal("y\n", false)));
   expect(error).toBeInstanceOf(UsageError);
   expect((error as Error).message).toMatch(/^This deletes it\. .*--yes/);

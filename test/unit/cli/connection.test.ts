@@ -17,7 +17,7 @@ afterEach(() => void vi.unstubAllEnvs());
 const certificate = fileURLToPath(new URL("../../certs/ca.pem", import.meta.url));
 
 describe("connectOptions", () => {
-  test("by default the broker of this machine, and nothing else", () => {
+  test("defaults to the local broker with no other options", () => {
     expect(connectOptions({})).toEqual({
       brokers: ["http://127.0.0.1:6650"],
       token: undefined,
@@ -30,25 +30,25 @@ describe("connectOptions", () => {
     });
   });
 
-  test("the environment names brokers and the token, the command line goes before it", () => {
+  test("reads brokers and the token from the environment, and prefers flags", () => {
     vi.stubEnv("DANUBE_URL", "http://a:1,http://b:1,");
     vi.stubEnv("DANUBE_TOKEN", "from the environment");
     expect(connectOptions({})).toMatchObject({ brokers: ["http://a:1", "http://b:1"], token: "from the environment" });
     expect(connectOptions({ broker: ["c:1"], token: "given" })).toMatchObject({ brokers: ["c:1"], token: "given" });
   });
 
-  test("the environment's list may have blanks and an empty end, or be empty", () => {
+  test("ignores whitespace and empty entries in DANUBE_URL", () => {
     vi.stubEnv("DANUBE_URL", " a:1, b:1 ,\n");
     expect(connectOptions({})).toMatchObject({ brokers: ["a:1", "b:1"] });
     vi.stubEnv("DANUBE_URL", "\n");
     expect(connectOptions({})).toMatchObject({ brokers: ["http://127.0.0.1:6650"] });
   });
 
-  test("what is no address is the caller's mistake, and it is said where it stands", () => {
+  test("reports an invalid address as a usage error that names its flag or variable", () => {
     for (const [values, named] of [
-      [{ broker: ["6650"] }, /^--broker has "6650".* is http:\/\/localhost:6650 meant\?$/],
+      [{ broker: ["6650"] }, /^--broker contains an invalid URL "6650".* did you mean http:\/\/localhost:6650\?$/],
       [{ broker: [""] }, /^--broker must not be empty$/],
-      [{}, /^DANUBE_URL has "tcp:\/\/a:1"/],
+      [{}, /^DANUBE_URL contains an invalid URL "tcp:\/\/a:1"/],
     ] as const) {
       vi.stubEnv("DANUBE_URL", "tcp://a:1");
       const error = thrown(() => connectOptions({ ...values, broker: values.broker && [...values.broker] }));
@@ -57,7 +57,7 @@ describe("connectOptions", () => {
     }
   });
 
-  test("an API key as well; of a key and a token, the one that was typed counts", () => {
+  test("prefers an API key or token passed as a flag over the environment", () => {
     expect(connectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
     vi.stubEnv("DANUBE_API_KEY", "a key");
     expect(connectOptions({})).toMatchObject({ apiKey: "a key", token: undefined });
@@ -67,18 +67,18 @@ describe("connectOptions", () => {
     expect(connectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
   });
 
-  test("the generation of the brokers is one that there is", () => {
+  test("accepts only known protocol versions", () => {
     expect(connectOptions({ protocol: "0.4" })).toMatchObject({ protocol: "0.4" });
     expect(thrown(() => connectOptions({ protocol: "0.3" }))).toBeInstanceOf(UsageError);
   });
 
-  test("PEM files are read", () => {
+  test("reads PEM files", () => {
     const { tls } = connectOptions({ "tls-ca": certificate, "tls-server-name": "broker" });
     expect(tls).toMatchObject({ serverName: "broker", cert: undefined });
     expect(tls?.ca).toContain("BEGIN CERTIFICATE");
   });
 
-  test("TLS files of the environment, unless the broker has none", () => {
+  test("reads TLS files from the environment unless all brokers use plaintext", () => {
     vi.stubEnv("DANUBE_TLS_CA", certificate);
     const { tls } = connectOptions({ broker: ["https://a:1"] });
     expect(tls?.ca).toContain("BEGIN CERTIFICATE");
@@ -89,7 +89,7 @@ describe("connectOptions", () => {
     expect(connectOptions({ broker: ["a:1"], "tls-cert": certificate }).tls?.cert).toContain("BEGIN CERTIFICATE");
   });
 
-  test("addresses that brokers have for each other are mapped to those of this machine", () => {
+  test("rewrites advertised broker addresses with --map-broker", () => {
     const { mapBrokerUrl } = connectOptions({
       "map-broker": ["broker1:6650=localhost:7001", "http://b:1=https://c:2"],
     });
@@ -103,7 +103,7 @@ describe("connectOptions", () => {
     expect(thrown(() => connectOptions({ "map-broker": ["broker1"] }))).toBeInstanceOf(UsageError);
   });
 
-  test("a PEM file that is not there is the caller's mistake, and the option named", () => {
+  test("reports a missing PEM file as a usage error that names the flag", () => {
     const error = thrown(() => connectOptions({ "tls-key": "/no/such/file.pem" }));
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toMatch(/--tls-key.*\/no\/such\/file\.pem/);

@@ -9,19 +9,19 @@ const { decode } = avroText("s", JSON.stringify(record(a, b)));
 
 test.each<[string, object, object]>([
   ["the same definition", record(a, b), { a: "A", b: "B" }],
-  ["its fields in another order", record(b, a), { a: "A", b: "B" }],
-  ["one more field", record(a, b, { name: "n", type: "int" }), { a: "A", b: "B", n: 1 }],
-])("a container is read by the definition in it: %s", (_, schema, value) => {
+  ["reordered fields", record(b, a), { a: "A", b: "B" }],
+  ["an additional field", record(a, b, { name: "n", type: "int" }), { a: "A", b: "B", n: 1 }],
+])("decodes a container using its embedded schema: %s", (_, schema, value) => {
   const file = avro("s", { schema, encoding: "container" }).encode(value);
   expect(decode?.(file)).toBe('{"a":"A","b":"B"}');
 });
 
-test("a container of something else is refused", () => {
+test("rejects a container with an incompatible schema", () => {
   const file = avro("s", { schema: record(a), encoding: "container" }).encode({ a: "A" });
   expect(() => decode?.(file)).toThrow();
 });
 
-test("what consume prints is what produce reads: decimals, whatever their bytes look like", () => {
+test("round-trips decimals through consume and produce, even if their bytes look like digits", () => {
   const total = { type: "bytes", logicalType: "decimal", precision: 12, scale: 2 };
   const schema = JSON.stringify(
     record(

@@ -28,26 +28,26 @@ test.each<[string, string | undefined, string | undefined]>([
   ["\\q\\\n", "\\q\\\\", undefined],
   ["k\n", "%k\\n", undefined],
   ["k\n;", "%k\\n", ";"],
-])("%j is %j with %j behind it", (written, template, delimiter) => {
+])("prints %j for format %j and delimiter %j", (written, template, delimiter) => {
   expect(latin(formatOf(template, delimiter)(message))).toBe(written);
 });
 
-test("what is missing is nothing", () => {
+test("prints missing fields as empty strings", () => {
   const plain = { ...message, key: undefined, partition: undefined, offset: undefined };
   expect(latin(formatOf("[%k%p%o]")(plain))).toBe("[]\n");
 });
 
-test.each(["%", "%q", "%{}", "a%"])("%j has no meaning", (template) => {
+test.each(["%", "%q", "%{}", "a%"])("rejects the invalid format %j", (template) => {
   expect(thrown(() => formatOf(template))).toBeInstanceOf(UsageError);
 });
 
-test("JSON: what was decoded is a value, anything else a text", () => {
+test("embeds a decoded payload as a JSON value, and any other payload as a string", () => {
   const line = (payload: Payload, decoded: boolean) => latin(jsonLine(decoded)({ ...message, payload })).slice(-20);
   expect(line('{"a":1}', true)).toMatch(/"payload":\{"a":1\}\}\n$/);
   expect(line('{"a":1}', false)).toMatch(/:"\{\\"a\\":1\}"\}\n$/);
 });
 
-test("terminals see control characters and what is no text", () => {
+test("escapes control characters and invalid UTF-8 for terminals", () => {
   expect(latin(visible(Buffer.from("a\n\tb\r\x07")))).toBe("a\n\tb\\x0d\\x07");
   expect(latin(visible(bytes))).toBe("a\\xff");
   expect(Buffer.from(visible(Buffer.from("é €"))).toString()).toBe("é €");

@@ -3,11 +3,11 @@ import { refusingPort } from "../../refusing-port.ts";
 import { broker, consuming, environment, newTopic, subscriptionsOf } from "../support/cli-broker.ts";
 import { run } from "../support/command.ts";
 
-// Each test starts processes, which take their time on a busy machine.
+// Each test starts processes, which is slow on a busy machine.
 const patience = { timeout: 120_000 };
 
-describe("what is written", () => {
-  test("a line for each message, until --count; nothing stays on the broker", patience, async () => {
+describe("consume output", () => {
+  test("prints one line per message up to --count, then deletes its temporary subscription", patience, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--count", "2");
     expect(await subscriptionsOf(topic)).toEqual([expect.stringMatching(/^danube-consume-/)]);
@@ -17,12 +17,12 @@ describe("what is written", () => {
     expect(await ended).toEqual({
       code: 0,
       stdout: "one\ntwo é\n",
-      stderr: `subscribed to ${topic} from the next message on; Ctrl-C ends it\n2 messages from ${topic}\n`,
+      stderr: `subscribed to ${topic} from the next message; press Ctrl-C to stop\n2 messages from ${topic}\n`,
     });
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("--json has all of a message, and base64 of what is no text; --quiet says nothing else", patience, async () => {
+  test("--json prints all message fields, with binary payloads as base64", patience, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--json", "--count", "2", "--quiet");
     await broker.publish(topic, 'a "b"\n', { key: "k", attributes: { source: "test" } });
@@ -41,7 +41,7 @@ describe("what is written", () => {
     ]);
   });
 
-  test("--schema decodes, and a message that does not fit ends it unacknowledged", patience, async () => {
+  test("--schema decodes payloads, and exits without acknowledging an invalid one", patience, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
     await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
@@ -54,39 +54,39 @@ describe("what is written", () => {
   });
 });
 
-describe("how it ends", () => {
-  test("--for, without any message", patience, async () => {
+describe("consume exit conditions", () => {
+  test("exits 0 after --for when no message arrives", patience, async () => {
     const topic = await newTopic();
     const { code, stdout, stderr } = await run(["consume", topic, "--for", "200ms"], "", environment());
     expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
     expect(stderr).toContain(`0 messages from ${topic}`);
   });
 
-  test("--for, without the topic", patience, async () => {
+  test("exits 1 with --for when the topic does not exist", patience, async () => {
     const { code, stderr } = await run(["consume", "/default/not-there", "--for", "200ms"], "", environment());
     expect(code).toBe(1);
-    expect(stderr).toContain("waiting for it, for up to 5 s");
+    expect(stderr).toContain("waiting up to 5 s for it");
     expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
   });
 
-  test("without the administration, it says what it leaves behind", patience, async () => {
+  test("reports the leftover subscription when the admin API is unreachable", patience, async () => {
     const topic = await newTopic();
     const nobody = `http://127.0.0.1:${await refusingPort()}`;
     const { code, stderr } = await run(["consume", topic, "--for", "1ms", "--admin", nobody], "", environment());
     expect(code).toBe(0);
     expect(stderr).toMatch(
-      /^danube: a subscription is left behind: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
+      /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
     );
   });
 });
 
 test.each<[string[], string]>([
-  [["--json", "--format", "%s"], "--json excludes"],
-  [["--format", "%x"], "--format has no field %x"],
+  [["--json", "--format", "%s"], "--json cannot be used with"],
+  [["--format", "%x"], "unknown --format field %x"],
   [["--schema", "xml"], "--schema must be one of topic"],
-  [["--for", "soon"], "--for must be a time"],
+  [["--for", "soon"], "--for must be a duration"],
   [["--keys", "a", "--subscription", "work", "--type", "shared"], "key-shared"],
-])("%j is called wrongly", patience, async (args, text) => {
+])("consume reports a usage error for %j", patience, async (args, text) => {
   const { code, stderr } = await run(["consume", "/default/any", ...args], "", environment());
   expect(code).toBe(2);
   expect(stderr).toContain(text);

@@ -15,7 +15,7 @@ const definitionOf = (version: number, hasDefaults: boolean) => ({
   })),
 });
 
-/** The output of `consume --json` for a subject with three versions, and messages of these. */
+/** Returns the `consume --json` output for messages with the given `versions` of a three-version subject. */
 async function dump(versions: number[], mode: Compatibility = "backward"): Promise<string> {
   const { broker, danube } = await world();
   const producers = [];
@@ -44,7 +44,7 @@ async function restore(lines: string, ...args: string[]) {
   return { code, stderr, latest: JSON.parse(definition).fields.length, compatibility, versions };
 }
 
-/** As commit 1631781 wrote them. */
+/** Strips the earlier versions and the compatibility mode, which older dumps lack. */
 function withoutHistory(lines: string): string {
   const parsed = lines
     .trim()
@@ -58,25 +58,28 @@ function withoutHistory(lines: string): string {
 test.each<[number[], Compatibility]>([
   [[3, 1, 2, 3], "backward"],
   [[2, 3, 1], "forward"],
-])("a copy of the versions %j keeps their order, and the mode %s", async (versions, compatibility) => {
-  const expected = { code: 0, stderr: "", latest: 3, compatibility, versions };
-  expect(await restore(await dump(versions, compatibility))).toEqual(expected);
-});
+])(
+  "copying messages of versions %j preserves the version order and compatibility mode %s",
+  async (versions, compatibility) => {
+    const expected = { code: 0, stderr: "", latest: 3, compatibility, versions };
+    expect(await restore(await dump(versions, compatibility))).toEqual(expected);
+  },
+);
 
-test("with --order none, messages of all versions arrive", async () => {
+test("copies messages of all versions with --order none", async () => {
   const { code, versions } = await restore(await dump([3, 1, 3, 1, 2, 1]), "--order", "none");
   expect([code, versions.toSorted()]).toEqual([0, [1, 1, 1, 2, 3, 3]]);
 });
 
-test("a dump without the history is copied, with a warning that the latest version may be older", async () => {
+test("warns that versions may be out of order when a dump has no schema history", async () => {
   expect(await restore(withoutHistory(await dump([2, 1, 2])))).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining("version 2 is now the latest of users, but may be older than version 1"),
+    stderr: expect.stringContaining("version 2 is now the latest version of users, but may predate version 1"),
     versions: [1, 2, 1],
   });
 });
 
-test("an incompatible version names the command that sets the mode", async () => {
+test("suggests the compatibility command when a copied version is incompatible", async () => {
   expect(await restore(withoutHistory(await dump([1, 2], "forward")))).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("schema compatibility users none"),

@@ -17,7 +17,7 @@ const example = command({
   run: async (values, args) => given.push({ ...values }, args),
 });
 
-test("the help is made of the table of options, for 80 columns", () => {
+test("generates help from the option table, wrapped to 80 columns", () => {
   expect(example.help).toBe(`danube schema copy FROM [TO]
 
 Copies a schema. This is on the same line.
@@ -34,23 +34,23 @@ More:
                            many words to explain, as here`);
 });
 
-test("words that are longer than a line have one of their own", () => {
+test("puts a word that exceeds the line width on its own line", () => {
   expect(wrap(`a ${"x".repeat(100)} b`)).toBe(`a\n${"x".repeat(100)}\nb`);
 });
 
-test("values and arguments are given when they are as the table has them", async () => {
+test("passes parsed options and arguments to run()", async () => {
   await example.run(["-t", "avro", "a", "--quiet"]);
   expect(given).toEqual([{ type: "avro", quiet: true }, ["a"]]);
 });
 
 test.each<[string[], string]>([
-  [[], "FROM is missing: danube schema copy FROM [TO]"],
-  [["a", "b", "c"], '"c" is too much: danube schema copy FROM [TO]'],
-  [["a", "--type", "xml"], '--type must be one of avro, json, not "xml"'],
-  [["a", "--tpye", "avro"], "there is no option --tpye; is --type meant?"],
-  [["a", "--type"], "--type needs a value"],
-  [["a", "-t", "--quiet"], '-t needs a value; one that begins with "-" is given by =, as in --option=-value'],
-])("%j is called wrongly", async (args, message) => {
+  [[], "missing argument FROM; usage: danube schema copy FROM [TO]"],
+  [["a", "b", "c"], 'unexpected argument "c"; usage: danube schema copy FROM [TO]'],
+  [["a", "--type", "xml"], '--type must be one of avro, json; received "xml"'],
+  [["a", "--tpye", "avro"], "unknown option --tpye; did you mean --type?"],
+  [["a", "--type"], "--type requires a value"],
+  [["a", "-t", "--quiet"], '-t requires a value; for a value that starts with "-", use --option=-value'],
+])("reports a usage error for %j", async (args, message) => {
   const error = await rejection(example.run(args));
   expect(error).toBeInstanceOf(UsageError);
   expect((error as Error).message).toBe(message);

@@ -13,7 +13,7 @@ const contexts = (url: string) =>
     "contexts.toml": `current = "local"\n\n[contexts.local]\nendpoint = "${url}" # here\n[contexts."eu.prod"]\r\nendpoint = 'http://eu.test:6650'\ntls = true\ntoken = "a#b"\n`,
   });
 
-test("contexts and DANUBE_ENDPOINT count when they are asked for, and are hinted at otherwise", () => {
+test("uses contexts and DANUBE_ENDPOINT only with --context, and otherwise prints a hint", () => {
   using told = vi.spyOn(console, "error").mockImplementation(() => {});
   vi.stubEnv("DANUBE_CONFIG_DIR", contexts("http://local.test"))
     .stubEnv("DANUBE_URL", "")
@@ -26,11 +26,14 @@ test("contexts and DANUBE_ENDPOINT count when they are asked for, and are hinted
   expect(told.mock.calls).toEqual([[expect.stringMatching(/DANUBE_ENDPOINT .* --context current/)]]);
 });
 
-test.each(["broker list", "up standalone"])("%s is the other program's", async (line) => {
-  expect(await run(line.split(" "))).toMatchObject({ code: 2, stderr: expect.stringContaining("the other program") });
+test.each(["broker list", "up standalone"])("reports that %s is a command of the official Danube CLI", async (line) => {
+  expect(await run(line.split(" "))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("the official Danube CLI"),
+  });
 });
 
-test("a table fits the screen, and loses nothing", () => {
+test("wraps a table to the terminal width without dropping content", () => {
   const lines = table(["TOPIC", "BROKERS"], [["t".repeat(70), "1234567890, ".repeat(9)]], 80).split("\n");
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
   expect([/t/g, /1234567890/g].map((part) => lines.join().match(part)?.length)).toEqual([70, 9]);

@@ -5,13 +5,13 @@ function terminal(options: { isTTY?: boolean; columns?: number } = { isTTY: true
   const written: string[] = [];
   let time = 1_000;
   const progress = createProgress({ ...options, write: (text: string) => written.push(text) }, () => time);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: what terminals are told begins with one
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: terminal escape sequences start with ESC
   const lines = () => written.map((text) => text.replace(/^\r\x1b\[2K/, ""));
   return { progress, written, lines, pass: (ms: number) => (time += ms) };
 }
 
 describe("createProgress", () => {
-  test("writes nothing where there is no terminal", () => {
+  test("writes nothing when the stream is not a terminal", () => {
     for (const isTTY of [false, undefined]) {
       const { progress, written } = terminal({ ...(isTTY !== undefined && { isTTY }) });
       progress.update(1, 1, 0.5);
@@ -20,7 +20,7 @@ describe("createProgress", () => {
     }
   });
 
-  test("writes one line again and again, ten times a second at most", () => {
+  test("redraws a single line at most ten times per second", () => {
     const { progress, written, pass } = terminal();
     for (let i = 1; i <= 1_000; i++) {
       progress.update(i, i * 10, i / 1_000);
@@ -30,21 +30,21 @@ describe("createProgress", () => {
     expect(written.every((text) => text.startsWith("\r\x1b[2K") && !text.includes("\n"))).toBe(true);
   });
 
-  test("shows how much is done, and how fast", () => {
+  test("shows the percentage, totals and rate", () => {
     const { progress, lines, pass } = terminal();
     pass(2_000);
     progress.update(500, 12_345, 0.25);
-    expect(lines()).toEqual(["[######------------------] 25% 500 messages, 12.3 kB, 250 a second"]);
+    expect(lines()).toEqual(["[######------------------] 25% 500 messages, 12.3 kB, 250 messages/s"]);
   });
 
-  test("has no bar where the end is not known", () => {
+  test("omits the bar when the total is unknown", () => {
     const { progress, lines, pass } = terminal();
     pass(1_000);
     progress.update(1, 5, undefined);
-    expect(lines()).toEqual(["1 message, 5 bytes, 1 a second"]);
+    expect(lines()).toEqual(["1 message, 5 bytes, 1 messages/s"]);
   });
 
-  test("the bar is full at the end and not wider", () => {
+  test("fills the bar exactly at 100%", () => {
     const { progress, lines, pass } = terminal();
     progress.update(1, 1, 0);
     pass(100);
@@ -53,11 +53,11 @@ describe("createProgress", () => {
     expect(lines()[1]).toMatch(/^\[#{24}\] 100% /);
   });
 
-  test("is cut to the terminal's width, so that it stays one line", () => {
+  test("truncates the line to the terminal width", () => {
     const unknown = terminal({ isTTY: true, columns: 0 });
     unknown.pass(1_000);
     unknown.progress.update(1, 5, undefined);
-    expect(unknown.lines()).toEqual(["1 message, 5 bytes, 1 a second"]);
+    expect(unknown.lines()).toEqual(["1 message, 5 bytes, 1 messages/s"]);
     for (const columns of [20, 40]) {
       const { progress, lines } = terminal({ isTTY: true, columns });
       progress.update(1_000_000, 1e9, 0.5);
@@ -65,7 +65,7 @@ describe("createProgress", () => {
     }
   });
 
-  test("clear removes what was written, and nothing where nothing was", () => {
+  test("clear() erases the line only if one was written", () => {
     const { progress, written } = terminal();
     progress.clear();
     expect(written).toEqual([]);
@@ -77,20 +77,20 @@ describe("createProgress", () => {
 
 describe("summary", () => {
   test.each<[number, number, number, string]>([
-    [0, 0, 0, "0 messages, 0 bytes, 0 a second"],
-    [1, 1, 1_000, "1 message, 1 byte, 1 a second"],
-    [1, 999, 1_000, "1 message, 999 bytes, 1 a second"],
-    [1_024, 57_800, 500, "1,024 messages, 57.8 kB, 2,048 a second"],
-    [2, 1_000, 1_000, "2 messages, 1.0 kB, 2 a second"],
-    [2, 1_000_000, 1_000, "2 messages, 1.0 MB, 2 a second"],
-    [2, 2_500_000_000, 1_000, "2 messages, 2.5 GB, 2 a second"],
-    [10, 10, 0, "10 messages, 10 bytes, 10 a second"],
-  ])("%i messages, %i bytes in %i ms", (messages, bytes, tookMs, text) => {
+    [0, 0, 0, "0 messages, 0 bytes, 0 messages/s"],
+    [1, 1, 1_000, "1 message, 1 byte, 1 messages/s"],
+    [1, 999, 1_000, "1 message, 999 bytes, 1 messages/s"],
+    [1_024, 57_800, 500, "1,024 messages, 57.8 kB, 2,048 messages/s"],
+    [2, 1_000, 1_000, "2 messages, 1.0 kB, 2 messages/s"],
+    [2, 1_000_000, 1_000, "2 messages, 1.0 MB, 2 messages/s"],
+    [2, 2_500_000_000, 1_000, "2 messages, 2.5 GB, 2 messages/s"],
+    [10, 10, 0, "10 messages, 10 bytes, 10 messages/s"],
+  ])("formats %i messages and %i bytes in %i ms", (messages, bytes, tookMs, text) => {
     expect(summary(messages, bytes, tookMs)).toBe(text);
   });
 });
 
-test("count: one, none and many", () => {
+test("count() pluralizes the noun and groups digits", () => {
   expect([0, 1, 2, 1_234_567].map((n) => count(n, "line"))).toEqual([
     "0 lines",
     "1 line",

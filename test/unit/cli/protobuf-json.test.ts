@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { protobufJson } from "../../../src/cli/protobuf-json.ts";
 
-// The bytes are those that come of the descriptors which `buf build` writes for the same files.
+// The expected bytes were produced with the descriptors that `buf build` generates from the same files.
 
 const google = ["timestamp", "struct", "any", "duration"]
   .map((name) => `import "google/protobuf/${name}.proto";`)
@@ -69,7 +69,7 @@ test.each<[definition: keyof typeof definitions, json: object, bytes: string]>([
   ["proto2", { id: "", n: 5, e: "B", part: [{ x: 1 }], packed: [1, 2] }, "0a00100528023308013442020102"],
   ["proto2", { id: "a", "[more]": 5 }, "0a0161a00605"],
   ["edition", { a: 0, m: { b: 1 } }, "080023100124"],
-])("%s: %j", async (name, json, bytes) => {
+])("%s: encodes and decodes %j", async (name, json, bytes) => {
   const { encode, decode } = await protobufJson(definitions[name], undefined);
   expect(Buffer.from(encode(json)).toString("hex")).toBe(bytes);
   expect(JSON.parse(decode(Buffer.from(bytes, "hex")))).toEqual(json);
@@ -79,8 +79,8 @@ test.each<[definition: keyof typeof definitions, json: object, why: string]>([
   ["proto2", { id: "a", e: 77 }, "cannot decode field Old.e"],
   ["proto2", { id: "a", part: [{}] }, "Old.Part.x to binary: required field not set"],
   ["edition", { c: 1 }, 'key "c" is unknown'],
-  ["nothing", {}, "it has no message"],
-  ["importing", {}, "it imports money.proto"],
-])("%s refuses %j", async (name, json, why) => {
+  ["nothing", {}, "contains no message types"],
+  ["importing", {}, "imported file money.proto is not in the registry"],
+])("%s: rejects %j", async (name, json, why) => {
   await expect(protobufJson(definitions[name], undefined).then(({ encode }) => encode(json))).rejects.toThrow(why);
 });

@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { prepareRange } from "../../../src/cli/consume/range.ts";
 import type { Admin } from "../../../src/entries/admin.ts";
 
-test("--until-end warns and ends after 10 s without a message if the broker never confirms the end", async () => {
+test("--until-end warns and exits after 10 s without a message if the broker never confirms the end", async () => {
   const topic = "/default/orders";
   const admin = {
     topics: { timeRange: async () => [{ topic, last: { offset: 7 } }] },
@@ -14,6 +14,6 @@ test("--until-end warns and ends after 10 s without a message if the broker neve
   expect(await end?.isCaughtUp(9_999)).toBe(false);
   expect(logged).not.toHaveBeenCalled();
   expect(await end?.isCaughtUp(10_000)).toBe(true);
-  expect(logged).toHaveBeenCalledWith(expect.stringContaining(`does not confirm the end of ${topic}`));
+  expect(logged).toHaveBeenCalledWith(expect.stringContaining(`has not confirmed the end of ${topic}`));
   logged.mockRestore();
 });

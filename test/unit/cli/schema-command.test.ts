@@ -11,7 +11,7 @@ import { refusingPort } from "../../refusing-port.ts";
 import { run, start } from "../support/command.ts";
 import { rejection } from "../support/outcomes.ts";
 
-// Each test starts processes, which take their time on a busy machine.
+// Each test starts processes, which is slow on a busy machine.
 const patience = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
@@ -33,7 +33,7 @@ afterAll(async () => {
 const newSubject = () => `subject_${++subjects}_end`;
 const url = () => broker.urls[0] as string;
 const schema = (words: string[], input?: string | Uint8Array) => run(["schema", ...words, "--broker", url()], input);
-/** In this process, for what is over before anything is written. */
+/** Runs a command in this process, for failures that occur before any output. */
 const failure = ([command = "", ...words]: string[]) =>
   rejection((group.commands[command] as Command).run([...words, "--broker", url()]));
 const file = async (content: string) => {
@@ -45,7 +45,7 @@ const file = async (content: string) => {
 const record = (...fields: string[]) =>
   JSON.stringify({ type: "record", name: "R", fields: fields.map((name) => ({ name, type: "long" })) });
 
-/** A subject with these versions, whatever they are, and the compatibility that subjects begin with. */
+/** Registers a subject with these versions, even if incompatible, then restores the default compatibility mode. */
 async function subjectWith(...definitions: string[]): Promise<string> {
   const subject = newSubject();
   for (const definition of definitions) {
@@ -57,7 +57,7 @@ async function subjectWith(...definitions: string[]): Promise<string> {
 }
 
 describe("register", () => {
-  test("a file, and what is told about it", patience, async () => {
+  test("registers a file with a description, author and tags", patience, async () => {
     const subject = newSubject();
     const path = await file(record("a"));
     const notes = ["--description", "as first seen", "--created-by", "me", "--tag", "x", "--tag", "y"];
@@ -69,29 +69,29 @@ describe("register", () => {
     expect(await danube.schemas.latest(subject)).toMatchObject({ ...told, tags: ["x", "y"] });
   });
 
-  test("standard input; what is there already is no new version", patience, async () => {
+  test("reads standard input, and adds no version for an already registered definition", patience, async () => {
     const subject = await subjectWith(record("a", "b"));
     const again = await schema(["register", subject, "-", "--type", "avro"], record("a", "b"));
-    expect(again.stdout).toContain(`${subject}: version 1 (had it already)`);
+    expect(again.stdout).toContain(`${subject}: version 1 (already registered)`);
     const second = await schema(["register", subject, "--type", "avro", "--json"], record("a"));
     expect(JSON.parse(second.stdout)).toMatchObject({ subject, version: 2, isNewVersion: true });
   });
 
-  test("a type that has no definition reads none", patience, async () => {
+  test("does not read standard input for a type without a definition", patience, async () => {
     const { child, ended } = start(["schema", "register", newSubject(), "--type", "string", "--broker", url()]);
     const { code, stdout } = await ended;
     child.stdin.end();
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining("version 1 (new)") });
   });
 
-  test("what the subject does not take", patience, async () => {
+  test("exits 1 for an incompatible definition", patience, async () => {
     const subject = await subjectWith(record("a"));
     const { code, stdout, stderr } = await schema(["register", subject, "--type", "avro"], record("a", "b"));
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: SCHEMA_INCOMPATIBLE: /);
   });
 
-  test("a definition that is none", patience, async () => {
+  test("exits 1 for an invalid definition", patience, async () => {
     const { code, stderr } = await schema(["register", newSubject(), "--type", "avro"], '{"type":"recrd"}');
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /);
@@ -99,15 +99,15 @@ describe("register", () => {
 
   test.each<[string, string | Uint8Array, string]>([
     ["empty lines", "\n\n", "standard input is empty"],
-    ["no UTF-8", Uint8Array.of(0x22, 0xff, 0x22), "standard input is no UTF-8"],
-  ])("standard input with %s registers nothing", patience, async (_, input, text) => {
+    ["invalid UTF-8", Uint8Array.of(0x22, 0xff, 0x22), "standard input is not valid UTF-8"],
+  ])("registers nothing when standard input contains only %s", patience, async (_, input, text) => {
     const before = broker.calls("RegisterSchema");
     const { code, stderr } = await schema(["register", newSubject(), "--type", "json_schema"], input);
     expect({ code, stderr }).toEqual({ code: 1, stderr: `danube: ${text}\n` });
     expect(broker.calls("RegisterSchema")).toBe(before);
   });
 
-  test.each(["missing.json", "."])("a file that cannot be read: %s", async (name) => {
+  test.each(["missing.json", "."])("reports the path of an unreadable file: %s", async (name) => {
     const error = await failure(["register", newSubject(), join(folder, name), "--type", "avro"]);
     expect(error).not.toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(join(folder, name));
@@ -117,7 +117,7 @@ describe("register", () => {
 describe("latest and get", () => {
   const spaced = ' {"type":"record", "name":"R",\n "fields":[]}\n\n';
 
-  test("the definition alone goes to standard output, byte for byte", patience, async () => {
+  test("writes only the definition to standard output, byte for byte", patience, async () => {
     const subject = await subjectWith(spaced);
     const { code, stdout, stderr } = await schema(["latest", subject]);
     expect({ code, stdout }).toEqual({ code: 0, stdout: spaced });
@@ -126,14 +126,14 @@ describe("latest and get", () => {
     );
   });
 
-  test("an older version", patience, async () => {
+  test("prints an older version, and rejects a missing one", patience, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     expect(await schema(["get", subject, "1"])).toMatchObject({ code: 0, stdout: record("a") });
-    const message = `${subject} has no version 7; its latest is 2`;
+    const message = `version 7 of ${subject} not found; the latest is 2`;
     expect(await failure(["get", subject, "7"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("notes are told, on their lines", patience, async () => {
+  test("prints the description and tags on one line each, without control characters", patience, async () => {
     const subject = newSubject();
     await danube.schemas.register(subject, { type: "string", description: "two\nlines\x1b[2J", tags: ["x", "y"] });
     const { stdout, stderr } = await schema(["latest", subject]);
@@ -141,7 +141,7 @@ describe("latest and get", () => {
     expect(stderr.split("\n").slice(2)).toEqual(["two lines [2J", "tags: x, y", ""]);
   });
 
-  test("--json has all of it", patience, async () => {
+  test("--json prints the definition and all metadata", patience, async () => {
     const subject = await subjectWith(spaced);
     const { stdout, stderr } = await schema(["latest", subject, "--json"]);
     expect(stderr).toBe("");
@@ -153,7 +153,7 @@ describe("latest and get", () => {
 });
 
 describe("topic", () => {
-  test("the schema that a topic has", patience, async () => {
+  test("prints the schema of a topic", patience, async () => {
     const subject = newSubject();
     const topic = `/default/${subject}`;
     await danube.createProducer({ topic, schema: json(subject, { schema: { type: "object" } }) });
@@ -167,13 +167,13 @@ describe("topic", () => {
     expect(JSON.parse(asJson.stdout)).toEqual({ subject, type: "json_schema", definition: '{"type":"object"}' });
   });
 
-  test("one that has none, and one that is not there", async () => {
+  test("fails for a topic without a schema and for a missing topic", async () => {
     await danube.createProducer({ topic: "/default/without" });
     expect(await failure(["topic", "/default/without"])).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
     expect(await failure(["topic", "/default/no_such"])).toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("of old brokers, which have no registry", patience, async () => {
+  test("prints the topic's schema on Danube 0.4, which has no registry", patience, async () => {
     await using old = await startBroker({ generation: "0.4", loadMs: 5 });
     await using client = connect(old.urls[0] as string);
     await client.createProducer({ topic: "/default/old", schema: text("kept") });
@@ -182,12 +182,12 @@ describe("topic", () => {
     const { code, stderr } = await run(["schema", "subjects", "--broker", old.urls[0] as string]);
     expect(code).toBe(1);
     expect(stderr).toContain("UNSUPPORTED");
-    expect(stderr).toContain("before 0.6");
+    expect(stderr).toContain("requires Danube 0.6 or later");
   });
 });
 
 describe("versions and subjects", () => {
-  test("a table, and JSON", patience, async () => {
+  test("lists versions as a table and as JSON", patience, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     const { code, stdout } = await schema(["versions", subject]);
     expect(code).toBe(0);
@@ -204,7 +204,7 @@ describe("versions and subjects", () => {
     ]);
   });
 
-  test("all subjects", patience, async () => {
+  test("lists subjects as a table and as JSON", patience, async () => {
     const subject = await subjectWith(record("a"));
     const { code, stdout } = await schema(["subjects"]);
     expect(code).toBe(0);
@@ -216,14 +216,14 @@ describe("versions and subjects", () => {
 });
 
 describe("check", () => {
-  test("exit code 0: compatible, and nothing is registered", patience, async () => {
+  test("exits 0 for a compatible definition without registering it", patience, async () => {
     const subject = await subjectWith(record("a", "b"));
     const ended = await schema(["check", subject, "--type", "avro"], record("a"));
     expect(ended).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: "" });
     expect(await danube.schemas.versions(subject)).toHaveLength(1);
   });
 
-  test("exit code 1: not compatible, with the reasons; another mode may think otherwise", patience, async () => {
+  test("exits 1 with the reasons for an incompatible definition, and honors --compatibility", patience, async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const { code, stdout, stderr } = await schema(["check", subject, path, "--type", "avro"]);
@@ -239,10 +239,10 @@ describe("check", () => {
   });
 });
 
-describe("check tells what brokers do not look at", () => {
-  const header = "danube: brokers do not look at everything. This speaks against it:\n  ";
+describe("check: incompatibilities that brokers miss", () => {
+  const header = "danube: the broker's check does not cover these possible incompatibilities:\n  ";
 
-  test("types of Avro's fields, in all versions; with --strict it is a failure", patience, async () => {
+  test("warns about changed Avro field types in all versions, and exits 1 with --strict", patience, async () => {
     const subject = await subjectWith(record("a"), record("a", "b"));
     const path = await file(record("a").replace("long", "string"));
     const warning = "messages of versions 1, 2: a: written as long, read as string";
@@ -271,18 +271,18 @@ describe("check tells what brokers do not look at", () => {
       'syntax = "proto3"; message A { int32 b = 1; }',
       "messages of version 1: A, field 1: written as string, read as int32",
     ],
-    ["protobuf", "message A {}", "{}", "it is no .proto file: illegal token '{' (line 1)"],
-  ])("%s: from %s to %s", patience, async (type, before, next, warning) => {
+    ["protobuf", "message A {}", "{}", "invalid .proto file: illegal token '{' (line 1)"],
+  ])("%s: warns about the change from %s to %s", patience, async (type, before, next, warning) => {
     const subject = newSubject();
     await schema(["register", subject, "--type", type], before);
     const { code, stderr } = await schema(["check", subject, "--type", type], next);
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
-  test("where a broker refuses Avro, the fields that it does not name", patience, async () => {
+  test("adds the offending fields to the broker's rejection of an Avro schema", patience, async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
-    const field = "messages of version 1: b: not written, and without a default";
+    const field = "messages of version 1: b: missing from the writer schema and has no default";
     expect((await schema(["check", subject, path, "--type", "avro"])).stdout).toContain(`(${field})`);
     const refused = await schema(["register", subject, path, "--type", "avro"]);
     expect(refused.stderr).toMatch(/^danube: SCHEMA_INCOMPATIBLE: /);
@@ -291,7 +291,7 @@ describe("check tells what brokers do not look at", () => {
 });
 
 describe("delete", () => {
-  test("a version, with --yes where nobody can be asked", patience, async () => {
+  test("deletes a version, and requires --yes in non-interactive mode", patience, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     const asked = await schema(["delete", subject, "1"]);
     expect(asked).toMatchObject({ code: 2, stdout: "" });
@@ -304,12 +304,12 @@ describe("delete", () => {
       stderr: "",
     });
     expect(await danube.schemas.versions(subject)).toMatchObject([{ version: 2 }]);
-    // A broker would call it done.
-    const message = `${subject} has no version 1; it has 2`;
+    // The broker would report success for a version that does not exist.
+    const message = `version 1 of ${subject} not found; available versions: 2`;
     expect(await failure(["delete", subject, "1", "--yes"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("its definition is registered again in vain, which is told", patience, async () => {
+  test("warns that registering a deleted definition does not restore it", patience, async () => {
     const subject = await subjectWith(record("a"));
     await danube.schemas.delete(subject, 1);
     const { code, stderr } = await schema(["register", subject, "--type", "avro"], record("a"));
@@ -318,7 +318,7 @@ describe("delete", () => {
   });
 });
 
-test("a topic gets a subject and a policy, and keeps what is not changed", patience, async () => {
+test("attach and policy update a topic's schema settings and preserve the others", patience, async () => {
   const subject = await subjectWith(record("a"));
   const topic = `/default/${subject}`;
   await danube.createProducer({ topic });
@@ -334,7 +334,7 @@ test("a topic gets a subject and a policy, and keeps what is not changed", patie
 
   expect(await told("policy", topic, "--payload-validation", "on")).toEqual([
     `${topic}: ${subject}, policy enforce, payloads are validated\n`,
-    expect.stringContaining("take Avro only as container"),
+    expect.stringContaining("accept only Avro container files"),
   ]);
   const [asJson = ""] = await told("policy", topic, "none", "--json");
   const { schemaId } = await danube.schemas.latest(subject);
@@ -343,7 +343,7 @@ test("a topic gets a subject and a policy, and keeps what is not changed", patie
   expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
 });
 
-test("compatibility is told, and set", patience, async () => {
+test("compatibility shows and sets the mode", patience, async () => {
   const subject = await subjectWith(record("a"));
   expect(await schema(["compatibility", subject])).toMatchObject({ code: 0, stdout: `${subject}: backward\n` });
   expect(await schema(["compatibility", subject, "full"])).toMatchObject({ code: 0, stdout: `${subject}: full\n` });
@@ -353,20 +353,20 @@ test("compatibility is told, and set", patience, async () => {
 
 describe("exit code 1", () => {
   test.each([["latest"], ["versions"], ["get", "1"], ["check", "--type", "string"], ["compatibility"]])(
-    "%s of a subject that is not there",
+    "%s fails for a missing subject",
     async (command, ...rest) => {
       const error = await failure([command as string, "no_such_subject", ...(rest as string[])]);
       expect(error).toMatchObject({ code: "SCHEMA_NOT_FOUND", message: expect.stringContaining("no_such_subject") });
     },
   );
 
-  test("the error is told, with its code", patience, async () => {
+  test("prints the error with its code", patience, async () => {
     const { code, stdout, stderr } = await schema(["latest", "no_such_subject"]);
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^danube: SCHEMA_NOT_FOUND: .*no_such_subject.*\n$/);
   });
 
-  test("no broker, within the time that is given", patience, async () => {
+  test("fails after --timeout-ms when no broker is reachable", patience, async () => {
     const nobody = `http://127.0.0.1:${await refusingPort()}`;
     const words = ["schema", "latest", "s", "--broker", nobody, "--timeout-ms", "200"];
     const { code, stdout, stderr } = await run(words);
@@ -378,40 +378,40 @@ describe("exit code 1", () => {
 
 describe("exit code 2", () => {
   test.each<[string, string[], string]>([
-    ["no subject", ["register"], "SUBJECT [FILE|-]"],
-    ["too much", ["latest", "a", "b"], "SUBJECT"],
-    ["arguments where there are none", ["subjects", "a"], "too much"],
-    ["a wrong subject", ["latest", "/a"], "SUBJECT must"],
-    ["no type", ["register", "a"], "--type"],
-    ["a wrong type", ["check", "a", "--type", "xml"], "--type"],
+    ["a missing subject", ["register"], "SUBJECT [FILE|-]"],
+    ["too many arguments", ["latest", "a", "b"], "SUBJECT"],
+    ["an argument for a command that takes none", ["subjects", "a"], "unexpected argument"],
+    ["an invalid subject", ["latest", "/a"], "SUBJECT must"],
+    ["a missing --type", ["register", "a"], "--type"],
+    ["an invalid type", ["check", "a", "--type", "xml"], "--type"],
     ["a file for a type that has no definition", ["register", "a", "f", "--type", "string"], "string"],
-    ["a wrong version", ["get", "a", "0"], "VERSION must be"],
-    ["a wrong mode", ["compatibility", "a", "any"], "MODE must be"],
-    ["a wrong mode to check by", ["check", "a", "--type", "string", "--compatibility", "any"], "--compatibility"],
-    ["a version to delete that is none", ["delete", "a", "latest"], "VERSION must be"],
-    ["a wrong policy", ["policy", "/default/a", "strict"], "POLICY must be"],
-    ["a wrong policy of a topic's subject", ["attach", "/default/a", "a", "--policy", "strict"], "--policy"],
-    ["a wrong time", ["subjects", "--timeout-ms", "soon"], "--timeout-ms"],
+    ["an invalid version", ["get", "a", "0"], "VERSION must be"],
+    ["an invalid mode", ["compatibility", "a", "any"], "MODE must be"],
+    ["an invalid --compatibility", ["check", "a", "--type", "string", "--compatibility", "any"], "--compatibility"],
+    ["a non-numeric version to delete", ["delete", "a", "latest"], "VERSION must be"],
+    ["an invalid policy", ["policy", "/default/a", "strict"], "POLICY must be"],
+    ["an invalid --policy", ["attach", "/default/a", "a", "--policy", "strict"], "--policy"],
+    ["an invalid --timeout-ms", ["subjects", "--timeout-ms", "soon"], "--timeout-ms"],
     ["an option of another command", ["latest", "a", "--tag", "x"], "--tag"],
-  ])("%s", async (_, words, text) => {
+  ])("rejects %s", async (_, words, text) => {
     const error = await failure(words);
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(text);
   });
 
-  test("the usage of the very command is told", patience, async () => {
+  test("points to the help of the subcommand", patience, async () => {
     const { code, stdout, stderr } = await schema(["register", "a"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
-    expect(stderr).toMatch(/^danube: --type is needed.*\n`.*danube schema register --help`/);
+    expect(stderr).toMatch(/^danube: --type is required.*\nRun `.*danube schema register --help`/);
   });
 
-  test.each(["publish", "constructor"])("no such command: %s", patience, async (name) => {
+  test.each(["publish", "constructor"])("rejects the unknown subcommand %s", patience, async (name) => {
     const { code, stdout, stderr } = await schema([name]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
-    expect(stderr).toContain(`danube: there is no command schema ${name}\n`);
+    expect(stderr).toContain(`danube: unknown command schema ${name}\n`);
   });
 
-  test("no command", patience, async () => {
+  test("prints the help when the subcommand is missing", patience, async () => {
     expect(await run(["schema"])).toMatchObject({ code: 2, stdout: expect.stringMatching(/^danube schema COMMAND/) });
   });
 });
@@ -420,18 +420,21 @@ describe("help", () => {
   test.each([
     ["schema", "--help"],
     ["schema", "help"],
-  ])("%s %s", patience, async (...words) => {
+  ])("%s %s lists the subcommands", patience, async (...words) => {
     expect(await run(words as string[])).toEqual({ code: 0, stdout: `${group.help}\n`, stderr: "" });
   });
 
-  test("schema register --help", patience, async () => {
+  test("schema register --help prints the subcommand's help", patience, async () => {
     const { help } = group.commands["register"] as Command;
     expect(await run(["schema", "register", "--help"])).toEqual({ code: 0, stdout: `${help}\n`, stderr: "" });
   });
 
-  test.each(Object.entries(group.commands))("of %s", (name, { help, summary }) => {
-    expect(help).toMatch(new RegExp(`^danube schema ${name}\\b`));
-    expect(group.help).toMatch(new RegExp(`^ {2}${name} +${summary}$`, "m"));
-    expect(Math.max(...help.split("\n").map((line) => line.length))).toBeLessThanOrEqual(120);
-  });
+  test.each(Object.entries(group.commands))(
+    "schema %s has help and is listed with its summary",
+    (name, { help, summary }) => {
+      expect(help).toMatch(new RegExp(`^danube schema ${name}\\b`));
+      expect(group.help).toMatch(new RegExp(`^ {2}${name} +${summary}$`, "m"));
+      expect(Math.max(...help.split("\n").map((line) => line.length))).toBeLessThanOrEqual(120);
+    },
+  );
 });

@@ -9,15 +9,15 @@ test.each<[string, string, string]>([
   ["text", "string", "text"],
   ["string", "string", "text"],
   ["int64", "number", "int64"],
-])("%s is %s to the registry, and lines of it are %s", (name, type, kind) => {
+])("maps %s to the registry type %s and the line kind %s", (name, type, kind) => {
   expect([typeNamed("type", name), lineKindNamed(name)]).toEqual([type, kind]);
 });
 
-test("the registry's own names are all known", () => {
+test("accepts every registry type name", () => {
   expect(schemaTypes.map((type) => typeNamed("type", type))).toEqual(schemaTypes);
 });
 
-test("a name that nobody knows", () => {
+test("rejects an unknown type name, and passes through an unknown line kind", () => {
   expect(() => typeNamed("type", "xml")).toThrow(UsageError);
   expect(typeNamed("type", undefined)).toBeUndefined();
   expect(lineKindNamed("toString")).toBe("toString");

@@ -11,14 +11,14 @@ test.each([
   ["quick", "quickstart"],
   ["brokr", "broker"],
   ["cosnume", "consume"],
-])("%s: %s", (typed, meant) => {
+])("corrects %s to %s", (typed, meant) => {
   expect(similar(typed, commands)).toBe(meant);
 });
 
-test.each(["x", "", "list", "constructor"])("%j is like none of them", (typed) => {
+test.each(["x", "", "list", "constructor"])("suggests nothing for %j", (typed) => {
   expect(similar(typed, commands)).toBeUndefined();
 });
 
-test("what may begin several words means none of them", () => {
+test("suggests nothing for an ambiguous prefix", () => {
   expect(similar("tls", ["tls-ca", "tls-cert"])).toBeUndefined();
 });

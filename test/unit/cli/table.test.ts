@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { plain, table } from "../../../src/cli/table.ts";
 
-test("columns are as wide as what is in them, and lines end with text", () => {
+test("sizes columns to their content and trims trailing spaces", () => {
   const text = table(
     ["A", "LONGER", "C"],
     [
@@ -12,11 +12,11 @@ test("columns are as wide as what is in them, and lines end with text", () => {
   expect(text.split("\n")).toEqual(["A    LONGER    C", "one  x", "2    yyyyyyyy  z"]);
 });
 
-test("without rows there are the headings", () => {
+test("prints only the headings when there are no rows", () => {
   expect(table(["A", "B"], [])).toBe("A  B");
 });
 
-test("what others wrote stays on its line", () => {
+test("replaces newlines and control characters in cells with spaces", () => {
   expect(plain("a\r\nb\x1b[2Jc\td")).toBe("a b [2Jc d");
   expect(table(["A"], [["a\nb"]]).split("\n")).toHaveLength(2);
 });

@@ -15,7 +15,7 @@ const retrying = (
   delayMs: 1,
   error,
 });
-const silent: DanubeEvent = { type: "warning", code: "NO_BROKER_ANSWERS", message: "no broker answers" };
+const silent: DanubeEvent = { type: "warning", code: "NO_BROKER_ANSWERS", message: "no broker is responding" };
 const connected: DanubeEvent = { type: "connected", url };
 
 function told(...events: DanubeEvent[]): string[] {
@@ -25,27 +25,27 @@ function told(...events: DanubeEvent[]): string[] {
   return lines;
 }
 
-test("that no broker answers, once, and when one does", () => {
-  const waits = `cannot connect to ${url}; trying again, for up to 5 s`;
+test("reports an unreachable broker once, then the successful connection", () => {
+  const waits = `cannot connect to ${url}; retrying for up to 5 s`;
   expect(told(...[1, 2, 3, 4, 5].map((attempt) => retrying(attempt)), silent, connected)).toEqual([
     waits,
-    `${url} answers`,
+    `connected to ${url}`,
   ]);
   expect(told(silent, retrying(4), connected, silent)).toEqual([
-    "no broker answers",
-    `${url} answers`,
-    "no broker answers",
+    "no broker is responding",
+    `connected to ${url}`,
+    "no broker is responding",
   ]);
 });
 
-test("nothing of failures that pass, nor of those that a broker answered with", () => {
+test("does not report brief outages or errors returned by a broker", () => {
   expect(told(retrying(1), retrying(2), connected, retrying(4))).toEqual([]);
   expect(told(retrying(4, new DanubeError("SCHEMA_NOT_FOUND", "not yet")))).toEqual([]);
 });
 
-test("other warnings, in the command's words", () => {
-  const message = 'Give all brokers in "brokers"';
+test("prints other warnings with option names replaced by flags", () => {
+  const message = 'list all brokers in "brokers"';
   expect(told(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] }))).toEqual([
-    "Give all brokers in --broker",
+    "list all brokers in --broker",
   ]);
 });

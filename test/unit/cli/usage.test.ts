@@ -8,13 +8,13 @@ describe("parse", () => {
   const options = { name: { type: "string", short: "n" }, quiet: { type: "boolean" } } as const;
   const read = (...args: string[]) => parse({ args, allowPositionals: true, options });
 
-  test("gives options and the rest", () => {
+  test("returns options and positional arguments", () => {
     const { values, positionals } = read("-n", "x", "topic", "--quiet", "--", "--name");
     expect({ ...values }).toEqual({ name: "x", quiet: true });
     expect(positionals).toEqual(["topic", "--name"]);
   });
 
-  test.each([[["--nmae", "x"]], [["--name"]], [["--quiet=yes"]], [["-x"]]])("%j is called wrongly", (args) => {
+  test.each([[["--nmae", "x"]], [["--name"]], [["--quiet=yes"]], [["-x"]]])("throws a UsageError for %j", (args) => {
     const error = thrown(() => read(...args));
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain((args[0] as string).replace(/=.*/, ""));
@@ -22,7 +22,7 @@ describe("parse", () => {
 });
 
 describe("wholeNumber", () => {
-  test("reads whole numbers", () => {
+  test("parses integers", () => {
     expect(wholeNumber("n", undefined, 5)).toBeUndefined();
     expect(["0", "7", "007", "9007199254740991"].map((text) => wholeNumber("n", text, 0))).toEqual([
       0, 7, 7, 9_007_199_254_740_991,
@@ -30,7 +30,7 @@ describe("wholeNumber", () => {
   });
 
   test.each(["", " 1", "1 ", "1.5", "-1", "+1", "1e3", "0x10", "١", "ten", "9007199254740992", "Infinity"])(
-    "%j is none",
+    "rejects %j",
     (text) => {
       const error = thrown(() => wholeNumber("max-in-flight", text, 0));
       expect(error).toBeInstanceOf(UsageError);
@@ -38,13 +38,13 @@ describe("wholeNumber", () => {
     },
   );
 
-  test("has a least value", () => {
+  test("enforces the minimum", () => {
     expect(wholeNumber("n", "3", 3)).toBe(3);
     expect(() => wholeNumber("n", "2", 3)).toThrow(UsageError);
   });
 });
 
-test("duration reads times, in seconds if nothing else is said", () => {
+test("duration() parses units and defaults to seconds", () => {
   const times = ["5s", "5", "1.5s", "200ms", "2m", "1h"].map((text) => duration("for", text));
   expect(times).toEqual([5_000, 5_000, 1_500, 200, 120_000, 3_600_000]);
   expect(duration("for", undefined)).toBeUndefined();
@@ -54,12 +54,12 @@ test("duration reads times, in seconds if nothing else is said", () => {
 });
 
 describe("oneOf", () => {
-  test("lets the choices pass, and what is left out", () => {
+  test("accepts a listed choice or undefined", () => {
     expect(oneOf("order", "key", ["key", "none"])).toBe("key");
     expect(oneOf("order", undefined, ["key", "none"])).toBeUndefined();
   });
 
-  test("names them when it is none of them", () => {
+  test("lists the choices when rejecting a value", () => {
     for (const text of ["", "Key", "toString"]) {
       expect(() => oneOf("order", text, ["key", "none"])).toThrow(UsageError);
       expect(() => oneOf("order", text, ["key", "none"])).toThrow("--order must be one of key, none");
@@ -68,12 +68,12 @@ describe("oneOf", () => {
 });
 
 describe("checked", () => {
-  test("gives what the work gives, now or later", async () => {
+  test("returns the result of a synchronous or asynchronous callback", async () => {
     expect(await checked(() => 1)).toBe(1);
     expect(await checked(async () => 2)).toBe(2);
   });
 
-  test("what the library says about arguments is about the command line", async () => {
+  test("converts the library's option errors to usage errors", async () => {
     const complaints = [
       () => {
         throw optionError("topic", "must be");
@@ -87,7 +87,7 @@ describe("checked", () => {
     }
   });
 
-  test("other failures stay what they are", async () => {
+  test("rethrows other errors unchanged", async () => {
     const error = new DanubeError("TIMEOUT", "no");
     expect(await rejection(checked(() => Promise.reject(error)))).toBe(error);
   });

@@ -8,16 +8,16 @@ import { rejection, thrown } from "../support/outcomes.ts";
 
 const complaint = (options: Parameters<typeof connect>[0]) => inFlags(thrown(() => connect(options)) as Error);
 
-test("invalid options are reported as flags", () => {
+test("reports invalid options by their flag names", () => {
   const remote = "http://danube.invalid:6650";
   expect(complaint({ brokers: remote, token: "t" })).toBe(
-    `the token would be sent to ${remote} without TLS: write https://, or set --allow-insecure`,
+    `the token would be sent to ${remote} without TLS; use https:// or set --allow-insecure`,
   );
   expect(complaint({ brokers: remote, apiKey: "t" })).toMatch(/^--api-key would be sent .* set --allow-insecure$/);
   expect(complaint({ brokers: remote, tls: {} })).toBe(
-    `TLS is given, and ${remote} in --broker says that there is none: write https://`,
+    `TLS conflicts with the plaintext URL ${remote} in --broker; use https://`,
   );
-  expect(complaint({ brokers: "https://x", tls: { cert: "x" } })).toBe("--tls-cert and --tls-key go together");
+  expect(complaint({ brokers: "https://x", tls: { cert: "x" } })).toBe("--tls-cert and --tls-key must be set together");
   expect(complaint({ brokers: "https://x", tls: { serverName: "" } })).toMatch(/^--tls-server-name must/);
   expect(complaint({ brokers: "https://x", tls: { passphrase: "x" } })).toMatch(
     /^\$DANUBE_TLS_PASSPHRASE .* --tls-key/,
@@ -25,7 +25,7 @@ test("invalid options are reported as flags", () => {
   expect(complaint({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
 });
 
-test("a value from the environment is reported with its variable", () => {
+test("reports a value from the environment by its variable name", () => {
   expect(inFlags(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
     "DANUBE_URL must not be empty",
   );
@@ -33,16 +33,16 @@ test("a value from the environment is reported with its variable", () => {
 
 test("suggests a topic name with a namespace and a leading slash", () => {
   const wrong = (topic: string) => inFlags(thrown(() => checkTopic(topic)) as Error);
-  expect(wrong("orders")).toBe("TOPIC must be /namespace/topic; is /default/orders meant?");
-  expect(wrong("/orders")).toContain("is /default/orders meant?");
-  expect(wrong("shop/orders")).toContain("is /shop/orders meant?");
-  expect(wrong("iot/sensors/temp.c")).toContain("is /iot/sensors/temp.c meant?");
+  expect(wrong("orders")).toBe("TOPIC must be /namespace/topic; did you mean /default/orders?");
+  expect(wrong("/orders")).toContain("did you mean /default/orders?");
+  expect(wrong("shop/orders")).toContain("did you mean /shop/orders?");
+  expect(wrong("iot/sensors/temp.c")).toContain("did you mean /iot/sensors/temp.c?");
   for (const topic of ["/a//c", "a/b/", "../a", "a b", "/default/a-part-1"]) {
-    expect(wrong(topic)).toMatch(/^TOPIC must be \/namespace\/topic, of letters/);
+    expect(wrong(topic)).toMatch(/^TOPIC must be \/namespace\/topic \(letters/);
   }
 });
 
-test("follows the details of an error, whatever its message says", () => {
+test("uses error details rather than the message text to find option names", () => {
   const cause = withDetails(new Error('reworded: try "mapBrokerUrl" or call()'), {
     options: ["mapBrokerUrl"],
     apiHint: " or call()",
@@ -72,56 +72,58 @@ describe("errors and warnings of a running client", async () => {
 
   const failure = async (call: Promise<unknown>) => inFlags((await rejection(call)) as Error);
 
-  test("a missing topic", async () => {
+  test("suggests the command or flag that creates a missing topic", async () => {
     const { danube, warnings } = start({ createTimeoutMs: 2_000 });
     expect(await failure(danube.createProducer({ topic: "/default/a", create: false }))).toBe(
-      "/default/a does not exist; danube topics create makes it",
+      "/default/a does not exist; create it with danube topics create",
     );
     expect(await failure(danube.subscribe({ topic: "/default/a", subscription: "s" }))).toBe(
-      "/default/a does not exist; --create makes it",
+      "/default/a does not exist; use --create to create it",
     );
-    expect(warnings).toEqual(["/default/a does not exist: waiting for it, for up to 2 s; --create makes it"]);
+    expect(warnings).toEqual(["/default/a does not exist; waiting up to 2 s for it (use --create to create it)"]);
   });
 
-  test("a different dispatch", async () => {
+  test("reports a dispatch mismatch with flag names", async () => {
     const { danube, warnings } = start();
     const topic = "/default/b";
     await broker.createTopic(topic, { dispatch: "non-reliable" });
     expect(await failure(danube.createProducer({ topic, dispatch: "reliable" }))).toContain(
-      "leave --reliable or --non-reliable out",
+      "omit --reliable or --non-reliable",
     );
     await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
-    await expect.poll(() => warnings).toEqual([expect.stringContaining("though --create asks")]);
+    await expect.poll(() => warnings).toEqual([expect.stringContaining("--create requests a reliable topic")]);
   });
 
-  test("a new topic without subscriptions", async () => {
+  test("suggests subscriptions create for a new topic without subscriptions", async () => {
     const { danube, warnings } = start();
     await (await danube.createProducer({ topic: "/default/c", dispatch: "reliable" })).send("x");
-    await expect.poll(() => warnings).toEqual([expect.stringMatching(/create \/default\/c NAME` creates one/)]);
+    await expect
+      .poll(() => warnings)
+      .toEqual([expect.stringMatching(/`danube subscriptions create \/default\/c NAME`$/)]);
   });
 
-  test("a feature that the brokers lack", async () => {
+  test("reports an unsupported feature by its flag and suggests a command", async () => {
     await broker.createTopic("/default/d", { dispatch: "reliable" });
     expect(
       await failure(start().danube.subscribe({ topic: "/default/d", subscription: "s", from: "beginning" })),
-    ).toMatch(/^--from needs Danube 0.17 .*`danube subscriptions create`$/);
+    ).toMatch(/^--from requires Danube 0.17 .*`danube subscriptions create`$/);
   });
 
-  test("a wrong protocol version", async () => {
+  test("reports a protocol version mismatch by its flag", async () => {
     expect(await failure(start({ protocol: "0.4" }).danube.createProducer({ topic: "/default/e" }))).toContain(
       "--protocol 0.4; omit it",
     );
   });
 
-  test("timeouts", async () => {
+  test("describes timeouts without library method names", async () => {
     const stopped = await startBroker();
     await stopped.close();
     const { danube } = start({ brokers: stopped.urls, createTimeoutMs: 200 });
     expect(await failure(danube.createProducer({ topic: "/default/t" }))).toMatch(
-      /^no way to send to \/default\/t within 200 ms: /,
+      /^timed out after 200 ms creating a producer for \/default\/t: /,
     );
     expect(await failure(danube.subscribe({ topic: "/default/t", subscription: "s" }))).toMatch(
-      /^not subscribed to \/default\/t within 200 ms: /,
+      /^timed out after 200 ms subscribing to \/default\/t: /,
     );
   });
 });

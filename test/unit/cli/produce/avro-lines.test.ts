@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { avroOfJson } from "../../../../src/cli/produce/avro-lines.ts";
 
-/** What is sent for a line, in Avro's JSON encoding. */
+/** Returns the payload sent for a line, in Avro's JSON encoding. */
 function sent(definition: unknown, json: unknown): unknown {
   const { schema, fromJson } = avroOfJson("s", { schema: JSON.stringify(definition), encoding: "json" });
   return JSON.parse(new TextDecoder().decode(schema.encode(fromJson(JSON.stringify(json), "any"))));
@@ -13,12 +13,12 @@ const record = (...fields: [name: string, type: unknown, initial?: unknown][]) =
   fields: fields.map(([name, type, initial]) => ({ name, type, ...(initial !== undefined && { default: initial }) })),
 });
 
-/** A plain form, and Avro's own: both are sent as Avro's own. */
+/** Each value in plain JSON and in Avro JSON. Both are sent as Avro JSON. */
 const both: [what: string, definition: unknown, plain: unknown, own: unknown][] = [
   ["a nullable field", record(["a", ["null", "string"]]), { a: "x" }, { a: { string: "x" } }],
-  ["null in it", record(["a", ["null", "string"]]), { a: null }, { a: null }],
-  ["numbers that are told apart by their names only", ["null", "int", "double"], 1.5, { double: 1.5 }],
-  ["the first branch that fits", ["int", "long"], 5, { int: 5 }],
+  ["null in a nullable field", record(["a", ["null", "string"]]), { a: null }, { a: null }],
+  ["a union of numeric types", ["null", "int", "double"], 1.5, { double: 1.5 }],
+  ["a value that matches several union branches", ["int", "long"], 5, { int: 5 }],
   ["bytes", record(["a", "bytes"]), { a: "\xffa" }, { a: "\xffa" }],
   ["bytes in a union", record(["a", ["null", "bytes"]]), { a: "\xff" }, { a: { bytes: "\xff" } }],
   ["fixed", { type: "fixed", name: "F", size: 2 }, "ab", "ab"],
@@ -31,7 +31,7 @@ const both: [what: string, definition: unknown, plain: unknown, own: unknown][] 
     { S: { b: 1 } },
   ],
   [
-    "a record that has itself in it",
+    "a recursive record",
     record(["value", "int"], ["next", ["null", "com.example.R"], null]),
     { value: 1, next: { value: 2, next: null } },
     { value: 1, next: { "com.example.R": { value: 2, next: null } } },
@@ -39,37 +39,37 @@ const both: [what: string, definition: unknown, plain: unknown, own: unknown][] 
   ["an enum", ["null", { type: "enum", name: "E", symbols: ["A", "B"] }], "B", { E: "B" }],
 ];
 
-describe("both of JSON's forms", () => {
-  test.each(both)("%s, plain", (_, definition, plain, own) => {
+describe("plain JSON and Avro JSON input", () => {
+  test.each(both)("accepts plain JSON for %s", (_, definition, plain, own) => {
     expect(sent(definition, plain)).toEqual(own);
   });
-  test.each(both)("%s, as Avro has it", (_, definition, __, own) => {
+  test.each(both)("accepts Avro JSON for %s", (_, definition, __, own) => {
     expect(sent(definition, own)).toEqual(own);
   });
 
-  test("a map in a union may have one member that is called as no branch is", () => {
+  test("reads a single-entry object as a map if its key is not a branch name", () => {
     expect(sent(["null", { type: "map", values: "string" }], { string: "x" })).toEqual({ map: { string: "x" } });
   });
 
-  test("fields with a default may be left out", () => {
+  test("fills in defaults for omitted fields", () => {
     const definition = record(["a", "int"], ["b", ["null", "string"], null], ["c", "bytes", ""]);
     expect(sent(definition, { a: 1 })).toEqual({ a: 1, b: null, c: "" });
   });
 });
 
-describe("what does not fit is rejected, and the place named", () => {
+describe("values that do not match the schema", () => {
   test.each<[unknown, unknown, string]>([
-    [record(["a", "long"]), { a: "x" }, "a is string"],
-    [record(["a", "long"]), {}, "a is undefined"],
-    [record(["a", ["null", "string"]]), { a: 5 }, "a is number"],
-    [record(["a", ["null", "string"]]), { a: { string: 5 } }, "a is number"],
-    [record(["a", "bytes"]), { a: "€" }, "a is string"],
-    [record(["a", "long"]), { a: 1e21 }, "a is another kind of number"],
-    [record(["a", "int"]), null, "the value is null"],
-    [record(["a", "int"]), [1], "the value is an array"],
-    [{ type: "array", items: "int" }, { 0: 1 }, "the value is"],
-    [["int", "long"], "x", "the value is"],
-  ])("%j, %j", (definition, json, text) => {
+    [record(["a", "long"]), { a: "x" }, 'a must be "long", received string'],
+    [record(["a", "long"]), {}, 'a must be "long", received undefined'],
+    [record(["a", ["null", "string"]]), { a: 5 }, 'a must be ["null","string"], received number'],
+    [record(["a", ["null", "string"]]), { a: { string: 5 } }, 'a must be "string", received number'],
+    [record(["a", "bytes"]), { a: "€" }, 'a must be "bytes", received string'],
+    [record(["a", "long"]), { a: 1e21 }, 'a must be "long", received a number that this type cannot represent'],
+    [record(["a", "int"]), null, 'the value must be "com.example.R", received null'],
+    [record(["a", "int"]), [1], 'the value must be "com.example.R", received an array'],
+    [{ type: "array", items: "int" }, { 0: 1 }, "the value must be"],
+    [["int", "long"], "x", "the value must be"],
+  ])("schema %j rejects %j and reports the path", (definition, json, text) => {
     expect(() => sent(definition, json)).toThrow(text);
   });
 });

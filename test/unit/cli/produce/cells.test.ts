@@ -19,7 +19,7 @@ async function read(text: string, fromLine = 1): Promise<{ records: Uint8Array[]
   return { records, table };
 }
 
-/** The JSON of each cell of a column of that type, or its error. */
+/** Converts each cell of a column of the given type to JSON, or to its error message. */
 async function convert(type: string, cells: readonly string[], fromLine?: number): Promise<string[]> {
   const { records, table } = await read(["n;x", ...cells.map((cell) => `${cell};`)].join("\n"), fromLine);
   const objectOf = recordObjects(table, (name) => [name === "n" ? type : "null"]);
@@ -63,22 +63,22 @@ describe("numbers", () => {
     [["1,250"], [error("decimal or a thousands separator")]],
     [
       ["12,5", "12.5"],
-      ["12.5", error("has a decimal point, but the file has shown a decimal comma")],
+      ["12.5", error("has a decimal point, but earlier numbers have a decimal comma")],
     ],
     [
       ["12.5", "12,5"],
-      ["12.5", error("has a decimal comma, but the file has shown a decimal point")],
+      ["12.5", error("has a decimal comma, but earlier numbers have a decimal point")],
     ],
-  ])("%j follow one convention", async (cells, expected) => {
+  ])("parses %j with a single decimal separator convention", async (cells, expected) => {
     expect(await convert("number", cells)).toEqual(expected);
   });
 
-  test("a run that resumes knows the convention of the lines that it skips", async () => {
+  test("detects the decimal separator from lines skipped with --from-line", async () => {
     expect(await convert("number", ["12,5", "1.250"], 3)).toEqual(["1250"]);
   });
 
   test.each(["N/A", "NULL", "-", "$5", "5%", "(5)", "5-", "0x10", "1,25,000", "#VALUE!"])(
-    "%s is not a number",
+    "rejects %s as a number",
     async (cell) => {
       for (const type of ["number", "integer", "decimal"]) {
         expect(await convert(type, [cell])).toEqual([error("expected an? \\w+ such as 1250")]);
@@ -86,11 +86,14 @@ describe("numbers", () => {
     },
   );
 
-  test.each(["1.23457E+11", "1.2345678901234568e+18", "1,23457E+18"])("%s was rounded", async (cell) => {
-    expect(await convert("integer", [cell])).toEqual([error("was rounded")]);
-    expect(await convert("decimal", [cell])).toEqual([error("was rounded")]);
-    expect(Number(await convert("number", [cell]))).toBe(Number(cell.replace(",", ".")));
-  });
+  test.each(["1.23457E+11", "1.2345678901234568e+18", "1,23457E+18"])(
+    "rejects the rounded value %s as an integer or decimal",
+    async (cell) => {
+      expect(await convert("integer", [cell])).toEqual([error("was rounded")]);
+      expect(await convert("decimal", [cell])).toEqual([error("was rounded")]);
+      expect(Number(await convert("number", [cell]))).toBe(Number(cell.replace(",", ".")));
+    },
+  );
 });
 
 test.each<[string, string, unknown]>([
@@ -100,16 +103,16 @@ test.each<[string, string, unknown]>([
   ["timestamp-millis", "1782900000000", "1782900000000"],
   ["local-timestamp-millis", "2026-07-01 10:00:00", '"2026-07-01T10:00:00"'],
   ["date", "2026-07-01 00:00:00", '"2026-07-01"'],
-  ["timestamp-millis", "2026-07-01 10:00:00", error("no time zone; expected ISO 8601")],
+  ["timestamp-millis", "2026-07-01 10:00:00", error("missing time zone; expected ISO 8601")],
   ["local-timestamp-millis", "2026-07-01T10:00:00Z", error("time zone would be lost")],
-  ["timestamp-millis", "1782900000", error("another unit")],
-  ["timestamp-micros", "1782900000000", error("another unit")],
-  ["timestamp-millis", "46204", error("another unit")],
-  ["timestamp", "2026-02-30T10:00:00Z", error("no such day")],
-  ["date", "46204", error("a number is ambiguous")],
+  ["timestamp-millis", "1782900000", error("wrong unit")],
+  ["timestamp-micros", "1782900000000", error("wrong unit")],
+  ["timestamp-millis", "46204", error("wrong unit")],
+  ["timestamp", "2026-02-30T10:00:00Z", error("date does not exist")],
+  ["date", "46204", error("a plain number is ambiguous")],
   ["date", "01/07/2026", error("day and month is ambiguous")],
   ["date", "2026-07-01 10:00:00", error("time of day would be lost")],
-])("%s: %s", async (type, cell, expected) => {
+])("converts or rejects the %s cell %s", async (type, cell, expected) => {
   expect(await convert(type, [cell])).toEqual([expected]);
 });
 
@@ -123,18 +126,18 @@ describe("an Avro decimal in JSON", () => {
     ["123456789012345678.91", "123456789012345678.91"],
     ['"12.3"', "12.30"],
     ['"\\u0004Î"', "12.30"],
-  ])("%s is exact", (text, expected) => {
+  ])("encodes %s without losing precision", (text, expected) => {
     expect(sent(text)).toBe(expected);
   });
 
   test.each(["N/A", "NULL", "$5", "12,5", "12.345", "1,250.00", "", "more than twenty digits"])(
-    "%j is rejected",
+    "rejects %j",
     (text) => {
-      expect(() => sent(JSON.stringify(text))).toThrow("no more than 2 digits after the point");
+      expect(() => sent(JSON.stringify(text))).toThrow("at most 2 decimal places");
     },
   );
 
-  test("is always bytes in a dump", () => {
+  test("is always read as bytes in consume --json output", () => {
     expect(sent('"$5"', "dump")).toBe("92.69");
   });
 });
@@ -145,7 +148,7 @@ test.each([
   ["id,user,query", '1,ada,"begin;\nselect ""a"";\ncommit;"'],
   ["id|note", '1|"a, b\nc, d\ne, f"'],
   ["id;note", `1;"${"a,b\n".repeat(50)}"`],
-])("text in quotes does not decide the separator of %s", async (header, record) => {
+])("ignores quoted text when detecting the separator of %s", async (header, record) => {
   const { records } = await read([header, ...Array(10).fill(record)].join("\r\n"));
   expect(records.map((one) => Buffer.from(one).toString())).toEqual(Array(10).fill(record));
 });

@@ -10,7 +10,7 @@ import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testin
 import { run, start } from "../../support/command.ts";
 import { rejection } from "../../support/outcomes.ts";
 
-// Each test starts processes, which take their time on a busy machine.
+// Each test starts processes, which is slow on a busy machine.
 const patience = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
@@ -39,7 +39,7 @@ const file = async (content: object) => {
 };
 
 describe("--key-from", () => {
-  test("gives each message the key of its line", patience, async () => {
+  test("extracts each message's key from its line", patience, async () => {
     const topic = newTopic();
     const lines = ['{"user":{"id":12345678901234567890}}', '{"user":{"id":"b"}}'];
     expect((await produce(topic, ["--key-from", "json:user.id"], lines)).code).toBe(0);
@@ -62,23 +62,23 @@ describe("--key-from", () => {
     }
   });
 
-  test("a line without a key fails; those before it arrive, and nothing after it", patience, async () => {
+  test("stops at a line without a key, after publishing the earlier lines", patience, async () => {
     const topic = newTopic();
     const before = Array.from({ length: 300 }, (_, i) => `k ${i}`);
     const { code, stderr } = await produce(topic, ["--key-from", "field:2"], [...before, "nothing", "k after"]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^danube: line 301: no key by field:2: there is 1 column$/m);
+    expect(stderr).toMatch(/^danube: line 301: cannot extract key with field:2: too few columns: found 1$/m);
     expect(stderr).toContain("300 messages");
-    expect(stderr).toContain("; 1 line failed or given up");
+    expect(stderr).toContain("; 1 line failed or cancelled");
     expect(texts(topic)).toEqual(before);
   });
 
-  test("--keep-going leaves such lines out, --key-optional sends them without a key", patience, async () => {
+  test("skips lines without a key with --keep-going, and sends them with --key-optional", patience, async () => {
     const lines = ["k a", "none", "k b"];
     const topic = newTopic();
     const { code, stderr } = await produce(topic, ["--key-from", "field:2", "--keep-going"], lines);
     expect(code).toBe(1);
-    expect(stderr).toContain("danube: line 2: no key");
+    expect(stderr).toContain("danube: line 2: cannot extract key");
     expect(texts(topic)).toEqual(["k a", "k b"]);
 
     const other = newTopic();
@@ -89,7 +89,7 @@ describe("--key-from", () => {
 });
 
 describe("--schema", () => {
-  test("marks messages with the subject, which is registered", patience, async () => {
+  test("registers the subject and sets the schema ID and version on messages", patience, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     expect((await produce(topic, ["--schema", `text:${subject}`], ["é"])).code).toBe(0);
     const danube = connect(url());
@@ -99,7 +99,7 @@ describe("--schema", () => {
     expect(broker.messages(topic)).toMatchObject([{ text: "é", schemaId, schemaVersion: 1 }]);
   });
 
-  test("lines that are none of its kind fail, with their numbers; the others arrive", patience, async () => {
+  test("reports invalid lines by number and publishes the others", patience, async () => {
     const topic = newTopic();
     const lines = ["1", "two", "", "-3", String(2n ** 63n)];
     const { code, stderr } = await produce(topic, ["--schema", `int64:${newSubject()}`, "--keep-going"], lines);
@@ -109,48 +109,52 @@ describe("--schema", () => {
     expect(broker.messages(topic).map(({ payload }) => [...payload].at(-1))).toEqual([1, 0xfd]);
   });
 
-  test("json is validated by --schema-file, sent as it is written, and registered once", patience, async () => {
-    const [topic, subject] = [newTopic(), newSubject()];
-    const path = await file({ type: "object", properties: { id: { type: "integer" } }, required: ["id"] });
-    const options = ["--schema", `json:${subject}`, "--schema-file", path];
-    const lines = ['{"id": 12345678901234567890}', '{"id":"x"}', '{"id":2}'];
-    const { code, stderr } = await produce(topic, options, lines);
-    expect(code).toBe(1);
-    expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*integer/m);
-    expect(texts(topic)).toEqual([lines[0]]);
+  test(
+    "validates JSON against --schema-file, sends it unchanged, and registers the schema once",
+    patience,
+    async () => {
+      const [topic, subject] = [newTopic(), newSubject()];
+      const path = await file({ type: "object", properties: { id: { type: "integer" } }, required: ["id"] });
+      const options = ["--schema", `json:${subject}`, "--schema-file", path];
+      const lines = ['{"id": 12345678901234567890}', '{"id":"x"}', '{"id":2}'];
+      const { code, stderr } = await produce(topic, options, lines);
+      expect(code).toBe(1);
+      expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*integer/m);
+      expect(texts(topic)).toEqual([lines[0]]);
 
-    // Another definition: not by itself, and with "evolve" as version 2.
-    const changed = await file({ type: "object", properties: { id: { type: "integer" } } });
-    const other = ["--schema", `json:${subject}`, "--schema-file", changed];
-    const same = await produce(topic, other, ['{"id":3}']);
-    expect(same).toMatchObject({ code: 0, stderr: expect.stringContaining("no version of it has the definition") });
-    const danube = connect(url());
-    await danube.schemas.setCompatibility(subject, "none");
-    await danube.close();
-    expect((await produce(topic, [...other, "--register", "evolve"], ['{"id":4}'])).code).toBe(0);
+      // A changed definition is registered, as version 2, only with --register evolve.
+      const changed = await file({ type: "object", properties: { id: { type: "integer" } } });
+      const other = ["--schema", `json:${subject}`, "--schema-file", changed];
+      const same = await produce(topic, other, ['{"id":3}']);
+      expect(same).toMatchObject({ code: 0, stderr: expect.stringContaining("does not match any registered version") });
+      const danube = connect(url());
+      await danube.schemas.setCompatibility(subject, "none");
+      await danube.close();
+      expect((await produce(topic, [...other, "--register", "evolve"], ['{"id":4}'])).code).toBe(0);
 
-    // Without the file, the definition of the version that the messages are marked with.
-    const first = ["--schema", `json:${subject}`, "--schema-version", "1"];
-    expect((await produce(topic, first, ['{"id":5}'])).code).toBe(0);
-    expect(await produce(topic, first, ["{}"])).toMatchObject({ code: 1, stderr: expect.stringContaining("id") });
-    expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1, 2, 1]);
-  });
+      // Without --schema-file, lines are validated against the selected version.
+      const first = ["--schema", `json:${subject}`, "--schema-version", "1"];
+      expect((await produce(topic, first, ['{"id":5}'])).code).toBe(0);
+      expect(await produce(topic, first, ["{}"])).toMatchObject({ code: 1, stderr: expect.stringContaining("id") });
+      expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1, 2, 1]);
+    },
+  );
 
-  test("avro takes both of JSON's forms", patience, async () => {
+  test("accepts plain JSON and Avro JSON for an Avro schema", patience, async () => {
     const topic = newTopic();
     const path = await file({ type: "record", name: "R", fields: [{ name: "id", type: ["null", "long"] }] });
     const options = ["--schema", `avro:${newSubject()}`, "--schema-file", path, "--avro-encoding", "datum"];
     const { code, stderr } = await produce(topic, options, ['{"id":1}', '{"id":{"long":2}}', '{"id":"x"}']);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^danube: line 3: SCHEMA_REJECTED: .*id is string/m);
+    expect(stderr).toMatch(/^danube: line 3: SCHEMA_REJECTED: .*id must be .*, received string/m);
     expect(broker.messages(topic).map(({ payload }) => [...payload])).toEqual([
       [2, 2],
       [2, 4],
     ]);
   });
 
-  // As a process of its own: the tests' runner loads packages in another way than Node.
-  test("protobuf is made of JSON, and consume makes JSON of it again", patience, async () => {
+  // Runs in a child process, because the test runner loads packages differently from Node.
+  test("round-trips JSON through Protobuf with produce and consume", patience, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const path = join(folder, "order.proto");
     await writeFile(
@@ -178,7 +182,7 @@ describe("--schema", () => {
     expect(await reader.ended).toMatchObject({ code: 0, stdout: `${line}\n` });
   });
 
-  test("what the registry has against it ends the command before anything is sent", patience, async () => {
+  test("exits before sending when the subject, type or version does not match the registry", patience, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const missing = await produce(topic, ["--schema", `text:${subject}`, "--register", "none"], ["x"]);
     expect(missing).toMatchObject({ code: 1, stderr: expect.stringMatching(/^danube: SCHEMA_NOT_FOUND: /) });
@@ -186,11 +190,14 @@ describe("--schema", () => {
     const other = await produce(topic, ["--schema", `int64:${subject}`], ["1"]);
     expect(other).toMatchObject({ code: 1, stderr: expect.stringMatching(/^danube: SCHEMA_MISMATCH: /) });
     const newer = await produce(topic, ["--schema", `text:${subject}`, "--schema-version", "min:2"], ["x"]);
-    expect(newer).toMatchObject({ code: 1, stderr: expect.stringMatching(/^danube: SCHEMA_NOT_FOUND: .*from 2 on/) });
+    expect(newer).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^danube: SCHEMA_NOT_FOUND: .*version 2 or later/),
+    });
     expect(texts(topic)).toEqual([]);
   });
 
-  test("what the broker refuses is told as its own, of the line", patience, async () => {
+  test("reports a broker's validation failure with the line number and a rejected outcome", patience, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     await produce(topic, ["--schema", `text:${subject}`], ["x"]);
     const end = broker.fault({ rpc: "SendMessage", code: 7, message: "Payload validation failed: no" });
@@ -200,7 +207,7 @@ describe("--schema", () => {
     expect(stderr).toMatch(/^danube: line 1: SCHEMA_REJECTED: .*\(rejected\)\n$/);
   });
 
-  test("without the packages they need, avro and a JSON Schema say so, and the rest works", patience, async () => {
+  test("requires the optional packages only for Avro and JSON Schema validation", patience, async () => {
     const hook = `import { registerHooks } from "node:module";
       registerHooks({ resolve(name, context, next) {
         if (name === "avsc" || name.startsWith("@cfworker/")) {
@@ -223,23 +230,23 @@ describe("--schema", () => {
   });
 });
 
-describe("called wrongly, exit code 2", () => {
+describe("usage errors", () => {
   test.each<[string, string[], string]>([
-    ["two keys", ["--key", "k", "--key-from", "field:1"], "exclude each other"],
-    ["a wrong --key-from", ["--key-from", "column:1"], "--key-from"],
-    ["nothing that is optional", ["--key-optional"], "--key-from"],
-    ["a wrong --schema", ["--schema", "orders"], "--schema"],
-    ["avro without its schema", ["--schema", "avro:orders"], "--schema-file"],
-    ["a schema file without a schema", ["--schema-file", "f.json"], "--schema"],
-  ])("%s", async (_, options, text) => {
+    ["both --key and --key-from", ["--key", "k", "--key-from", "field:1"], "mutually exclusive"],
+    ["an invalid --key-from", ["--key-from", "column:1"], "--key-from"],
+    ["--key-optional without --key-from", ["--key-optional"], "--key-from"],
+    ["an invalid --schema", ["--schema", "orders"], "--schema"],
+    ["an unregistered Avro subject without --schema-file", ["--schema", "avro:orders"], "--schema-file"],
+    ["--schema-file without --schema", ["--schema-file", "f.json"], "--schema"],
+  ])("rejects %s", async (_, options, text) => {
     const error = await rejection(command.run(["/default/wrong", "--broker", url(), ...options]));
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(text);
   });
 
-  test("the usage is told", patience, async () => {
+  test("exits 2 and points to produce --help", patience, async () => {
     const { code, stdout, stderr } = await produce(newTopic(), ["--key-from", "json:"], ["x"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
-    expect(stderr).toMatch(/^danube: --key-from json: .*\n`danube produce --help` shows/);
+    expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);
   });
 });

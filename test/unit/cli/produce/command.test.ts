@@ -3,7 +3,7 @@ import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testin
 import { refusingPort } from "../../../refusing-port.ts";
 import { run, start } from "../../support/command.ts";
 
-// Each test starts a process, which takes its time on a busy machine.
+// Each test starts a process, which is slow on a busy machine.
 const patience = { timeout: 120_000 };
 
 let broker: EmbeddedBroker;
@@ -18,7 +18,7 @@ const newTopic = () => `/default/produce-${++topics}-end`;
 const url = () => broker.urls[0] as string;
 const texts = (topic: string) => broker.messages(topic).map(({ text }) => text);
 
-test("a line that never ends is refused where the limit is passed", patience, async () => {
+test("rejects an unterminated line as soon as it exceeds the size limit", patience, async () => {
   const topic = newTopic();
   const { child, ended } = start(["produce", topic, "--broker", url()]);
   child.stdin.write("first\n");
@@ -38,14 +38,14 @@ test("a line that never ends is refused where the limit is passed", patience, as
   expect(written).toBeLessThan(30_000_000);
 });
 
-test("that no broker answers is told soon, and one that comes gets the lines", patience, async () => {
+test("reports an unreachable broker promptly, and publishes once it starts", patience, async () => {
   const port = await refusingPort();
   const topic = newTopic();
   const { child, ended } = start(["produce", topic, "--broker", `http://127.0.0.1:${port}`]);
   let said = "";
   child.stderr.on("data", (text: string) => (said += text));
   child.stdin.end("a\nb\n");
-  await expect.poll(() => said, { timeout: 20_000, interval: 5 }).toMatch(/^danube: .*; trying again, for up to 60 s/m);
+  await expect.poll(() => said, { timeout: 20_000, interval: 5 }).toMatch(/^danube: .*; retrying for up to 60 s/m);
   const late = await startBroker({ port });
   const { code } = await ended;
   expect(code).toBe(0);
@@ -53,7 +53,7 @@ test("that no broker answers is told soon, and one that comes gets the lines", p
   await late.close();
 });
 
-test("messages are given on the command line, too, and whole files", patience, async () => {
+test("publishes --message arguments and whole files with --file", patience, async () => {
   const topic = newTopic();
   const texted = await run(["produce", topic, "--broker", url(), "-m", "a\nb", "--message", "", "-a", "x=y"]);
   expect(texted).toMatchObject({ code: 0, stderr: expect.stringContaining("command line to") });
@@ -68,7 +68,7 @@ test("messages are given on the command line, too, and whole files", patience, a
   expect(broker.messages(files)).toHaveLength(1);
 });
 
-test("what is piped in comes out whole of danube consume", patience, async () => {
+test("round-trips piped text through produce and consume unchanged", patience, async () => {
   const topic = newTopic();
   const text = "first, ünï\n\n \tindented\\n \n{\n\x07 last\n";
   const environment = { DANUBE_URL: url(), DANUBE_ADMIN_URL: broker.adminUrl };

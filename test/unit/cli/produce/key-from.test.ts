@@ -24,29 +24,32 @@ describe("json:PATH", () => {
     ["__proto__", '{"__proto__":"x"}', "x"],
     ["id", ' { "id" : "\\u00e9" } ', "é"],
     ["id", '\ufeff{"id":"a"}', "a"],
-  ])("%s of %s", (path, line, expected) => {
+  ])("extracts %s from %s", (path, line, expected) => {
     expect(key(`json:${path}`, line)).toBe(expected);
   });
 
-  test.each(["7", "-0", "1.0", "1e3", "12345678901234567890"])("a number is the key as it is written: %s", (number) => {
-    expect(key("json:id", `{"id":${number}}`)).toBe(number);
-  });
+  test.each(["7", "-0", "1.0", "1e3", "12345678901234567890"])(
+    "uses the number %s as the key without reformatting it",
+    (number) => {
+      expect(key("json:id", `{"id":${number}}`)).toBe(number);
+    },
+  );
 
   test.each<[string, string, string]>([
-    ["id", "", "it is no JSON"],
-    ["id", "plain text", "it is no JSON"],
-    ["id", "{}", "there is no id"],
-    ["user.id", '{"user":"x"}', "there is no user.id"],
-    ["user.id", '{"user.id":"x"}', "there is no user.id"],
-    ["toString", "{}", "there is no toString"],
-    ["length", "[1]", "there is no length"],
-    ["id", "null", "there is no id"],
+    ["id", "", "invalid JSON"],
+    ["id", "plain text", "invalid JSON"],
+    ["id", "{}", "id not found"],
+    ["user.id", '{"user":"x"}', "user.id not found"],
+    ["user.id", '{"user.id":"x"}', "user.id not found"],
+    ["toString", "{}", "toString not found"],
+    ["length", "[1]", "length not found"],
+    ["id", "null", "id not found"],
     ["id", '{"id":null}', "id is null"],
     ["id", '{"id":{"a":1}}', "id is an object"],
     ["id", '{"id":[]}', "id is an array"],
-    ["id", '{"id":""}', "it is empty"],
-  ])("%s is not in %s", (path, line, why) => {
-    expect(complaint(`json:${path}`, line)).toBe(`no key by json:${path}: ${why}`);
+    ["id", '{"id":""}', "the key is empty"],
+  ])("fails to extract %s from %s", (path, line, why) => {
+    expect(complaint(`json:${path}`, line)).toBe(`cannot extract key with json:${path}: ${why}`);
   });
 });
 
@@ -62,24 +65,24 @@ describe("csv:N", () => {
     ["2,;", 'a,"b";c', "c"],
     ["2,\\t", 'a\t"b"', "b"],
     ["2,::", 'a::"b::c"', "b::c"],
-  ])("csv:%s of %s", (column, line, expected) => {
+  ])("extracts csv:%s from %s", (column, line, expected) => {
     expect(key(`csv:${column}`, line)).toBe(expected);
   });
 
   test.each<[string, string, string]>([
-    ["2", "a", "there is 1 column"],
-    ["4", "a,b,", "there are 3 columns"],
-    ["3", "a,b,", "it is empty"],
-    ["1", "", "it is empty"],
-    ["1", '""', "it is empty"],
-    ["2", 'a,"b', "its quotes do not end"],
-    ["3", 'a,"b""', "its quotes do not end"],
-    ["2", 'a,"b"c,d', "column 2 goes on after its quotes"],
-  ])("csv:%s is not in %s", (column, line, why) => {
-    expect(complaint(`csv:${column}`, line)).toBe(`no key by csv:${column}: ${why}`);
+    ["2", "a", "too few columns: found 1"],
+    ["4", "a,b,", "too few columns: found 3"],
+    ["3", "a,b,", "the key is empty"],
+    ["1", "", "the key is empty"],
+    ["1", '""', "the key is empty"],
+    ["2", 'a,"b', "unterminated quoted field"],
+    ["3", 'a,"b""', "unterminated quoted field"],
+    ["2", 'a,"b"c,d', "unexpected text after the closing quote in column 2"],
+  ])("fails to extract csv:%s from %s", (column, line, why) => {
+    expect(complaint(`csv:${column}`, line)).toBe(`cannot extract key with csv:${column}: ${why}`);
   });
 
-  test("quotes after the column do not matter", () => {
+  test("ignores an unterminated quote after the key column", () => {
     expect(key("csv:1", 'a,"b')).toBe("a");
   });
 });
@@ -93,18 +96,18 @@ describe("field:N", () => {
     ["2,\t", "a\tb", "b"],
     ["2,,", "a,b", "b"],
     ["2, | ", "a | b | c", "b"],
-  ])("field:%s of %j", (column, line, expected) => {
+  ])("extracts field:%s from %j", (column, line, expected) => {
     expect(key(`field:${column}`, line)).toBe(expected);
   });
 
   test.each<[string, string, string]>([
-    ["1", "", "there are 0 columns"],
-    ["1", "  ", "there are 0 columns"],
-    ["3", "a b", "there are 2 columns"],
-    ["2,\\t", "a\t\tb", "it is empty"],
-    ["2,\\t", "a b", "there is 1 column"],
-  ])("field:%s is not in %j", (column, line, why) => {
-    expect(complaint(`field:${column}`, line)).toBe(`no key by field:${column}: ${why}`);
+    ["1", "", "too few columns: found 0"],
+    ["1", "  ", "too few columns: found 0"],
+    ["3", "a b", "too few columns: found 2"],
+    ["2,\\t", "a\t\tb", "the key is empty"],
+    ["2,\\t", "a b", "too few columns: found 1"],
+  ])("fails to extract field:%s from %j", (column, line, why) => {
+    expect(complaint(`field:${column}`, line)).toBe(`cannot extract key with field:${column}: ${why}`);
   });
 });
 
@@ -116,37 +119,37 @@ describe("match:REGEX", () => {
     ["(?:a|b)c", "xbc", "bc"],
     ["^(.)", "😀!", "😀"],
     [":(.*)", "a:b:c", "b:c"],
-  ])("%s of %s", (pattern, line, expected) => {
+  ])("extracts the match of %s from %s", (pattern, line, expected) => {
     expect(key(`match:${pattern}`, line)).toBe(expected);
   });
 
-  test("lines have nothing to do with each other", () => {
+  test("keeps no regular expression state between lines", () => {
     const find = parseKeyFrom("match:(\\d)");
     expect(["1", "a2", "3"].map((line) => find(bytes(line)).key)).toEqual(["1", "2", "3"]);
   });
 
   test.each<[string, string, string]>([
-    ["user=(\\w+)", "nobody", "it does not match"],
-    ["a(b)?", "a", "its group does not match"],
-    ["a(b*)", "a", "it is empty"],
-  ])("%s is not in %s", (pattern, line, why) => {
-    expect(complaint(`match:${pattern}`, line)).toBe(`no key by match:${pattern}: ${why}`);
+    ["user=(\\w+)", "nobody", "the line does not match"],
+    ["a(b)?", "a", "the first capture group did not match"],
+    ["a(b*)", "a", "the key is empty"],
+  ])("fails to extract a match of %s from %s", (pattern, line, why) => {
+    expect(complaint(`match:${pattern}`, line)).toBe(`cannot extract key with match:${pattern}: ${why}`);
   });
 });
 
-describe("bytes that are no UTF-8", () => {
+describe("invalid UTF-8", () => {
   const line = Uint8Array.from([...bytes("user=a "), 0xff, 0x20, ...bytes("b")]);
 
-  test("do not matter beside the key", () => {
+  test("is allowed outside the key", () => {
     expect(parseKeyFrom("field:1")(line).key).toBe("user=a");
     expect(parseKeyFrom("match:user=(\\w)")(line).key).toBe("a");
   });
 
-  test("are none of the key's: different ones would become the same", () => {
-    expect(complaint("field:2", line)).toBe("no key by field:2: it is no UTF-8");
+  test("is rejected in the key, where distinct keys would collide", () => {
+    expect(complaint("field:2", line)).toBe("cannot extract key with field:2: the key is not valid UTF-8");
   });
 
-  test("the character that stands for them is one like others where it is written", () => {
+  test("is not confused with a literal U+FFFD in the key", () => {
     expect(key("field:1", "\ufffd")).toBe("\ufffd");
   });
 });
@@ -171,13 +174,13 @@ test.each([
   "match:",
   "match:(",
   "match:\\",
-])("%j is called wrongly", (spec) => {
+])("rejects --key-from %j as a usage error", (spec) => {
   const error = thrown(() => parseKeyFrom(spec));
   expect(error).toBeInstanceOf(UsageError);
   expect((error as Error).message).toContain("--key-from");
 });
 
-describe("--strip-key takes the key out of the line, and what separated it from the rest", () => {
+describe("--strip-key", () => {
   test.each<[string, string, string]>([
     ["csv:1", 'k,"a, b",c', '"a, b",c'],
     ["csv:2", 'a,"k, l",c', "a,c"],
@@ -197,15 +200,15 @@ describe("--strip-key takes the key out of the line, and what separated it from 
     ["json:id", '{"id": 1}', "{}"],
     ["json:a.id", '{"id": 1, "a": {"b": null, "id": 5}}', '{"id": 1, "a": {"b": null}}'],
     ["json:1", '["a", "b", "c"]', '["a", "c"]'],
-  ])("%s of %s", (spec, line, rest) => {
+  ])("removes the key %s and its separator from %s", (spec, line, rest) => {
     const { key: found, data } = parseKeyFrom(spec, {}, true)(bytes(line));
     expect(Buffer.from(data).toString()).toBe(rest);
     expect(found).toBe(key(spec, line));
   });
 });
 
-describe("a table", () => {
-  test("has columns by their names, and its separator, where they are known", () => {
+describe("tabular input", () => {
+  test("finds a column by name once the header and separator are known", () => {
     const table: Table = { hasHeader: true };
     const find = parseKeyFrom("csv:customer", table);
     expect(table).toMatchObject({ wanted: "customer", isCsv: true });
@@ -213,25 +216,25 @@ describe("a table", () => {
     expect(find(bytes("1;c-7;x")).key).toBe("c-7");
   });
 
-  test("has blanks in its columns where tabs separate them", () => {
+  test("allows spaces in tab-separated columns", () => {
     expect(parseKeyFrom("field:2", { separator: "\t" })(bytes("Zoë Müller\tc 7\tx")).key).toBe("c 7");
   });
 });
 
-describe("keyOf", () => {
-  test("without any option there is no key", () => {
+describe("lineKey", () => {
+  test("returns no key by default", () => {
     expect(lineKey({})(bytes("x")).key).toBeUndefined();
   });
 
-  test("--key is the key of every line", () => {
+  test("uses --key for every line", () => {
     const find = lineKey({ key: "k" });
     expect([find(bytes("x")).key, find(bytes("")).key]).toEqual(["k", "k"]);
   });
 
-  test("--key-from fails a line without a key, and with --key-optional it has none", () => {
+  test("rejects a line without a key unless --key-optional is set", () => {
     const from = { "key-from": "field:2" };
     expect(lineKey(from)(bytes("a b")).key).toBe("b");
-    expect(() => lineKey(from)(bytes("a"))).toThrow("no key by field:2");
+    expect(() => lineKey(from)(bytes("a"))).toThrow("cannot extract key with field:2");
     const optional = lineKey({ ...from, "key-optional": true });
     expect([optional(bytes("a b")).key, optional(bytes("a")).key]).toEqual(["b", undefined]);
   });
@@ -241,7 +244,7 @@ describe("keyOf", () => {
     { "key-optional": true },
     { key: "k", "key-optional": true },
     { "key-from": "field:0", "key-optional": true },
-  ])("%j does not go together", (values) => {
+  ])("rejects the option combination %j", (values) => {
     expect(() => lineKey(values)).toThrow(UsageError);
   });
 });

@@ -24,7 +24,7 @@ const file = async (content: string) => {
   await writeFile(path, content);
   return path;
 };
-/** A registry that has one subject, or none, and what people are told. */
+/** A fake registry with at most one subject. `said` collects the messages for the user. */
 function context(found?: Partial<RegisteredSchema>) {
   const said: string[] = [];
   const registered = { schemaId: 1n, version: 1, ...found } as RegisteredSchema;
@@ -32,7 +32,7 @@ function context(found?: Partial<RegisteredSchema>) {
     if (registered.subject === subject) {
       return registered;
     }
-    throw new DanubeError("SCHEMA_NOT_FOUND", `there is no ${subject}`);
+    throw new DanubeError("SCHEMA_NOT_FOUND", `subject ${subject} not found`);
   };
   const subjects = async () => [registered as unknown as SubjectSummary].filter(({ subject }) => subject);
   return {
@@ -44,7 +44,7 @@ function context(found?: Partial<RegisteredSchema>) {
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** Prepared, as createProducer does. */
+/** Creates a schema and prepares it, as createProducer does. */
 async function prepared(values: Parameters<typeof lineSchema>[0]): Promise<Schema<Uint8Array>> {
   const schema = (await lineSchema(values, context())) as Schema<Uint8Array>;
   await schema.prepare?.();
@@ -55,7 +55,7 @@ const encoded = (schema: Schema<Uint8Array>, line: string) =>
   Buffer.from(schema.encode(bytes(line))).toString("latin1");
 
 describe("--schema", () => {
-  test("left out, there is none", async () => {
+  test("uses no schema when omitted", async () => {
     expect(await lineSchema({}, context())).toBeUndefined();
   });
 
@@ -67,27 +67,27 @@ describe("--schema", () => {
     ["json:s", "json_schema", "[1]", "[1]"],
     ["json_schema:s", "json_schema", "[1]", "[1]"],
     ["string:s", "string", "é", "\xc3\xa9"],
-  ])("%s is %s in the registry", async (spec, type, line, message) => {
+  ])("maps %s to the registry type %s", async (spec, type, line, message) => {
     const schema = await prepared({ schema: spec });
     expect(schema).toMatchObject({ subject: "s", type });
     expect(encoded(schema, line)).toBe(message);
   });
 
-  test("bytes are any", async () => {
+  test("accepts arbitrary bytes for bytes:SUBJECT", async () => {
     const schema = await prepared({ schema: "bytes:s" });
     expect(schema.encode(Uint8Array.of(0xff, 0))).toEqual(Uint8Array.of(0xff, 0));
   });
 
-  test("json is sent as it is written, but for a byte order mark", async () => {
+  test("sends JSON unchanged, apart from a byte order mark", async () => {
     const schema = await prepared({ schema: "json:s" });
     for (const line of [' {"b": 1.0, "a": 12345678901234567890, "a": -0}\t', '"\\u00e9"']) {
       expect(encoded(schema, line)).toBe(line);
     }
     expect(encoded(schema, "\ufeff[1]")).toBe("[1]");
-    expect(() => encoded(schema, "nope")).toThrow("it is no JSON");
+    expect(() => encoded(schema, "nope")).toThrow("invalid JSON");
   });
 
-  test("json is validated by --schema-file", async () => {
+  test("validates JSON against --schema-file", async () => {
     const definition = '{"type":"object","required":["id"]}\n';
     const schema = await prepared({ schema: "json:s", "schema-file": await file(definition) });
     expect(schema.definition).toBe(definition);
@@ -95,7 +95,7 @@ describe("--schema", () => {
     expect(thrown(() => encoded(schema, "{}"))).toMatchObject({ code: "SCHEMA_REJECTED" });
   });
 
-  test("avro is what --avro-encoding says", async () => {
+  test("encodes Avro as specified by --avro-encoding", async () => {
     const definition = '{"type":"record","name":"R","fields":[{"name":"id","type":["null","long"]}]}';
     const values = { schema: "avro:s", "schema-file": await file(definition) };
     const datum = await prepared({ ...values, "avro-encoding": "datum" });
@@ -109,10 +109,10 @@ describe("--schema", () => {
   });
 });
 
-describe("without --schema-file, the registry's definition holds", () => {
+describe("registered definitions (without --schema-file)", () => {
   const definition = '{"type":"object","properties":{"total":{"type":"number"}}}';
 
-  test("json is validated by it, and marked with its version", async () => {
+  test("validates JSON against the registered definition and uses its version", async () => {
     const { said, ...world } = context({ subject: "s", type: "json_schema", version: 3, definition });
     const schema = (await lineSchema({ schema: "json_schema:s" }, world)) as Schema<Uint8Array>;
     await schema.prepare?.();
@@ -124,17 +124,21 @@ describe("without --schema-file, the registry's definition holds", () => {
 
   test.each<[string, Partial<RegisteredSchema>, string]>([
     ["allows everything", { subject: "s", type: "json_schema", definition: "{}" }, "--schema-file"],
-    ["is none that can be followed", { subject: "s", type: "json_schema", definition: '{"$ref":"#/x"}' }, "leads to"],
-    ["is not there", {}, "--schema-file"],
-  ])("json by one that %s: it is told that nothing is validated", async (_, found, why) => {
+    [
+      "has an unresolvable $ref",
+      { subject: "s", type: "json_schema", definition: '{"$ref":"#/x"}' },
+      "cannot resolve $ref",
+    ],
+    ["does not exist", {}, "--schema-file"],
+  ])("warns that JSON is not validated if the registered schema %s", async (_, found, why) => {
     const { said, ...world } = context(found);
     const schema = (await lineSchema({ schema: "json:s" }, world)) as Schema<Uint8Array>;
     expect(encoded(schema, '{"total":"1"}')).toBe('{"total":"1"}');
-    expect(said[0]).toMatch(/^lines are not validated, only checked to be JSON: /);
+    expect(said[0]).toMatch(/^lines are checked for JSON syntax only, not validated against a schema: /);
     expect(said[0]).toContain(why);
   });
 
-  test("avro is encoded by it, as containers", async () => {
+  test("encodes Avro as containers using the registered definition", async () => {
     const avro = '{"type":"record","name":"R","fields":[{"name":"id","type":"long"}]}';
     const { said, ...world } = context({ subject: "s", type: "avro", definition: avro });
     const schema = (await lineSchema({ schema: "avro:s" }, world)) as Schema<Uint8Array>;
@@ -144,7 +148,7 @@ describe("without --schema-file, the registry's definition holds", () => {
     expect(thrown(() => encoded(strict, '{"id":1,"di":2}'))).toMatchObject({ message: expect.stringContaining("di") });
   });
 
-  test("protobuf is encoded by it, from the text of a .proto file or from descriptors", async () => {
+  test("encodes Protobuf using a registered .proto source or descriptor set", async () => {
     const source = `syntax = "proto3";
       package shop;
       import "google/protobuf/timestamp.proto";
@@ -156,9 +160,9 @@ describe("without --schema-file, the registry's definition holds", () => {
       definition: `${source} message Refund { string id = 1; }`,
     });
     expect(await rejection(lineSchema({ schema: "protobuf:s" }, several))).toMatchObject({
-      message: expect.stringContaining("must name one of its messages: shop.Order, shop.Item, shop.Refund"),
+      message: expect.stringContaining("must be one of shop.Order, shop.Item, shop.Refund"),
     });
-    // An item is only a part of an order.
+    // Order is the default message, because Item is only used as one of its fields.
     const { said, ...world } = context({ subject: "s", type: "protobuf", definition: source });
     expect(await lineSchema({ schema: "protobuf:s" }, world)).toMatchObject({ subject: "s" });
     const schema = (await lineSchema(
@@ -175,7 +179,7 @@ describe("without --schema-file, the registry's definition holds", () => {
     expect(schema).toMatchObject({ type: "protobuf", version: 1, register: false });
     expect(said).toEqual([]);
 
-    // What protobuf() of the library registers.
+    // The definition that the library's protobuf() registers.
     const { definition = "" } = protobuf("s", DurationSchema);
     const { said: _, ...other } = context({ subject: "s", type: "protobuf", definition });
     const duration = (await lineSchema(
@@ -185,7 +189,7 @@ describe("without --schema-file, the registry's definition holds", () => {
     expect(encoded(duration, '"3s"')).toBe("\x08\x03");
   });
 
-  test("required fields of protobuf are not sent empty", async () => {
+  test("rejects Protobuf messages with missing required fields", async () => {
     const definition = `syntax = "proto2"; message Order { required string id = 1; repeated Item items = 2; optional Order next = 3; }
       message Item { required int32 n = 1; }`;
     const { said: _, ...world } = context({ subject: "s", type: "protobuf", definition });
@@ -200,7 +204,7 @@ describe("without --schema-file, the registry's definition holds", () => {
     }
   });
 
-  test("protobuf from what protoc writes as bytes, with and without Google's own files", async () => {
+  test("reads a binary descriptor set, with or without the well-known types", async () => {
     const { definition = "" } = protobuf("s", StructSchema);
     const path = join(folder, "set.binpb");
     const importing = fromJson(FileDescriptorSetSchema, {
@@ -239,10 +243,10 @@ describe("without --schema-file, the registry's definition holds", () => {
     }
   });
 
-  test("a subject that is new is told, and one of another type is refused", async () => {
+  test("warns about a new subject, and rejects a subject of a different type", async () => {
     const { said, ...world } = context({ subject: "orders", type: "string", definition: "" });
     await lineSchema({ schema: "text:ordres" }, world);
-    expect(said).toEqual([expect.stringMatching(/no subject ordres yet.*--register none.*is orders meant\?/)]);
+    expect(said).toEqual([expect.stringMatching(/subject ordres not found.*--register none.*did you mean orders\?/)]);
     expect(await rejection(lineSchema({ schema: "avro:orders" }, world))).toMatchObject({ code: "SCHEMA_MISMATCH" });
     const none = lineSchema({ schema: "text:other", register: "none" }, world);
     expect(await rejection(none)).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
@@ -254,7 +258,7 @@ describe("--schema-version and --register", () => {
     ["latest", "latest"],
     ["3", 3],
     ["min:3", { min: 3 }],
-  ])("%s", async (given, version) => {
+  ])("parses --schema-version %s", async (given, version) => {
     expect((await lineSchema({ schema: "text:s", "schema-version": given }, context()))?.version).toEqual(version);
   });
 
@@ -262,7 +266,7 @@ describe("--schema-version and --register", () => {
     ["if-missing", "if-missing"],
     ["evolve", "evolve"],
     ["none", false],
-  ])("%s", async (given, register) => {
+  ])("parses --register %s", async (given, register) => {
     expect(
       (
         await lineSchema(
@@ -273,7 +277,7 @@ describe("--schema-version and --register", () => {
     ).toBe(register);
   });
 
-  test("left out, the schema's own defaults hold", async () => {
+  test("uses the schema's defaults when both flags are omitted", async () => {
     expect(await lineSchema({ schema: "text:s" }, context())).toMatchObject({
       version: undefined,
       register: undefined,
@@ -281,7 +285,7 @@ describe("--schema-version and --register", () => {
   });
 });
 
-describe("called wrongly", () => {
+describe("usage errors", () => {
   test.each<[Parameters<typeof lineSchema>[0], string]>([
     [{ schema: "orders" }, "--schema must be one of"],
     [{ schema: "xml:orders" }, "--schema must be one of"],
@@ -291,14 +295,14 @@ describe("called wrongly", () => {
     [{ schema: "text:/a" }, "--schema text:"],
     [
       { schema: "text:s", "schema-file": "f" },
-      "--schema-file needs --schema json:SUBJECT or avro:SUBJECT or protobuf:SUBJECT",
+      "--schema-file requires --schema json:SUBJECT or avro:SUBJECT or protobuf:SUBJECT",
     ],
-    [{ schema: "json:s", "avro-encoding": "datum" }, "--avro-encoding needs --schema avro:SUBJECT"],
-    [{ "schema-file": "f" }, "--schema-file needs"],
-    [{ "avro-encoding": "datum" }, "--avro-encoding needs"],
-    [{ "schema-version": "1" }, "--schema-version needs"],
-    [{ register: "none" }, "--register needs"],
-    [{ schema: "avro:s", "avro-encoding": "datum" }, "needs --schema-file"],
+    [{ schema: "json:s", "avro-encoding": "datum" }, "--avro-encoding requires --schema avro:SUBJECT"],
+    [{ "schema-file": "f" }, "--schema-file requires"],
+    [{ "avro-encoding": "datum" }, "--avro-encoding requires"],
+    [{ "schema-version": "1" }, "--schema-version requires"],
+    [{ register: "none" }, "--register requires"],
+    [{ schema: "avro:s", "avro-encoding": "datum" }, "requires --schema-file"],
     [{ schema: "avro:s", "avro-encoding": "xml" }, "--avro-encoding must be one of"],
     [{ schema: "text:s", "schema-version": "newest" }, "--schema-version"],
     [{ schema: "text:s", "schema-version": "0" }, "--schema-version"],
@@ -308,7 +312,7 @@ describe("called wrongly", () => {
     [{ schema: "text:s", register: "yes" }, "--register must be one of"],
     [{ schema: "json:s", "schema-file": "-" }, "--schema-file must be a file"],
     [{ schema: "json:s", "schema-file": "/no/such/file" }, "/no/such/file"],
-  ])("%j", async (values, text) => {
+  ])("rejects the options %j", async (values, text) => {
     const error = await rejection(lineSchema(values, context()));
     expect(error).toBeInstanceOf(UsageError);
     expect((error as Error).message).toContain(text);
@@ -316,11 +320,11 @@ describe("called wrongly", () => {
 });
 
 test.each<[string, string, string]>([
-  ["json:s", "nope", "is not JSON"],
+  ["json:s", "nope", "is not valid JSON"],
   ["json:s", "[1]", "must be a JSON Schema"],
-  ["avro:s", "nope", "is no Avro schema"],
-  ["avro:s", '{"type":"recrd"}', "is no Avro schema"],
-])("%s by a definition that is none: the file is named", async (schema, content, text) => {
+  ["avro:s", "nope", "is not a valid Avro schema"],
+  ["avro:s", '{"type":"recrd"}', "is not a valid Avro schema"],
+])("reports the file name for an invalid %s definition", async (schema, content, text) => {
   const path = await file(content);
   const values = { schema, "schema-file": path, ...(schema.startsWith("avro") && { "avro-encoding": "datum" }) };
   const error = (await rejection(lineSchema(values, context()))) as Error;

@@ -16,7 +16,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const broken = Uint8Array.of(0x61, 0xff);
 
 describe("textIn", () => {
-  test.each(["", "a", " é ", "\ufeffa", "\0", "😀"])("%j", (text) => {
+  test.each(["", "a", " é ", "\ufeffa", "\0", "😀"])("decodes %j unchanged", (text) => {
     expect(textIn(bytes(text))).toBe(text);
   });
 });
@@ -31,11 +31,11 @@ describe("wholeNumberIn", () => {
     ["\ufeff7", 7n],
     ["9223372036854775807", 2n ** 63n - 1n],
     ["99999999999999999999", 99_999_999_999_999_999_999n],
-  ])("%j", (text, value) => {
+  ])("parses %j", (text, value) => {
     expect(wholeNumberIn(bytes(text))).toBe(value);
   });
 
-  test.each(["", " ", "x", "1.0", "1e3", "0x10", "1 2", "--1", "7n", "1_000", "١"])("%j is none", (text) => {
+  test.each(["", " ", "x", "1.0", "1e3", "0x10", "1 2", "--1", "7n", "1_000", "١"])("rejects %j", (text) => {
     expect(() => wholeNumberIn(bytes(text))).toThrow(/^expected an integer, such as -12$/);
   });
 });
@@ -58,68 +58,68 @@ describe("numberIn", () => {
     ["+Inf", Number.POSITIVE_INFINITY],
     ["Infinity", Number.POSITIVE_INFINITY],
     ["-infinity", Number.NEGATIVE_INFINITY],
-  ])("%j", (text, value) => {
+  ])("parses %j", (text, value) => {
     expect(numberIn(bytes(text))).toBe(value);
   });
 
   test.each(["", " ", ".", "x", "0x10", "1,5", "1 2", "e5", "1e", "infinit", "info", "nano", "--1", "1n", "toString"])(
-    "%j is none",
+    "rejects %j",
     (text) => {
       expect(() => numberIn(bytes(text))).toThrow(/^expected a number, such as -12.5$/);
     },
   );
 
-  test("what is too large is not taken for infinite", () => {
+  test("rejects an out-of-range number instead of returning Infinity", () => {
     expect(() => numberIn(bytes("-1e999"))).toThrow("too large for 64 bits");
   });
 
-  test("a long line is not told in full", () => {
+  test("keeps the error message short for a long line", () => {
     const { message } = thrown(() => numberIn(bytes("x".repeat(10_000)))) as Error;
     expect(message.length).toBeLessThan(200);
   });
 });
 
 describe("jsonIn", () => {
-  test.each(['{"a":[1,null]}', "5", '"x"', " true ", "null"])("%s", (text) => {
+  test.each(['{"a":[1,null]}', "5", '"x"', " true ", "null"])("parses %s", (text) => {
     expect(jsonIn(bytes(text))).toEqual(JSON.parse(text));
   });
 
-  test("a byte order mark is none of it, and not of the line that is sent", () => {
+  test("strips a byte order mark before parsing and sending", () => {
     expect(jsonIn(bytes("\ufeff[1]"))).toEqual([1]);
     expect(withoutMark(bytes("\ufeff[1]"))).toEqual(bytes("[1]"));
     expect(withoutMark(bytes("[1]"))).toEqual(bytes("[1]"));
     expect(withoutMark(bytes(""))).toEqual(bytes(""));
   });
 
-  test.each(["", "nope", "{", "{'a':1}", "1 2", "NaN"])("%j is none", (text) => {
-    expect(() => jsonIn(bytes(text))).toThrow(/^it is no JSON: ./);
+  test.each(["", "nope", "{", "{'a':1}", "1 2", "NaN"])("rejects %j", (text) => {
+    expect(() => jsonIn(bytes(text))).toThrow(/^invalid JSON: ./);
   });
 });
 
 test.each([
   ["text", textIn],
-  ["whole number", wholeNumberIn],
+  ["integer", wholeNumberIn],
   ["number", numberIn],
   ["JSON", jsonIn],
-])("bytes that are no UTF-8 are no %s", (_, read: (line: Uint8Array) => unknown) => {
-  expect(() => read(broken)).toThrow("it is no UTF-8");
+])("rejects invalid UTF-8 when parsing a line as %s", (_, read: (line: Uint8Array) => unknown) => {
+  expect(() => read(broken)).toThrow("invalid UTF-8");
 });
 
 describe("ofLines", () => {
-  test("encodes what the line says, and is otherwise the same schema", () => {
+  test("encodes the parsed line and keeps the schema's other properties", () => {
     const schema = ofLines(int64("n", { version: 3, register: "evolve" }), wholeNumberIn);
     expect(schema.encode(bytes("258"))).toEqual(Uint8Array.of(0, 0, 0, 0, 0, 0, 1, 2));
     expect(schema).toMatchObject({ subject: "n", type: "number", version: 3, register: "evolve" });
     expect(schema.decode).toBeUndefined();
   });
 
-  test("a wrong argument is a wrong line: no TypeError, which a producer would take for the program's mistake", () => {
+  test("does not throw a TypeError for an invalid line, which would indicate a programming error", () => {
     const error = thrown(() => ofLines(int64("n"), wholeNumberIn).encode(bytes(String(2n ** 63n))));
     expect(error).not.toBeInstanceOf(TypeError);
-    expect((error as Error).message).toContain("64 bits");
+    expect((error as Error).message).toContain("signed 64-bit integer");
   });
 
-  test("what the schema itself rejects stays what it is", () => {
+  test("rethrows the schema's own rejection unchanged", () => {
     const refusal = rejected("s", "no");
     const schema = ofLines(
       {

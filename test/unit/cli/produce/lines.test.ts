@@ -8,7 +8,7 @@ async function* stream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array
   yield* chunks;
 }
 
-/** The lines as text, a byte a character, so that nothing is lost in decoding. */
+/** Returns the lines as Latin-1 strings, so that decoding loses no bytes. */
 async function linesOf(chunks: AsyncIterable<Uint8Array>, options?: LineOptions): Promise<string[]> {
   const all: string[] = [];
   for await (const group of lines(chunks, options)) {
@@ -36,7 +36,7 @@ describe("lines", () => {
     [" a \n\tb\n", [" a ", "\tb"]],
     ["\0\n", ["\0"]],
     ["\u2028\x85\x0b\x0c\n", ["(\x85\x0b\x0c"]],
-  ])("%j", async (text, expected) => {
+  ])("splits %j into lines", async (text, expected) => {
     expect(await ofText(text)).toEqual(expected);
   });
 
@@ -46,13 +46,13 @@ describe("lines", () => {
     ['"b\nc"\r\nd\r\n', ['"b', 'c"', "d"]],
     ['5" disk\r\nb\r\n', ['5" disk', "b"]],
     ['"a', ['"a']],
-  ])("an LF in quotes does not tell how lines end, where there may be some: %j", async (text, expected) => {
+  ])("ignores a quoted LF when detecting line endings with hasQuotes: %j", async (text, expected) => {
     for (const chunks of [[bytes(text)], [...bytes(text)].map((byte) => Uint8Array.of(byte))]) {
       expect(await linesOf(stream(chunks), { hasQuotes: true })).toEqual(expected);
     }
   });
 
-  test("what is no UTF-8 stays as it is", async () => {
+  test("preserves invalid UTF-8", async () => {
     const odd = Uint8Array.from([0xff, 0xfe, 0x80, 0x0a, 0xc3, 0x0a, 0xed, 0xa0, 0x80]);
     const found: number[][] = [];
     for await (const group of lines(stream([odd]))) {
@@ -61,12 +61,12 @@ describe("lines", () => {
     expect(found).toEqual([[0xff, 0xfe, 0x80], [0xc3], [0xed, 0xa0, 0x80]]);
   });
 
-  // "Without their ends (LF or CRLF)": this one has no LF, so it is no end.
-  test("a CR that no LF follows is part of the last line", async () => {
+  // Once the input is known to use LF or CRLF, a lone CR does not end a line.
+  test("keeps a trailing CR without an LF as part of the last line", async () => {
     expect(await ofText("a\nb\r")).toEqual(["a", "b\r"]);
   });
 
-  test("wherever the input is split, the lines are the same", async () => {
+  test("returns the same lines wherever the chunk boundaries fall", async () => {
     const text = "first\r\n\nthird \xe9\xff\r\r\n\r\n\n\nlast";
     const whole = bytes(text);
     const expected = await linesOf(stream([whole]));
@@ -80,13 +80,13 @@ describe("lines", () => {
     expect(await linesOf(stream([...whole].map((byte) => Uint8Array.of(byte))))).toEqual(expected);
   });
 
-  test("random texts in random pieces, as an independent reading has them", async () => {
+  test("matches a reference implementation for random input and chunk sizes", async () => {
     const texts = fc.string({ unit: fc.constantFrom("a", "\n", "\r", "\r\n", "\xff"), maxLength: 200, size: "max" });
     const property = fc.asyncProperty(
       texts,
       fc.array(fc.nat(19), { maxLength: 100, size: "max" }),
       async (text, chunkSizes) => {
-        // One LF at the end: without it the last line is another matter, see above.
+        // Always end with an LF. An unterminated last line is tested above.
         const expected =
           text === ""
             ? []
@@ -107,7 +107,7 @@ describe("lines", () => {
     await check(property, 300);
   });
 
-  test("a line may be megabytes long", async () => {
+  test("handles a line of several megabytes", async () => {
     const chunks = Array.from({ length: 100 }, () => new Uint8Array(65_536).fill(120));
     const [line, ...more] = await linesOf(stream(chunks));
     expect(line).toHaveLength(6_553_600);
@@ -115,9 +115,9 @@ describe("lines", () => {
   });
 
   test.each([
-    ["bytes", (text: string) => Uint8Array.from(Buffer.from(text))],
-    ["Buffers, which Node's streams give", (text: string) => Buffer.from(text)],
-  ])("a source may use its buffer again: %s", async (_, make) => {
+    ["Uint8Array", (text: string) => Uint8Array.from(Buffer.from(text))],
+    ["Buffer", (text: string) => Buffer.from(text)],
+  ])("supports a source that reuses its %s", async (_, make) => {
     async function* reused(): AsyncGenerator<Uint8Array> {
       const buffer = make("abc");
       yield buffer;
@@ -127,7 +127,7 @@ describe("lines", () => {
     expect(await linesOf(reused())).toEqual(["abcde"]);
   });
 
-  test("lines come as they are read, not at the end", async () => {
+  test("yields lines before the input ends", async () => {
     let ended = false;
     async function* endless(): AsyncGenerator<Uint8Array> {
       yield bytes("first\nsec");
@@ -139,7 +139,7 @@ describe("lines", () => {
     expect(ended).toBe(false);
   });
 
-  test("a source that fails is not taken for one that ended", async () => {
+  test("propagates a source error instead of treating it as the end of input", async () => {
     const failing = Readable.from(
       (async function* () {
         yield bytes("a\nb");

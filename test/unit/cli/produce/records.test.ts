@@ -41,7 +41,7 @@ async function produce(line: string, more = {}) {
   return { broker, consume, ...(await danube(`produce /default/t -r ${line}`)) };
 }
 
-test.each(["json", "avro", "protobuf"])("tables with a header each become %s", async (kind) => {
+test.each(["json", "avro", "protobuf"])("converts CSV files with separate headers to %s messages", async (kind) => {
   const produced = await produce(`a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind}`);
   expect(produced.code, produced.stderr).toBe(0);
   const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
@@ -60,27 +60,27 @@ test.each(["json", "avro", "protobuf"])("tables with a header each become %s", a
 test.each([
   ["id;total\n1;1,250", 'column "total": the comma may be a decimal or a thousands separator'],
   ["id,total\n1,12,5", "column 3 has no name"],
-  ["id,total\n1", "it has 1 columns"],
-  ["id,id\n1,2", "twice"],
-])("%j is refused, and the next file is not begun", async (text, why) => {
+  ["id,total\n1", "too few columns: the header has 2, the record has 1"],
+  ["id,id\n1,2", 'duplicate column "id"'],
+])("rejects the CSV %j and does not start the next file", async (text, why) => {
   const { broker, code, stderr } = await produce("c.csv a.csv --header --schema json:s --schema-file json", {
     "c.csv": text,
   });
   expect([code, broker.messages("/default/t"), stderr]).toEqual([
     1,
     [],
-    expect.stringMatching(new RegExp(`${why}.*not begun: a.csv`, "s")),
+    expect.stringMatching(new RegExp(`${why}.*files not sent: a.csv`, "s")),
   ]);
 });
 
-test("a compressed file that is cut off is a failure", async () => {
+test("fails on a truncated gzip file", async () => {
   expect(await produce("c.gz", { "c.gz": gzipSync("a\nb\n").subarray(0, -6) })).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining("cut off"),
+    stderr: expect.stringContaining("truncated"),
   });
 });
 
-test("capitals in the header and a space after each separator change nothing", async () => {
+test("ignores header case and spaces after separators", async () => {
   const { consume } = await produce("c.csv --header --schema json:s --schema-file json", {
     "c.csv": "Total, ID\n1, a",
   });
@@ -88,7 +88,7 @@ test("capitals in the header and a space after each separator change nothing", a
   expect(JSON.parse(stdout)).toEqual({ total: 1, id: "a" });
 });
 
-test("a spreadsheet's day number is not taken for an Avro date", async () => {
+test("rejects a spreadsheet serial day number as an Avro date", async () => {
   const { broker, code, stderr } = await produce("c.csv --header --schema avro:s --schema-file day", {
     "c.csv": "id,day\na,2026-03-04\nb,46085",
     day: {

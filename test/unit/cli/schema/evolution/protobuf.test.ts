@@ -12,59 +12,59 @@ const message = (...fields: string[]) => `syntax = "proto3";\nmessage Order { ${
 
 test.each<[string, string, string, string[]]>([
   ["a new field", message("string id = 1;", "int32 n = 2;"), message("string id = 1;"), []],
-  ["a field that is gone", message("reserved 1;"), message("string id = 1;"), []],
+  ["a removed field", message("reserved 1;"), message("string id = 1;"), []],
   [
-    "another type",
+    "a changed field type",
     message("int32 id = 1;"),
     message("string id = 1;"),
     ["Order, field 1: written as string, read as int32"],
   ],
-  ["a type of the same form", message("int64 n = 1;"), message("uint32 n = 1;"), []],
+  ["a wire-compatible field type", message("int64 n = 1;"), message("uint32 n = 1;"), []],
   [
-    "a number that is used again",
+    "a reused field number",
     message("string phone = 1;"),
     message("string email = 1;"),
     ['Order, field 1: written as "email", read as "phone"'],
   ],
   [
-    "one where there were many",
+    "a repeated field that becomes singular",
     message("string id = 1;"),
     message("repeated string id = 1;"),
     ["Order, field 1: written as repeated string, read as string"],
   ],
   [
-    "a choice of fields",
+    "fields moved into a oneof",
     message("oneof id { string a = 1; int32 b = 2; }"),
     message("string a = 1;", "bool b = 2;"),
-    ["Order, field 2: may be set together with field 1, and a oneof keeps only one of them"],
+    ["Order, field 2: may be set together with field 1, but the reader's oneof keeps only one of them"],
   ],
   [
-    "a map",
+    "a changed map value type",
     message("map<string, shop.Money> m = 1;"),
     message("map<string, int32> m = 1;"),
     ["Order, field 1: written as map of string and int32, read as map of string and Money"],
   ],
-  ["an enum as its number", `${message("Kind k = 1;")} enum Kind { NONE = 0; }`, message("int32 k = 1;"), []],
+  ["an int32 that becomes an enum", `${message("Kind k = 1;")} enum Kind { NONE = 0; }`, message("int32 k = 1;"), []],
   [
-    "a message within",
+    "a changed nested message",
     message("message Line { bool a = 1; }"),
     message("message Line { double a = 1; }"),
     ["Order.Line, field 1: written as double, read as bool"],
   ],
   [
-    "what must be there",
+    "an optional field that becomes required",
     "message Order { required bool a = 1; }",
     "message Order { optional bool a = 1; }",
-    ["Order, field 1: may be missing, and is required"],
+    ["Order, field 1: required by the reader, but may be missing"],
   ],
   [
-    "options and comments",
+    "a definition with options and comments",
     message('string a = 1 [(x) = { b: "}" }, deprecated = true]; // ; }', "\n/* } */ bool c = 2;"),
     message("int32 c = 2;"),
     [],
   ],
-  ["another message", message(), "message Other {}", ["written as Other, read as Order"]],
-])("%s", (_, reader, writer, expected) => {
+  ["a renamed message", message(), "message Other {}", ["written as Other, read as Order"]],
+])("reports the incompatibilities, if any, for %s", (_, reader, writer, expected) => {
   expect(protobufFaults(reader, writer)).toEqual(expected);
 });
 
@@ -72,7 +72,7 @@ test.each<[string, DescMessage]>([
   ["danube/danube_api.proto", StreamMessageSchema],
   ["danube_admin/danube_admin.proto", BrokerInfoSchema],
   ["danube_schema/schema_registry.proto", RegisterSchemaRequestSchema],
-])("the text of %s is what its descriptors say", (file, descriptor) => {
+])("treats the source of %s as equivalent to its descriptors", (file, descriptor) => {
   const text = readFileSync(new URL(`../../../../../proto/${file}`, import.meta.url), "utf8");
   const descriptors = protobuf("s", descriptor).definition as string;
   expect(protobufFaults(text, descriptors)).toEqual([]);
@@ -81,12 +81,12 @@ test.each<[string, DescMessage]>([
   expect(protobufFaults(changed, descriptors).length).toBeGreaterThan(5);
 });
 
-test.each(["{}", "message A {", "message A { string = 1; }"])("%s is no .proto file", (text) => {
-  expect(() => protobufFaults(text, message())).toThrow("it is no .proto file: illegal");
+test.each(["{}", "message A {", "message A { string = 1; }"])("rejects %s as an invalid .proto file", (text) => {
+  expect(() => protobufFaults(text, message())).toThrow("invalid .proto file: illegal");
 });
 
-test("a definition needs a message, and not what it imports", () => {
-  expect(() => protobufFaults("enum A { B = 0; }", message())).toThrow("it has no message");
+test("requires a message type, but not the imported files", () => {
+  expect(() => protobufFaults("enum A { B = 0; }", message())).toThrow("contains no message types");
   const imports = 'syntax = "proto3"; import "shop/money.proto"; message Order { shop.Money m = 1; }';
   expect(protobufFaults(imports, imports.replace("Money", "Price"))).toEqual([
     "Order, field 1: written as Price, read as Money",
@@ -114,24 +114,39 @@ test.each<[string, string, string, boolean]>([
     message("bool a = 1;"),
     true,
   ],
-  ["a oneof is taken apart", message("bool a = 1; bool b = 2;"), message("oneof x { bool a = 1; bool b = 2; }"), true],
-  ["a message of the same short name", twins("B.S"), twins("A.S"), false],
-  ["an enum of the same short name", twins("C.S"), twins("A.S"), false],
+  [
+    "a oneof is split into plain fields",
+    message("bool a = 1; bool b = 2;"),
+    message("oneof x { bool a = 1; bool b = 2; }"),
+    true,
+  ],
+  ["a type becomes a message with the same short name", twins("B.S"), twins("A.S"), false],
+  ["a type becomes an enum with the same short name", twins("C.S"), twins("A.S"), false],
   ["a map becomes a list of its entries", entries("string", "int32"), message("map<string, int32> a = 1;"), true],
   ["a list of entries becomes a map", message("map<string, int64> a = 1;"), entries("string", "int32"), true],
   ["a map becomes a list with other keys", entries("int32", "int32"), message("map<string, int32> a = 1;"), false],
   ["a map becomes a list with other values", entries("string", "string"), message("map<string, int32> a = 1;"), false],
   ["a map becomes a list of its values", message("repeated int32 a = 1;"), message("map<string, int32> a = 1;"), false],
-  ["one becomes a list", message("repeated string a = 1;"), message("string a = 1;"), true],
-  ["required", edition("bool a = 1 [features.field_presence = LEGACY_REQUIRED];"), edition("bool a = 1;"), false],
-  ["delimited", edition("Line a = 1 [features.message_encoding = DELIMITED];"), edition("Line a = 1;"), false],
+  ["a singular field becomes repeated", message("repeated string a = 1;"), message("string a = 1;"), true],
   [
-    "delimited by the file",
+    "a field becomes LEGACY_REQUIRED",
+    edition("bool a = 1 [features.field_presence = LEGACY_REQUIRED];"),
+    edition("bool a = 1;"),
+    false,
+  ],
+  [
+    "a field becomes DELIMITED",
+    edition("Line a = 1 [features.message_encoding = DELIMITED];"),
+    edition("Line a = 1;"),
+    false,
+  ],
+  [
+    "the writer has a file-level DELIMITED option",
     edition("Line a = 1;"),
     edition("Line a = 1;", "option features.message_encoding = DELIMITED;"),
     false,
   ],
-])("%s, as text and as descriptors", (_, reader, writer, fits) => {
+])("checks compatibility from source and from descriptors when %s", (_, reader, writer, fits) => {
   const described = (text: string) => bundleProto(text, () => undefined);
   expect(protobufFaults(reader, writer).length === 0).toBe(fits);
   expect(protobufFaults(described(reader), described(writer))).toEqual(protobufFaults(reader, writer));
