@@ -1,4 +1,4 @@
-// What becomes of calls that do not come to their end, and where they go. How brokers answer is in cluster.test.ts.
+// Failure handling and routing of admin calls. cluster.test.ts covers the broker's responses.
 import { describe, expect, onTestFinished, test } from "vitest";
 import { adminAddressOf } from "../../../src/admin/brokers.ts";
 import type { AdminCalls } from "../../../src/admin/calls.ts";
@@ -21,15 +21,15 @@ async function start(brokerOptions: BrokerOptions = {}, options: Partial<AdminOp
 
 const orders = "/default/orders";
 
-describe("calls", () => {
-  test("have their time", async () => {
+describe("an admin call", () => {
+  test("times out after timeoutMs", async () => {
     const { broker, admin } = await start({}, { timeoutMs: 50 });
     broker.fault({ rpc: "ListNamespaces", delayMs: 60_000 });
     await expect(admin.namespaces.list()).rejects.toMatchObject({ code: "TIMEOUT", retryable: true });
     await expect.poll(() => admin.namespaces.list().catch(() => undefined)).toEqual(["default", "system"]);
   });
 
-  test("end with the client", async () => {
+  test("rejects with CLOSED when the client closes", async () => {
     const { broker, admin } = await start();
     broker.fault({ rpc: "ListNamespaces", delayMs: 60_000 });
     const call = admin.namespaces.list();
@@ -41,7 +41,7 @@ describe("calls", () => {
     await expect(admin.namespaces.list()).rejects.toMatchObject({ code: "CLOSED" });
   });
 
-  test("find a broker that is back", async () => {
+  test("reconnects to a restarted broker", async () => {
     const { broker, admin } = await start();
     await admin.brokers.list();
     await broker.kill(0);
@@ -50,7 +50,7 @@ describe("calls", () => {
     expect(await admin.brokers.list()).toHaveLength(1);
   });
 
-  test("have the token, which is asked for again when it is refused", async () => {
+  test("sends the token, and refreshes it when the broker rejects it", async () => {
     const tokens = ["old", "good"];
     const { broker, admin } = await start({ tokens: ["good"] }, { token: () => tokens.shift() ?? "none" });
     expect(await admin.brokers.list()).toHaveLength(1);
@@ -60,7 +60,7 @@ describe("calls", () => {
     await stranger.close();
   });
 
-  test("tell what brokers say that cannot write at the moment", async () => {
+  test("rejects with a retryable UNAVAILABLE error while the cluster has no leader", async () => {
     const { broker, admin } = await start();
     broker.fault({ rpc: "CreateNamespace", code: 5, message: "Unable to create the namespace n due to no leader" });
     await expect(admin.namespaces.create("n")).rejects.toMatchObject({ code: "UNAVAILABLE", retryable: true });
@@ -70,7 +70,7 @@ describe("calls", () => {
 describe("permissions", () => {
   const denied = { code: 7, message: "no binding grants ManageTopic on Namespace" };
 
-  test("for a topic are enough for its subscriptions", async () => {
+  test("manages subscriptions with only a topic-level permission", async () => {
     const { broker, admin } = await start();
     await broker.createTopic(orders);
     broker.fault({ rpc: "ListNamespaceTopics", times: 10, ...denied });
@@ -80,7 +80,7 @@ describe("permissions", () => {
     await expect(admin.topics.describe(orders)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
-  test("that are missing to find the broker of a topic are named", async () => {
+  test("reports the missing ManageBroker permission when it cannot locate the topic's owner", async () => {
     const { broker, admin } = await start();
     await broker.createTopic(orders);
     await admin.subscriptions.setFailurePolicy(orders, "s", {});
@@ -92,15 +92,15 @@ describe("permissions", () => {
   });
 });
 
-test("partitions are in the order of their numbers", () => {
+test("sorts partitions numerically", () => {
   const all = ["s", "-part-10", "", "-part-2", "-part-x"].map((end) => ({ topic: orders + end }) as TopicSummary);
   expect(partsOf(orders, all)).toEqual([{ topic: orders }]);
   const parts = partsOf(orders, all.slice(0, 2).concat(all.slice(3)));
   expect(parts.map(({ topic }) => topic)).toEqual([`${orders}-part-2`, `${orders}-part-10`]);
 });
 
-test("a cluster that needs longer for many partitions than a call may take is asked again", async () => {
-  // What is left after each call, of which only the last one is answered.
+test("retries a timed-out delete of a partitioned topic only while it makes progress", async () => {
+  // The number of remaining partitions after each DeleteTopic call. The first two calls time out.
   const left = [30, 20, 10, 0];
   let asked = 0;
   const call = async ({ name }: { name: string }) => {
@@ -112,32 +112,32 @@ test("a cluster that needs longer for many partitions than a call may take is as
       return { topics };
     }
     if (name === "DeleteTopic" && ++asked < 3) {
-      throw new DanubeError("TIMEOUT", "no answer in time");
+      throw new DanubeError("TIMEOUT", "no response in time");
     }
     return {};
   };
   const topics = createAdminTopics({ call } as unknown as AdminCalls);
   expect(await topics.delete(orders)).toBe(true);
   expect(asked).toBe(3);
-  // Nothing was deleted while it was waited for.
+  // Now the call times out without deleting any partition.
   left.fill(30);
   asked = 0;
   await expect(topics.delete(orders)).rejects.toMatchObject({ code: "TIMEOUT" });
   expect(asked).toBe(1);
 });
 
-describe("other brokers", () => {
+describe("admin addresses of other brokers", () => {
   const address = (adminAddr: string, brokerAddr: string) =>
     adminAddressOf({ adminAddr, brokerAddr } as Parameters<typeof adminAddressOf>[0]);
 
-  test("are asked where they listen, by the scheme of the URL that was given", () => {
+  test("drops the scheme, and replaces a wildcard host with the broker's advertised host", () => {
     expect(address("https://10.0.0.1:50051", "https://10.0.0.1:6650")).toBe("10.0.0.1:50051");
     expect(address("http://0.0.0.0:50051", "http://broker-1:6650")).toBe("broker-1:50051");
     expect(address("http://[::]:50051", "http://[fd00::1]:6650")).toBe("[fd00::1]:50051");
     expect(address("0.0.0.0:50051", "broker-1:6650")).toBe("broker-1:50051");
   });
 
-  test("are dialled as mapBrokerUrl has them", async () => {
+  test("applies mapBrokerUrl to every broker", async () => {
     const seen: string[] = [];
     const mapBrokerUrl = (url: string) => {
       seen.push(url);

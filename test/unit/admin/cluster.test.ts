@@ -1,4 +1,4 @@
-// Each call of connectAdmin(), on embedded brokers or on a disposable real cluster. One test drains a broker.
+// Tests each admin API method against embedded brokers or a disposable real cluster. One test drains a broker.
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
@@ -40,7 +40,7 @@ describe.each(places)("%s", (place) => {
     await embedded?.close();
   });
 
-  /** As other programs do it, also with a topic that is not reliable. */
+  /** Unloads a topic with the raw RPC, as other tools do, which also accepts a non-reliable topic. */
   async function unload(name: string): Promise<void> {
     const options = resolveAdminOptions(realAdmin ?? (embedded as EmbeddedBroker).adminUrl);
     const calls = createAdminCalls(options, selectTransport({ ...options, transport: "auto" }, nodeTransports));
@@ -52,7 +52,7 @@ describe.each(places)("%s", (place) => {
     await (await danube.subscribe({ topic, subscription, ...options })).close();
   }
 
-  test("creates topics once, and tells their shape", async () => {
+  test("creates a topic idempotently, then describes, lists and deletes it", async () => {
     const topic = fresh("plain");
     expect(await admin.topics.create(topic, { dispatch: "reliable" })).toBe(true);
     expect(await admin.topics.create(topic, { dispatch: "reliable" })).toBe(false);
@@ -65,13 +65,13 @@ describe.each(places)("%s", (place) => {
     const itself = { topic, dispatch: "reliable" };
     expect(await admin.topics.describe(topic)).toMatchObject({ ...itself, partitions: [itself], subscriptions: [] });
     expect(await admin.topics.list({ namespace: "default" })).toContainEqual(expect.objectContaining(itself));
-    // In a cluster, a topic can be deleted when it has a broker.
+    // In a cluster, a topic can only be deleted once it has an owner.
     await expect.poll(() => admin.topics.delete(topic).catch(() => undefined)).toBe(true);
     expect(await admin.topics.delete(topic)).toBe(false);
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("adds the partitions that are missing, and deletes all by the topic's name", async () => {
+  test("adds missing partitions, and deletes all partitions by topic name", async () => {
     const topic = fresh("parts");
     expect(await admin.topics.create(topic, { dispatch: "non-reliable", partitions: 2 })).toBe(true);
     expect(await admin.topics.create(topic, { dispatch: "non-reliable", partitions: 10 })).toBe(true);
@@ -94,9 +94,10 @@ describe.each(places)("%s", (place) => {
 
   test.each([
     ["new partitions", 2, 0],
-    // Some are taken for others, as 1 for 10. A real broker loads two in a second, and those that are deleted before hold it up for long.
+    // Brokers confuse partitions with a common prefix, such as 1 and 10. A real broker loads two per second, and
+    // deleting one before it has loaded stalls the broker for a long time.
     ["many partitions", 13, realAdmin ? 7_000 : 0],
-  ])("deletes %s, and leaves none that a broker goes on to serve", async (_, partitions, loadMs) => {
+  ])("deletes %s, leaving none assigned to a broker", async (_, partitions, loadMs) => {
     const topic = fresh("many");
     expect(await admin.topics.create(topic, { dispatch: "reliable", partitions })).toBe(true);
     await sleep(loadMs);
@@ -108,7 +109,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes topics that lost their broker when they were unloaded, and frees their names", async () => {
+  test("deletes topics left without an owner by an unload, and frees their names", async () => {
     for (const partitions of inCluster ? [undefined, 2] : []) {
       const topic = fresh("lost");
       await admin.topics.create(topic, { dispatch: "non-reliable", partitions });
@@ -126,7 +127,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes no topic whose name only begins alike", async () => {
+  test("does not delete a topic whose name starts with the deleted topic's name", async () => {
     const topic = fresh("order");
     const longer = `${topic}s`;
     await admin.topics.create(topic, { dispatch: "reliable" });
@@ -140,12 +141,12 @@ describe.each(places)("%s", (place) => {
     expect(await admin.topics.delete(topic)).toBe(inCluster);
   });
 
-  test("says what is wrong with a new topic", async () => {
+  test("rejects creating a topic in a missing namespace", async () => {
     const create = admin.topics.create("/nowhere/topic", { dispatch: "reliable" });
     await expect(create).rejects.toMatchObject({ code: "NAMESPACE_NOT_FOUND" });
   });
 
-  test("has a topic served by another broker", async () => {
+  test("moves a topic to another broker with unload()", async () => {
     const topic = fresh("moved");
     await expect(admin.topics.unload(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
     await admin.topics.create(topic, { dispatch: "reliable" });
@@ -164,7 +165,7 @@ describe.each(places)("%s", (place) => {
     expect(await served(before)).toBe(false);
   });
 
-  test("leaves topics that are not reliable where they are: brokers would lose them", async () => {
+  test("refuses to unload a non-reliable topic, which brokers would leave without an owner", async () => {
     const topic = fresh("kept");
     await admin.topics.create(topic, { dispatch: "non-reliable" });
     await expect.poll(() => admin.topics.unload(topic).catch(({ code }) => code)).toBe("UNSUPPORTED");
@@ -173,20 +174,20 @@ describe.each(places)("%s", (place) => {
     await producer.close();
   });
 
-  test("deletes a subscription with a slash in its name, of which brokers list the beginning", async () => {
+  test("deletes a subscription whose name contains a slash, although brokers list it truncated", async () => {
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       const topic = fresh("slash");
       await admin.topics.create(topic, { dispatch });
       await subscribeOnce(topic, "team/billing");
       expect(await admin.subscriptions.list(topic)).toEqual(["team"]);
       expect(await admin.subscriptions.unsubscribe(topic, "team/billing")).toBe(true);
-      // Brokers that follow another one learn it a moment later.
+      // Follower brokers see the change slightly later.
       await expect.poll(() => admin.subscriptions.list(topic)).toEqual([]);
       expect(await admin.subscriptions.unsubscribe(topic, "team/billing")).toBe(false);
     }
   });
 
-  test("deletes a subscription at the broker that serves the topic, when it has no consumers", async () => {
+  test("deletes a subscription on the topic's owner only when it has no consumers", async () => {
     const topic = fresh("subscribed");
     await admin.topics.create(topic, { dispatch: "reliable", partitions: 3 });
     await subscribeOnce(topic, "other");
@@ -203,7 +204,7 @@ describe.each(places)("%s", (place) => {
     await expect(admin.subscriptions.list(fresh("nothing"))).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("a subscription that was deleted begins with the next message", async () => {
+  test("starts a deleted and recreated subscription at the next published message", async () => {
     const topic = fresh("again");
     await admin.topics.create(topic, { dispatch: "reliable" });
     await subscribeOnce(topic, "s");
@@ -218,7 +219,7 @@ describe.each(places)("%s", (place) => {
     await messages.close();
   });
 
-  test("keeps failure policies, and delivers by them", async () => {
+  test("stores a failure policy and applies it to deliveries", async () => {
     const topic = fresh("policy");
     const letters = fresh("letters");
     await admin.topics.create(topic, { dispatch: "reliable" });
@@ -257,7 +258,7 @@ describe.each(places)("%s", (place) => {
     await deadLetters.close();
   });
 
-  test("gives subscriptions the failure policy of brokers with their first consumer", async () => {
+  test("reports the broker's default failure policy once a subscription has had a consumer", async () => {
     const topic = fresh("default");
     await admin.topics.create(topic, { dispatch: "reliable" });
     await subscribeOnce(topic, "s");
@@ -272,7 +273,7 @@ describe.each(places)("%s", (place) => {
     });
   });
 
-  test("has no failure policies for topics that are not reliable", async () => {
+  test("rejects failure policies for non-reliable and missing topics", async () => {
     const topic = fresh("unreliable");
     await admin.topics.create(topic, { dispatch: "non-reliable" });
     const set = admin.subscriptions.setFailurePolicy(topic, "s", {});
@@ -298,7 +299,7 @@ describe.each(places)("%s", (place) => {
     await expect.poll(() => admin.namespaces.delete(namespace)).toBe(false);
   });
 
-  test("does not take the topics of a namespace for those of another one whose name begins so", async () => {
+  test("does not list the topics of a namespace that shares a name prefix", async () => {
     const namespace = `n-${crypto.randomUUID().slice(0, 8)}`;
     const longer = `${namespace}-more`;
     const topic = `/${longer}/topic`;
@@ -309,14 +310,14 @@ describe.each(places)("%s", (place) => {
     expect(await admin.topics.list({ namespace: longer })).toMatchObject([{ topic }]);
     await expect(admin.namespaces.delete(namespace)).rejects.toMatchObject({
       code: "TOPIC_CONFLICT",
-      message: expect.stringContaining("whose names begin so"),
+      message: expect.stringContaining("namespaces that start with this name"),
     });
     await expect.poll(() => admin.topics.delete(topic).catch(() => undefined)).toBeDefined();
     expect(await admin.namespaces.delete(namespace)).toBe(true);
     expect(await admin.namespaces.delete(longer)).toBe(true);
   });
 
-  test("lists brokers, and hands the topics of one over", async () => {
+  test("lists, drains and reactivates brokers", async () => {
     const [first, second] = await admin.brokers.list();
     const broker = first?.id as string;
     expect(first).toMatchObject({ status: "active", leader: expect.any(Boolean) });
@@ -342,7 +343,7 @@ describe.each(places)("%s", (place) => {
     const status = async () => (await admin.brokers.list()).find(({ id }) => id === broker)?.status;
     expect(await status()).toMatch(/^drain(ing|ed)$/);
     await expect.poll(reliable).toEqual([]);
-    // One that the broker had not loaded yet goes to another one. None is lost.
+    // A topic that the broker had not loaded yet moves to another broker. No topic is left without an owner.
     const names = new Set(stay.map(({ topic }) => topic));
     const lost = async () =>
       (await admin.topics.list({ namespace: "default" })).filter((one) => names.has(one.topic) && !one.broker);
@@ -351,7 +352,7 @@ describe.each(places)("%s", (place) => {
     await expect.poll(status).toBe("active");
   });
 
-  test("keeps roles and bindings", async () => {
+  test("creates, lists and deletes roles and bindings", async () => {
     const name = `role-${crypto.randomUUID().slice(0, 8)}`;
     await admin.roles.put({ name, permissions: ["Lookup"] });
     await admin.roles.put({ name, permissions: ["Produce", "Lookup"] });

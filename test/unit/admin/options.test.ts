@@ -11,10 +11,10 @@ function complaint(options: unknown): string {
   return (error as Error).message;
 }
 
-describe("the options of connectAdmin()", () => {
+describe("connectAdmin() options", () => {
   const urls = (options: AdminOptions | string) => resolveAdminOptions(options).urls;
 
-  test("a host alone has the port for administration, or that for clients; and https where there is TLS", () => {
+  test("expands a bare host to the admin and client ports, and uses https when tls is set", () => {
     expect(urls("broker")).toEqual([["http://broker:50051", "http://broker:6650"]]);
     expect(urls("[::1]")).toEqual([["http://[::1]:50051", "http://[::1]:6650"]]);
     expect(urls("broker:1234")).toEqual([["http://broker:1234"]]);
@@ -43,17 +43,17 @@ describe("the options of connectAdmin()", () => {
     ["proxy", { url, proxy: "socks5://proxy" }],
     ["options", undefined],
     ["options", null],
-  ])("a wrong %s is a TypeError: %o", (name, options) => {
+  ])("throws a TypeError for invalid %s: %o", (name, options) => {
     expect(complaint(options)).toContain(name);
   });
 
-  test("a password in the URL is not repeated", () => {
+  test("omits a password in the URL from the error message", () => {
     expect(complaint({ url: "http://user:secret@host:50051" })).not.toContain("secret");
   });
 });
 
-describe("arguments are checked before anybody is asked", () => {
-  // Nobody listens there.
+describe("argument validation before any request", () => {
+  // Nothing listens on this port.
   const { topics, subscriptions, namespaces, brokers, roles, bindings, tokens } = connectAdmin("http://127.0.0.1:1");
   const wrong: [string, () => Promise<unknown>][] = [
     ["topic", () => topics.create("orders", { dispatch: "reliable" })],
@@ -94,14 +94,14 @@ describe("arguments are checked before anybody is asked", () => {
     ["roles", () => bindings.put({ id: "1", principal: "p", roles: "r" as never })],
     ["principalType", () => bindings.put({ id: "1", principal: "p", roles: ["r"], principalType: "x" as never })],
     [
-      "exclude each other",
+      "mutually exclusive",
       () => bindings.put({ id: "1", principal: "p", roles: ["r"], namespace: "a", resource: "b" }),
     ],
     ["id", () => bindings.delete({} as never)],
     ["secretKey", () => tokens.create({ subject: "s" } as never)],
     ["expiresInMs", () => tokens.create({ subject: "s", secretKey: "k", expiresInMs: 0 })],
   ];
-  test.each(wrong)("%s", async (name, call) => {
+  test.each(wrong)("rejects an invalid argument with a TypeError that mentions %s", async (name, call) => {
     await expect(call()).rejects.toThrow(TypeError);
     await expect(call()).rejects.toThrow(name);
   });

@@ -7,7 +7,7 @@ const workers = { topic, subscription: "workers" };
 const create = { intent: "task_queue" } as const;
 
 describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
-  test("peek, timeRange and seek go to the owner, also beside a topic whose name is longer", async () => {
+  test("sends peek, timeRange and seek to the owner, even if another topic shares the prefix", async () => {
     const { admin, broker } = await world({ brokers });
     await broker.createTopic(topic);
     await broker.createTopic(`${topic}-dlq`);
@@ -40,7 +40,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   });
 
   test.each(["producer", "subscription", "admin"] as const)(
-    "an intent by the %s holds for each partition, also of two at once",
+    "applies an intent to every partition when two %s calls create the topic concurrently",
     async (way) => {
       const { admin, danube, client } = await world({ brokers });
       const make = {
@@ -58,7 +58,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
     },
   );
 
-  test("dead letters of brokers are read later, and sent again", async () => {
+  test("reads and replays dead letters written by the broker", async () => {
     const { admin, danube, broker } = await world({ brokers, redeliveryMs: 50 });
     const unread = await danube.subscribe({ ...workers, create });
     const replay = (from?: number) => admin.subscriptions.replayDeadLetters(topic, "workers", { from });
@@ -74,7 +74,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   });
 });
 
-test("a dead letter that is sent again is no duplicate of the message that it was", async () => {
+test("does not discard a replayed dead letter as a duplicate of the original message", async () => {
   const { admin, danube } = await world();
   const deadLetterTopic = "/default/failed";
   const jobs = await danube.subscribe({ ...workers, create, deadLetter: deadLetterTopic });
@@ -84,7 +84,7 @@ test("a dead letter that is sent again is no duplicate of the message that it wa
   expect(await texts(jobs, 1)).toEqual(["job"]);
 });
 
-test("an intent needs the right only while the topic is missing", async () => {
+test("requires the ManageTopic permission for an intent only if the topic does not exist", async () => {
   const { danube, broker } = await world();
   broker.fault({ rpc: "CreateTopic", ...denied });
   const refusal = failure("PERMISSION_DENIED", /ManageTopic.*dispatch: "reliable"/);
@@ -95,7 +95,7 @@ test("an intent needs the right only while the topic is missing", async () => {
   expect(await danube.createProducer({ topic, create })).toMatchObject({ dispatch: "reliable" });
 });
 
-test("older brokers are named as the cause, and get no topic of another kind", async () => {
+test("rejects Danube 0.17 features on older brokers without creating a topic", async () => {
   const { danube, admin, broker } = await world({ generation: "0.15" });
   await broker.createTopic("/default/old");
   for (const call of [

@@ -4,7 +4,7 @@ import { connectAdmin } from "../../../src/entries/admin.ts";
 
 const { tokens } = connectAdmin("localhost");
 
-test("a token has the claims that brokers read, and is signed with their key", async () => {
+test("creates an HS256 token with the claims that brokers expect", async () => {
   const before = Date.now();
   const token = await tokens.create({ subject: "Zoë", type: "user", secretKey: "key", expiresInMs: 60_000 });
   const [header = "", claims = "", signature] = token.split(".");

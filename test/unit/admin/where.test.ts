@@ -1,4 +1,5 @@
-// Where connectAdmin() finds the administration. The usual port, 50051, may be somebody else's on this machine, so nothing here dials it: `ports` says what is there.
+// How connectAdmin() locates the admin API. Another process may be using the default port 50051, so these tests never
+// dial it and redirect connections with `ports` instead.
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createAdminCalls } from "../../../src/admin/calls.ts";
 import { resolveAdminOptions } from "../../../src/admin/options.ts";
@@ -18,7 +19,7 @@ async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   return broker;
 }
 
-/** The topics of an administration that is found as `options` say, where `ports` leads from URLs to others. */
+/** Connects to the admin API with `options`, redirecting each URL in `ports` to its value. */
 async function connected(options: AdminOptions | string, ports: Record<string, string> = {}) {
   const resolved = resolveAdminOptions(options);
   const create = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
@@ -34,43 +35,43 @@ async function connected(options: AdminOptions | string, ports: Record<string, s
 
 const usual = "http://127.0.0.1:50051";
 
-describe("before Danube 0.17, the administration has a port of its own", () => {
-  test("which the port for clients leads to", async () => {
+describe("separate admin port (Danube 0.16 and earlier)", () => {
+  test("finds the admin port from the client URL", async () => {
     const broker = await start();
     const { topics } = await connected(broker.urls[0] as string, { [usual]: broker.adminUrl });
     expect(await topics.create(orders, { dispatch: "reliable" })).toBe(true);
     expect(broker.topics()).toMatchObject([{ topic: orders }]);
   });
 
-  test("and nothing is changed in another cluster that has the usual one", async () => {
+  test("does not modify another cluster that owns the default admin port", async () => {
     const [broker, other] = [await start(), await start()];
     await other.createTopic(orders);
     const { topics } = await connected(broker.urls[0] as string, { [usual]: other.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({
       code: "UNSUPPORTED",
-      message: expect.stringMatching(/50051.*"url" must name/),
+      message: expect.stringMatching(/50051.*set "url" to the admin address/),
     });
     expect(other.topics()).toHaveLength(1);
     expect(other.calls("ListNamespaceTopics")).toBe(0);
   });
 
-  test("and nobody guesses where that does not say whose it is", async () => {
+  test("rejects when the default admin port denies listing its brokers", async () => {
     const broker = await start();
     broker.fault({ rpc: "ListBrokers", ...denied });
     const { topics } = await connected(broker.urls[0] as string, { [usual]: broker.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
-  test("or none that is found", async () => {
+  test("rejects when nothing listens on the default admin port", async () => {
     const broker = await start();
     const { topics } = await connected(broker.urls[0] as string);
     await expect(topics.delete(orders)).rejects.toMatchObject({
       code: "UNSUPPORTED",
-      message: expect.stringMatching(/50051.*"url" must name/),
+      message: expect.stringMatching(/50051.*set "url" to the admin address/),
     });
   });
 
-  test("and ports of containers are compared as mapBrokerUrl has them", async () => {
+  test("compares container ports after applying mapBrokerUrl", async () => {
     const broker = await start();
     const [published, named] = ["http://127.0.0.1:16650", broker.urls[0] as string];
     const ports = { [published]: named, [usual]: broker.adminUrl };
@@ -79,7 +80,7 @@ describe("before Danube 0.17, the administration has a port of its own", () => {
     const mapBrokerUrl = (url: string) => (url === named ? published : url);
     const { topics } = await connected({ url: published, mapBrokerUrl }, ports);
     expect(await topics.delete(orders)).toBe(false);
-    // The port is that of the other cluster, of which the mapping knows better.
+    // The mapping shows that the broker is published on another port, so this URL belongs to another cluster.
     const other = await connected({ url: named, mapBrokerUrl }, ports);
     await expect(other.topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
@@ -87,7 +88,7 @@ describe("before Danube 0.17, the administration has a port of its own", () => {
   test.each([
     ["https://danube.example", "https://danube.example:50051"],
     ["http://[::1]:6650", "http://[::1]:50051"],
-  ])("%s: it is asked for by the same scheme, at the same host", async (url, own) => {
+  ])("probes the admin port with the same scheme and host as %s", async (url, own) => {
     const broker = await start();
     const { topics, dialled } = await connected(url, { [url]: broker.urls[0] as string, [own]: broker.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -95,7 +96,7 @@ describe("before Danube 0.17, the administration has a port of its own", () => {
   });
 });
 
-test("a port for administration is taken as it is, also if the token may not list brokers", async () => {
+test("uses an explicit admin URL even if the token cannot list brokers", async () => {
   const broker = await start();
   broker.fault({ rpc: "ListBrokers", ...denied });
   const { topics, dialled } = await connected(broker.adminUrl);
@@ -103,7 +104,7 @@ test("a port for administration is taken as it is, also if the token may not lis
   expect(dialled).toEqual([broker.adminUrl]);
 });
 
-test("of several brokers the first one that answers is asked, and a change that failed is made nowhere else", async () => {
+test("uses the first responding broker, and does not retry a failed write on another", async () => {
   const cluster = await start({ brokers: 2 });
   await using admin = connectAdmin(cluster.adminUrl);
   const url = (await admin.brokers.list()).map(({ adminUrl }) => adminUrl).join();
@@ -116,7 +117,7 @@ test("of several brokers the first one that answers is asked, and a change that 
   expect(await topics.create("/default/new", { dispatch: "reliable" })).toBe(true);
 });
 
-test("of the clusters that a host alone can mean, none takes the place of the other", async () => {
+test("does not fail over between the admin and client ports of a bare host", async () => {
   const [broker, other] = [await start(), await start()];
   await other.createTopic(orders);
   const { topics } = await connected("127.0.0.1", {
