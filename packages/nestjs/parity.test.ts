@@ -1,4 +1,4 @@
-// One application over Nest's TCP transport and over ours.
+// Runs the same application over Nest's TCP transport and over the Danube transport.
 import "reflect-metadata";
 import {
   BadRequestException,
@@ -90,7 +90,7 @@ const transports: Record<string, () => Promise<Setup>> = {
   },
 };
 
-/** Everything that a caller sees. */
+/** Collects the values and the error that a caller observes. */
 async function outcomeOf(response: Observable<unknown>): Promise<{ values: unknown[]; error?: unknown }> {
   const values: unknown[] = [];
   return response
@@ -116,7 +116,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     return { ...setup, setup, app };
   }
 
-  test("every kind of pattern finds its handler", async () => {
+  test("routes every kind of pattern to its handler", async () => {
     const patterns = [
       "sum",
       "order.created",
@@ -163,30 +163,30 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     ["an Error", raise(new Error("secret")), { values: [], error: internal }],
     ["a value that JSON cannot express", () => 1n, { values: [], error: internal }],
     [
-      "an HttpException that a filter passes on",
+      "an HttpException that a filter rethrows",
       raise(new NotFoundException("who")),
       { error: { status: 404, response: { message: "who" } } },
       asItIs,
     ],
     [
-      "an RpcException of a filter",
+      "an RpcException thrown by a filter",
       raise(new BadRequestException(["age"])),
       { error: { error: { statusCode: 400, message: ["age"] } } },
       asRpc,
     ],
-  ])("the caller gets %s", async (_, handler, expected, filter) => {
+  ])("sends the handler's result to the caller: %s", async (_, handler, expected, filter) => {
     const { client } = await start([
       [[MessagePattern("p"), ...(filter ? [UseFilters(filter as never)] : [])], handler],
     ]);
     expect(await outcomeOf(client.send("p", 1))).toMatchObject(expected);
   });
 
-  test("a handler that returns nothing completes the request", async () => {
+  test("completes the request when the handler returns undefined", async () => {
     const { client } = await start([[[MessagePattern("p")], () => {}]]);
     expect(await outcomeOf(client.send("p", 1))).toEqual({ values: name === "TCP" ? [] : [null] });
   });
 
-  test("events reach all their handlers and a message handler, and a request reaches an event handler", async () => {
+  test("delivers events and requests to both event handlers and message handlers", async () => {
     const seen: string[] = [];
     const note = (who: string) => (data: string) => {
       seen.push(`${who} ${data}`);
@@ -207,7 +207,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
       .toEqual(["event sent", "first emitted", "message emitted", "second emitted"]);
   });
 
-  test("the metadata of a dispatch hook reaches the handlers of requests and events", async () => {
+  test("passes dispatch hook metadata to request and event handlers", async () => {
     const seen: unknown[] = [];
     const handler = () => (_: never, context: Context) => seen.push([context.getPattern(), context.getMetadata()]);
     const { client } = await start([
@@ -229,7 +229,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
       ]);
   });
 
-  test("endless observables end when their callers are gone, and block no later request", async () => {
+  test("unsubscribes from infinite observables when callers leave, and serves later requests", async () => {
     let ended = 0;
     const handler = (follow: boolean) => (follow ? interval(50).pipe(finalize(() => ended++)) : "done");
     const { client, within } = await start([[[MessagePattern("progress")], handler]]);
@@ -243,14 +243,14 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(await lastValueFrom(client.send("progress", false))).toBe("done");
   });
 
-  test("no handler runs before onModuleInit has finished", async () => {
+  test("runs no handler until onModuleInit has finished", async () => {
     let isReady = false;
     const onModuleInit = () => new Promise((resolve) => setTimeout(resolve, 200)).then(() => (isReady = true));
     const { client } = await start([[[MessagePattern("p")], () => isReady]], { onModuleInit });
     expect(await lastValueFrom(client.send("p", 1))).toBe(true);
   });
 
-  test("a client and a strategy work again after close(), with the handlers of the new application only", async () => {
+  test("reuses a client and a strategy after close(), calling only the new application's handlers", async () => {
     const setup = await setUp();
     const strategy = setup.server();
     const seen: string[] = [];
@@ -274,7 +274,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(seen).toEqual(["first", "second"]);
   });
 
-  test("status and listeners report the connection, and its loss", async () => {
+  test("reports connects and disconnects through status and listeners", async () => {
     const { client, app, breakDown } = await start([[[MessagePattern("p")], () => 1]]);
     const seen = { client: [] as unknown[], server: [] as unknown[], events: [] as string[] };
     client.status.subscribe((status) => seen.client.push(status));

@@ -17,7 +17,7 @@ async function service(add: (server: DanubeServer) => void) {
   return { broker, server, client, failure: await new Promise((resolve) => server.listen(resolve)) };
 }
 
-test("a caller gets all values of an observable, and its error", async () => {
+test("forwards all values and the error of an observable to the caller", async () => {
   const { client } = await service((server) =>
     server.addHandler("count", async () =>
       concat(
@@ -34,7 +34,7 @@ test("a caller gets all values of an observable, and its error", async () => {
   expect(got).toEqual([1, 2, { code: 7 }]);
 });
 
-test("events whose observables fail are not acknowledged, and a service that stands still by that is not live", async () => {
+test("does not acknowledge events whose observables fail, and fails liveness once blocked", async () => {
   const failing = async () =>
     concat(
       of(1).pipe(delay(10)),
@@ -52,14 +52,14 @@ test("close() sends an event that was just emitted", async () => {
   expect(broker.messages("/default/orders")).toMatchObject([{ text: '"tea"' }]);
 });
 
-test("two patterns of one topic are refused", async () => {
+test("rejects two patterns that map to the same topic", async () => {
   const { failure } = await service((server) =>
     ["a.b", "a-b"].map((pattern) => server.addHandler(pattern, async () => {})),
   );
-  expect(String(failure)).toContain("are both the topic /default/a-b");
+  expect(String(failure)).toContain("both map to topic /default/a-b");
 });
 
-test("a pattern that failed events have stopped resumes, and handles them once it can", async () => {
+test("resumes a pattern that was blocked by failed events once the handler succeeds", async () => {
   let isReady = false;
   const saved: unknown[] = [];
   const save = async (order: unknown) => (isReady ? saved.push(order) : Promise.reject(new Error("no database")));
@@ -71,7 +71,7 @@ test("a pattern that failed events have stopped resumes, and handles them once i
   expect(server.health()).toMatchObject({ danube: { status: "up" } });
 });
 
-test("the options of a pattern's second handler apply, and contradicting ones are rejected", async () => {
+test("merges the options of handlers for one pattern, and rejects conflicting values", async () => {
   const two = (first: object, second: object) =>
     service((server) => [first, second].map((danube) => server.addHandler("orders", async () => {}, true, { danube })));
   const { server } = await two(
@@ -79,7 +79,7 @@ test("the options of a pattern's second handler apply, and contradicting ones ar
     { subscription: "second", create: { dispatch: "reliable" } },
   );
   expect(server.unwrap().status().subscriptions).toMatchObject([{ subscription: "second" }]);
-  expect(String((await two({ retries: 1 }, { retries: 2 })).failure)).toContain('different values for "retries"');
+  expect(String((await two({ retries: 1 }, { retries: 2 })).failure)).toContain('conflicting values for "retries"');
 });
 
 test.each([
@@ -89,27 +89,24 @@ test.each([
   ["orders.#", 1],
   ["c++", 0],
   ["order#7", 0],
-])("the pattern %s causes %i warnings about wildcards", async (pattern, count) => {
+])("pattern %s logs %i wildcard warning(s)", async (pattern, count) => {
   using warn = vi.spyOn(Logger.prototype, "warn").mockImplementation(() => {});
   await service((server) => server.addHandler(pattern, async () => {}, true));
   expect(warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining("wildcard")]));
 });
 
-test("a pattern that is only a wildcard is rejected", async () => {
+test("rejects a pattern that consists only of a wildcard", async () => {
   using _ = vi.spyOn(Logger.prototype, "warn").mockImplementation(() => {});
   const { failure } = await service((server) => server.addHandler("#", async () => {}, true));
-  expect(String(failure)).toContain("has no letter or digit");
+  expect(String(failure)).toContain("must contain a letter or digit");
 });
 
-test.each(["größe", "order.part.added"])(
-  "the pattern %s, which is no valid topic name, is rejected",
-  async (pattern) => {
-    const { failure } = await service((server) => server.addHandler(pattern, async () => {}, true));
-    expect(String(failure)).toContain('"topic" must be');
-  },
-);
+test.each(["größe", "order.part.added"])("rejects pattern %s, which is not a valid topic name", async (pattern) => {
+  const { failure } = await service((server) => server.addHandler(pattern, async () => {}, true));
+  expect(String(failure)).toContain('"topic" must be');
+});
 
-test("an event with the attributes of a request, and controlAttributes: drop, has only the application's", async () => {
+test('controlAttributes: "drop" forwards only the application attributes of a request', async () => {
   const { client, broker } = await service((server) =>
     server.addHandler("checkout", async (_: unknown, { message: { attributes } }) => {
       await lastValueFrom(client.emit("placed", new DanubeRecord(1, { attributes, controlAttributes: "drop" })));
@@ -119,7 +116,7 @@ test("an event with the attributes of a request, and controlAttributes: drop, ha
   expect(broker.messages("/default/placed").map(({ attributes }) => attributes)).toEqual([{ tenant: "north" }]);
 });
 
-test("the status returns to connected after an outage", async () => {
+test("reports the status as connected again after an outage", async () => {
   const { server, broker } = await service((server) => server.addHandler("orders", async () => {}, true));
   const statuses: unknown[] = [];
   server.status.subscribe((status) => statuses.push(status));

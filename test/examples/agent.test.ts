@@ -23,7 +23,7 @@ async function serve(generation: "0.15" | "0.17" | "0.19", stepMs: number) {
 }
 
 test.each(["0.15", "0.17", "0.19"] as const)(
-  "Danube %s: a job survives kills within a step, and around each of its calls",
+  "Danube %s: completes a job when workers are killed mid-step and during each RPC",
   async (generation) => {
     const { broker, start, id, shown } = await serve(generation, 100);
     const moments = ["step", "ReportProgress", "SendMessage", "Ack"] as const;
@@ -36,7 +36,7 @@ test.each(["0.15", "0.17", "0.19"] as const)(
       if (rpc === "step") {
         await sleep(130);
       } else {
-        // The call hangs, and has no effect.
+        // The call hangs and then fails without effect.
         const before = broker.calls(rpc);
         const end = broker.fault({ rpc, delayMs: 1_000, code: 14, times: 1_000 });
         await (rpc === "Ack"
@@ -61,12 +61,12 @@ test.each(["0.15", "0.17", "0.19"] as const)(
   },
 );
 
-test("a job is given up from the page", async () => {
+test("cancels a running job with an HTTP DELETE request", async () => {
   const { broker, start, url, id, shown } = await serve("0.19", 60_000);
   const worker = start("worker");
   await worker.prints(`${id} plan`);
   expect((await fetch(`${url}/jobs/${id}`, { method: "DELETE" })).status).toBe(204);
-  await worker.prints(`${id} given up`);
+  await worker.prints(`${id} cancelled`);
   await broker.acknowledged("/default/agent-jobs", "workers");
   expect(await shown()).toMatchObject({ cancelled: true, notes: [] });
 });

@@ -3,7 +3,7 @@ import { openReader, type ReadMessage, startBroker } from "@danube-messaging/cli
 import { freePort, startGrpcWebEnvoy } from "../interop/programs.ts";
 import { realBrokers } from "../real-brokers.ts";
 
-/** Where the example runs: the brokers of DANUBE_TEST_URL, or an embedded cluster. */
+/** The brokers that an example runs against: those in DANUBE_TEST_URL, or an embedded cluster. */
 export interface Brokers {
   urls: readonly string[];
   close(): Promise<void>;
@@ -29,12 +29,12 @@ export async function startBrokers({ behindEnvoy = false }: { behindEnvoy?: bool
   };
 }
 
-/** The messages that arrive in a topic from now on. */
+/** Reads the messages published to a topic from now on. */
 export async function readFrom({ urls }: Brokers, topic: string): Promise<AsyncDisposable & ArrivingMessages> {
   const brokers = [...urls];
   await using danube = connect({ brokers });
   await danube.createProducer({ topic, name: "before the example" });
-  // Of its own: brokers keep for a subscription what came while nobody read.
+  // Use a unique subscription, because an existing one would also deliver its backlog.
   const reader = await openReader({ brokers }, topic, { subscription: crypto.randomUUID() });
   return { take: reader.take, [Symbol.asyncDispose]: async () => reader.close() };
 }

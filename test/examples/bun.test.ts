@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePort, type Program, startProgram } from "../interop/programs.ts";
 import { type Brokers, readFrom, startBrokers } from "./brokers.ts";
 
-// examples/bun.
+// Tests examples/bun.
 
 let brokers: Brokers;
 let server: Program;
@@ -26,7 +26,7 @@ const post = async (body: BodyInit, headers: Record<string, string> = {}) => {
   return [response.status, await response.json()] as const;
 };
 
-test("publishes what it is sent, with its type, and answers with the acknowledged id", async () => {
+test("publishes the request body with its content type, and responds with the message ID", async () => {
   const topic = "/default/events";
   await using reader = await readFrom(brokers, topic);
   const id = { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/) };
@@ -38,13 +38,13 @@ test("publishes what it is sent, with its type, and answers with the acknowledge
   expect([two?.payload, two?.attributes]).toMatchObject([bytes, { "content-type": "application/octet-stream" }]);
 });
 
-test("20 requests at once: each has an id of its own", async () => {
+test("assigns unique IDs to 20 concurrent requests", async () => {
   const answers = await Promise.all(Array.from({ length: 20 }, (_, i) => post(String(i))));
   expect(new Set(answers.map(([status]) => status))).toEqual(new Set([201]));
   expect(new Set(answers.map(([, { sequence }]) => sequence)).size).toBe(20);
 });
 
-test("what cannot be published is answered by why", async () => {
+test("responds with the error code when publishing fails", async () => {
   const failure = { code: "MESSAGE_TOO_LARGE", outcome: "not-sent", retryable: false };
   expect(await post(new Uint8Array(5_000_000))).toEqual([413, failure]);
   expect((await fetch(url)).status).toBe(404);

@@ -9,7 +9,7 @@ import { avro } from "@danube-messaging/client/avro";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Brokers, startBrokers } from "./brokers.ts";
 
-// examples/consumer. With DANUBE_TEST_URL on brokers whose topics are new.
+// Tests examples/consumer. If DANUBE_TEST_URL is set, the topics must not exist on those brokers yet.
 
 const folder = mkdtempSync(join(tmpdir(), "danube-events-"));
 const children = new Set<ChildProcess>();
@@ -28,7 +28,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** An example that runs. `output` has what it has printed. */
+/** Starts an example and captures its output. */
 function start(name: string, ...args: string[]) {
   const env = { ...process.env, DANUBE_URL: brokers.urls.join(",") };
   const child = spawn(process.execPath, [`examples/consumer/${name}.ts`, ...args], { env });
@@ -77,7 +77,7 @@ test("loop: prints each message once, until Ctrl-C", async () => {
   ]);
 });
 
-test("worker: SIGTERM ends it when what it has begun is done, and each key is in order", async () => {
+test("worker: preserves per-key order and finishes in-flight jobs on SIGTERM", async () => {
   const worker = start("worker");
   await worker.prints("waiting");
   await publish("/default/jobs", numbered(40), (i) => ({ key: `key ${i % 4}` }));
@@ -91,7 +91,7 @@ test("worker: SIGTERM ends it when what it has begun is done, and each key is in
   }
 });
 
-test("dead-letters: sends what could not be handled to where it comes from", async () => {
+test("dead-letters: republishes failed messages to their source topic", async () => {
   const topic = "/default/repairs";
   const repairs = await danube.subscribe({
     topic,
@@ -138,7 +138,7 @@ test("dead-letters: keeps the schema version of each message", async () => {
   ]);
 });
 
-test("database: has each message once, also of two runs", async () => {
+test("database: stores each message exactly once across two runs", async () => {
   const file = join(folder, "events.db");
   const first = start("database", file);
   await first.prints("waiting");
@@ -151,14 +151,14 @@ test("database: has each message once, also of two runs", async () => {
   const database = new DatabaseSync(file);
   database.exec("PRAGMA busy_timeout = 5000");
   const texts = () => database.prepare("SELECT text FROM events").all();
-  // People look into the file while it is written to.
+  // Poll frequently, to check that the example tolerates concurrent readers of the database.
   await expect.poll(() => texts().length, { timeout: 50_000, interval: 1 }).toBe(51);
   await second.end("SIGTERM");
   expect(new Set(texts().map(({ text }) => text))).toEqual(new Set([...numbered(50), "the last"]));
   database.close();
 });
 
-test("scheduled: takes 100 messages at most, and the next run has the rest", async () => {
+test("scheduled: processes at most 100 messages per run and leaves the rest for the next", async () => {
   const empty = start("scheduled");
   await empty.end();
   expect(empty.lines()).toEqual(["0 reports"]);
@@ -172,7 +172,7 @@ test("scheduled: takes 100 messages at most, and the next run has the rest", asy
   expect([...full.lines(), ...rest.lines()].filter((line) => line.startsWith("message"))).toEqual(numbered(130));
 });
 
-test("typed: reads what it has sent, with its type", async () => {
+test("typed: publishes and consumes a typed message", async () => {
   const typed = start("typed");
   await typed.end();
   expect(typed.lines()).toEqual(["order 17: tea and cups"]);

@@ -6,7 +6,7 @@ import { run } from "../../scripts/run.ts";
 import { refusingPort } from "../refusing-port.ts";
 import { type Brokers, readFrom, startBrokers } from "./brokers.ts";
 
-// examples/deno, with no more permissions than it says.
+// Tests examples/deno with only the permissions that it documents.
 
 const lines = ["first", "", "drei ✓", ...Array.from({ length: 200 }, (_, i) => `line ${i}`), "without an end"];
 const folder = mkdtempSync(join(tmpdir(), "danube-lines-"));
@@ -35,18 +35,15 @@ function publish(topic: string, way: "file" | "standard input", net = brokers.ur
   return run("sh", args, { env: { DANUBE_URL: brokers.urls.join(",") }, timeoutMs: 60_000 });
 }
 
-test.each(["file", "standard input"] as const)(
-  "from %s: publishes the lines, a message each, in order",
-  async (way) => {
-    const topic = `/default/lines-of-${way.replace(" ", "-")}`;
-    await using reader = await readFrom(brokers, topic);
-    const finished = await publish(topic, way);
-    expect(finished).toEqual({ code: 0, output: `${lines.length} lines in ${topic}\n` });
-    expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
-  },
-);
+test.each(["file", "standard input"] as const)("publishes each line from %s as one message, in order", async (way) => {
+  const topic = `/default/lines-of-${way.replace(" ", "-")}`;
+  await using reader = await readFrom(brokers, topic);
+  const finished = await publish(topic, way);
+  expect(finished).toEqual({ code: 0, output: `${lines.length} lines in ${topic}\n` });
+  expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
+});
 
-test("without permission for the brokers: ends at once, and says what is missing", async () => {
+test("exits immediately and reports the missing permission when network access is denied", async () => {
   const { code, output } = await publish("/default/not-allowed", "standard input", [
     `127.0.0.1:${await refusingPort()}`,
   ]);

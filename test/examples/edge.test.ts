@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePort, type Program, startProgram } from "../interop/programs.ts";
 import { type Brokers, readFrom, startBrokers } from "./brokers.ts";
 
-// examples/edge, in edge-runtime, through Envoy.
+// Tests examples/edge in edge-runtime, through Envoy.
 
 let brokers: Brokers;
 let server: Program;
@@ -26,10 +26,10 @@ const post = async (body: string) => {
   return [response.status, await response.json()] as const;
 };
 
-test("publishes what it is sent, and answers with the acknowledged id, also 20 at once", async () => {
+test("publishes request bodies and responds with message IDs, including for concurrent requests", async () => {
   const topic = "/default/clicks";
   await using reader = await readFrom(brokers, topic);
-  // A client for each request: each is the first of its session.
+  // Each request creates a client, so each message is the first of its session.
   const answer = [201, { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/), sequence: "1" }];
   expect(await post("drei ✓")).toEqual(answer);
   const texts = Array.from({ length: 20 }, (_, i) => String(i));
@@ -40,13 +40,13 @@ test("publishes what it is sent, and answers with the acknowledged id, also 20 a
   expect([arrived[0], arrived.slice(1).sort()]).toEqual(["drei ✓", texts.sort()]);
 });
 
-test("what cannot be published is answered by why", async () => {
+test("responds with the error code when publishing fails", async () => {
   const failure = { code: "MESSAGE_TOO_LARGE", outcome: "not-sent", retryable: false };
   expect(await post("x".repeat(5_000_000))).toEqual([413, failure]);
   expect((await fetch(url)).status).toBe(405);
 });
 
-test("npm run edge needs no Envoy", async () => {
+test("npm run edge works without Envoy", async () => {
   const port = await freePort();
   const alone = await startProgram("env", [`PORT=${port}`, process.execPath, "examples/edge/serve.ts"], port);
   try {

@@ -6,9 +6,9 @@ import { take } from "../contract/consumers/gather.ts";
 import { startBrokers } from "./brokers.ts";
 import { install, must, startProgram } from "./project.ts";
 
-// packages/nestjs, by examples/nestjs and by its README, as its users install, build and run it.
+// Installs, builds and runs packages/nestjs as a user would, with examples/nestjs and the README's example.
 
-test("events, requests, retries, dead letters, health and shutdown", { timeout: 300_000 }, async () => {
+test("supports events, requests, retries, dead letters, health checks and shutdown", { timeout: 300_000 }, async () => {
   await must("tsc", ["-p", "packages/nestjs"]);
   const folder = await install("nestjs", [".", "./packages/nestjs"]);
   const brokers = await startBrokers();
@@ -27,12 +27,12 @@ test("events, requests, retries, dead letters, health and shutdown", { timeout: 
   const ask = async (topic: string, data: string) =>
     (await (await danube.createRequester({ topic })).request(data)).json();
   expect(await ask("/default/health", "{}")).toMatchObject({ status: "ok", info: { danube: { status: "up" } } });
-  await expect(ask("/default/cmd-price", '"milk"')).rejects.toThrow("there is no milk");
+  await expect(ask("/default/cmd-price", '"milk"')).rejects.toThrow("item milk not found");
 
   const { send } = await danube.createProducer({ topic: "/default/order-created" });
   await Promise.all(['{"item":"milk"}', "no JSON", '{"item":"tea"}'].map((order) => send(order, { key: "k" })));
   await application.prints("billing tea");
-  // Nest ends by the signal that it was sent, after the hooks.
+  // Nest re-raises the signal after running the shutdown hooks.
   expect(await application.kill("SIGTERM"), application.output).toEqual([null, "SIGTERM"]);
   const [invoice] = await take(await danube.subscribe({ topic: "/default/invoices", subscription: "accounting" }), 1);
   expect([invoice?.key, invoice?.json()]).toEqual(["k", { item: "tea", total: 3 }]);

@@ -1,5 +1,5 @@
-// The programs of examples/producer-page, by each runtime itself, on embedded brokers of the page's time and of today:
-// what they say, and what truly arrived.
+// Runs the programs in examples/producer-page on each runtime, against embedded brokers that emulate Danube 0.4 and
+// the default version. Checks their output and the messages that the broker received.
 import { deepStrictEqual } from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
@@ -15,10 +15,10 @@ import {
 } from "../../src/entries/testing.ts";
 
 const folder = "examples/producer-page";
-/** The page has one name for all its topics. */
+/** The documentation page that the examples follow uses one topic name throughout. */
 const topic = "/default/topic_test";
 
-/** The page's time, and today. */
+/** The version that the documentation page was written for, and the embedded broker's default. */
 const brokersOf = { "0.4": { generation: "0.4" }, today: {} } as const;
 type Time = keyof typeof brokersOf;
 
@@ -30,17 +30,17 @@ interface Message {
   producer: string;
 }
 
-/** What should come of an example, whatever the runtime. */
+/** The expected result of an example on every runtime. */
 interface Example {
   prints: string[];
   warnings?: Partial<Record<Time, Warning[]>>;
   /** The subject; on 0.4 the name of the topic's schema. */
   schema: string;
-  /** Those of a reliable topic, on 0.4. */
+  /** The retention settings of a reliable topic on 0.4. */
   retention?: TopicRetention;
   /** The messages of the topic, or of each partition. */
   messages: Record<string, Message[]>;
-  /** Each with its access. */
+  /** The name and access mode of each producer, by topic. */
   producers: Record<string, string[]>;
 }
 
@@ -59,7 +59,7 @@ const partitioned = (of: (partition: number, producer: string) => Message[]) => 
 };
 const keptFor = (segmentSizeMb: number) => ({
   retention: { segmentSizeMb, retention: "until-expired", retentionSeconds: 3_600 } as const,
-  // The page's programs are not read by any subscription.
+  // The examples create no subscriptions.
   warnings: {
     "0.4": ["SUBSCRIPTION_MISSING"],
     today: ["RETENTION_IGNORED", "SUBSCRIPTION_MISSING"],
@@ -107,7 +107,7 @@ const examples: Record<string, Example> = {
     ...plain([hello("Hello Danube", "producer_test", { source: "producer-page", language: "TypeScript" })]),
   },
   access: {
-    prints: ["shared: both have sent", "exclusive: another producer is refused, EXCLUSIVE_PRODUCER"],
+    prints: ["shared: both have sent", "exclusive: another producer was rejected, EXCLUSIVE_PRODUCER"],
     warnings: { "0.4": ["ACCESS_NOT_ENFORCED"], today: ["ACCESS_NOT_ENFORCED"] },
     schema: "my_schema",
     messages: {
@@ -119,7 +119,7 @@ const examples: Record<string, Example> = {
 
 const { runtime = "node" } = inject("run");
 
-test("every example is tested, and listed in its README", () => {
+test("every example has a test and is listed in the README", () => {
   const files = globSync(`${folder}/*.ts`).map((file) => basename(file));
   deepStrictEqual(
     files.sort(),
@@ -136,7 +136,7 @@ test("every example is tested, and listed in its README", () => {
 
 for (const time of Object.keys(brokersOf) as Time[]) {
   for (const [name, example] of Object.entries(examples)) {
-    test(`${name}.ts on the brokers of ${time}`, () => check(time, name, example));
+    test(`${name}.ts publishes the expected messages (broker version: ${time})`, () => check(time, name, example));
   }
 }
 
@@ -153,27 +153,29 @@ function said({ code, output }: Finished) {
   return {
     code,
     prints: lines.filter((line) => !isWarning(line)),
-    // On a busy machine the broker may be held up for more than a second, which is told, and says nothing of the program.
-    warnings: lines.filter((line) => isWarning(line) && !line.startsWith("danube: no broker answers")).map(warningOf),
+    // On a busy machine the broker may stall for over a second. That warning is unrelated to the example.
+    warnings: lines
+      .filter((line) => isWarning(line) && !line.startsWith("danube: no broker is responding"))
+      .map(warningOf),
   };
 }
 
-/** By their texts, since these are what people see. */
+/** Warnings are matched by message, because that is what users see. */
 const texts: readonly (readonly [Warning, RegExp])[] = [
-  ["RETENTION_IGNORED", /ignore the options of reliable\(\)/],
+  ["RETENTION_IGNORED", /ignores the options of reliable\(\)/],
   ["ACCESS_NOT_ENFORCED", /do not enforce access "exclusive"/],
-  ["SUBSCRIPTION_MISSING", /is new, and nobody subscribes to it/],
+  ["SUBSCRIPTION_MISSING", /new topic \S+ has no known subscriptions/],
 ];
 
 function warningOf(line: string): string {
   return texts.find(([, text]) => text.test(line))?.[0] ?? line;
 }
 
-/** What the broker has, and what it tells others of the topic's schema. */
+/** Returns the broker's state, and the topic's schema as another client sees it. */
 async function arrived(broker: EmbeddedBroker, time: Time) {
   const danube = connect({ brokers: broker.urls, onEvent: () => {}, createTimeoutMs: 5_000 });
   try {
-    // Partitions come into being in any order.
+    // Partitions are created in any order.
     const topics = broker.topics().sort((a, b) => (a.topic < b.topic ? -1 : 1));
     const registry = time === "0.4" ? [] : await danube.schemas.subjects();
     const mark = ({ schemaId, schemaVersion }: AcceptedMessage) =>

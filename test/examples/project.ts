@@ -13,7 +13,7 @@ export async function must(command: string, args: string[], cwd = "."): Promise<
   expect(code, output).toBe(0);
 }
 
-/** An example that is a project of its own, outside of this one, with the packed `packages` installed. Gives its folder. */
+/** Copies a standalone example to a temporary directory, installs the packed `packages`, and returns the directory. */
 export async function install(example: string, packages: string[]): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), `danube-${example}-`));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
@@ -26,11 +26,11 @@ export async function install(example: string, packages: string[]): Promise<stri
 export interface Started {
   output: string;
   prints(text: string): Promise<void>;
-  /** Gives the exit code, and the signal that has ended it. */
+  /** Resolves with the exit code and the terminating signal. */
   kill(signal?: NodeJS.Signals): Promise<unknown[]>;
 }
 
-/** A program of Node's, until the end of the test. */
+/** Starts a Node process that is killed when the test finishes. */
 export function startProgram(args: string[], variables: Record<string, string | undefined>, cwd = "."): Started {
   const child = spawn(process.execPath, args, { cwd, env: { ...process.env, NO_COLOR: "1", ...variables } });
   const ended = once(child, "close");

@@ -8,7 +8,7 @@ import { freePort } from "../interop/programs.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { type Brokers, startBrokers } from "./brokers.ts";
 
-// examples/telemetry: two programs, as OpenTelemetry's SDK tells of them.
+// Tests examples/telemetry by checking what the OpenTelemetry SDK exports from its two processes.
 
 interface Span {
   traceId: string;
@@ -17,7 +17,7 @@ interface Span {
   name: string;
 }
 
-/** What is sent to an OTLP receiver, as JSON. */
+/** The JSON body of an OTLP trace export request. */
 interface TraceRequest {
   resourceSpans: {
     resource: { attributes: { key: string; value: { stringValue?: string } }[] };
@@ -25,7 +25,7 @@ interface TraceRequest {
   }[];
 }
 
-/** By the name of the service. */
+/** The exported spans, each with its service name. */
 const received: [service: string | undefined, Span][] = [];
 const receiver = createServer(async (request, response) => {
   const { resourceSpans = [] } = (await json(request)) as Partial<TraceRequest>;
@@ -73,7 +73,7 @@ function start(file: string, settings: Record<string, string> = {}) {
   return program;
 }
 
-test("an order is one trace in both services; the second one has metrics, and says how it is", async () => {
+test("records one trace across both services, and exposes metrics and health endpoints", async () => {
   const [port, metricsPort] = [await freePort(), await freePort()];
   const service = start("service.ts", {
     PORT: String(port),
@@ -88,7 +88,7 @@ test("an order is one trace in both services; the second one has metrics, and sa
     const trace = () => received.filter(([, span]) => span.traceId === traceId);
     await expect.poll(() => trace().length, { timeout: 20_000 }).toBe(5);
 
-    // From each span to those within it.
+    // Compare the parent > child pairs of the trace.
     const names = new Map(trace().map(([, { spanId, name }]) => [spanId, name]));
     expect(
       new Set(trace().map(([at, { name, parentSpanId = "" }]) => `${at}: ${names.get(parentSpanId)} > ${name}`)),

@@ -1,5 +1,5 @@
-// The Workers of examples/workers, each served by the command that its README gives, on the embedded broker: what they answer, and what truly
-// arrived.
+// Serves each Worker in examples/workers with the command from the README, against the embedded broker. Checks the
+// HTTP responses and the messages that the broker received.
 import { deepStrictEqual, match } from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { type EmbeddedBroker, startBroker } from "../../src/entries/testing.ts";
 
 const folder = "examples/workers";
 
-/** What is asked of each, at the address that it gives, and looked at. */
+/** The requests and assertions for each example, given the URL that it prints. */
 const examples: Record<string, (url: string, broker: EmbeddedBroker) => Promise<void>> = {
   async webhooks(url, broker) {
     const headers = { "content-type": "application/json", "x-github-event": "push" };
@@ -59,10 +59,10 @@ async function post(url: string, init: RequestInit) {
 }
 
 for (const [name, check] of Object.entries(examples)) {
-  test(`${name}.ts publishes what it receives`, () => serve(name, check));
+  test(`${name}.ts publishes request bodies`, () => serve(name, check));
 }
 
-test("every example is tested, and listed in its README", () => {
+test("every example has a test and is listed in the README", () => {
   const files = globSync(`${folder}/*.ts`).map((file) => basename(file, ".ts"));
   const readme = readFileSync(`${folder}/README.md`, "utf8");
   deepStrictEqual(files.sort(), [...Object.keys(examples), "serve"].sort());
@@ -72,7 +72,7 @@ test("every example is tested, and listed in its README", () => {
   );
 });
 
-/** Serves an example by its command, until it has been looked at. */
+/** Serves an example until `check` has finished. */
 async function serve(name: string, check: (url: string, broker: EmbeddedBroker) => Promise<void>): Promise<void> {
   await using broker = await startBroker();
   const env = { ...environment(), DANUBE_URL: broker.urls[0] as string, PORT: "0" };
@@ -90,7 +90,7 @@ async function serve(name: string, check: (url: string, broker: EmbeddedBroker) 
         }
       });
     }
-    void ended.then((code) => reject(new Error(`ended with ${code}: ${output}`)));
+    void ended.then((code) => reject(new Error(`exited with code ${code}: ${output}`)));
   });
   try {
     await check(await url, broker);
@@ -98,7 +98,7 @@ async function serve(name: string, check: (url: string, broker: EmbeddedBroker) 
     child.kill("SIGTERM");
     const code = await ended;
     clearTimeout(timer);
-    // As it was asked to; Miniflare ends workerd before.
+    // 143 is the exit code for SIGTERM. Miniflare stops workerd first.
     deepStrictEqual(code, 143);
   }
 }
