@@ -9,8 +9,9 @@ import { embeddedWorld, type World } from "../soak/world.ts";
 import { seeded } from "../unit/support/random.ts";
 import { connect } from "./connect.ts";
 
-// One fault each, in the middle of numbered messages of every order: what was acknowledged is received, what failed says whether
-// it was sent, and nothing arrives more often than the sends of unknown outcome explain. test/soak does it at random.
+// Each scenario injects one fault while producers of every ordering mode send numbered messages. Acknowledged messages
+// must arrive, failed sends must report the correct outcome, and only attempts with an unknown outcome may cause
+// duplicates. test/soak injects such faults at random.
 
 interface Scenario {
   brokers?: BrokerOptions;
@@ -18,7 +19,7 @@ interface Scenario {
   act(world: World, topics: readonly string[], astray: Switch): Promise<void>;
 }
 
-/** What the functions that clients are given look at. */
+/** A flag that a scenario toggles and that the client's callbacks read. */
 interface Switch {
   on: boolean;
 }
@@ -29,20 +30,20 @@ const wait = (ms: number) => sleep(ms);
 const unreliable = { dispatch: "non-reliable" } as const;
 
 const scenarios: Record<string, Scenario> = {
-  "an owner is killed, and its topics go to others": {
+  "an owner is killed and its topics fail over": {
     act: (world) => killed(world, [0]),
   },
-  "for longer than most clients try, lookups lead to the dead owner": {
+  "lookups return a dead owner for 5 s": {
     brokers: { failoverMs: 5_000 },
     act: (world) => killed(world, [1], 6_000),
   },
   "an owner is restarted": {
     act: async ({ embedded }) => embedded?.restart(0),
   },
-  "all brokers are killed, and come back": {
+  "all brokers are killed and restarted": {
     act: (world) => killed(world, [0, 1, 2], 500),
   },
-  "topics are unloaded and moved, and moved again": {
+  "topics are repeatedly moved and unloaded": {
     async act({ embedded }, topics) {
       for (const turn of [0, 1, 2, 3]) {
         await Promise.all(
@@ -54,7 +55,7 @@ const scenarios: Record<string, Scenario> = {
       }
     },
   },
-  "a broker hangs without closing anything": {
+  "a broker hangs without closing its connections": {
     client: () => ({ attemptTimeoutMs: 400 }),
     act: ({ relays }) =>
       onEach(relays, async (relay) => {
@@ -69,7 +70,7 @@ const scenarios: Record<string, Scenario> = {
   "connections are cut in the middle of a response": {
     act: ({ relays }) => cutAgain(relays, "response"),
   },
-  "connections are refused for a time": {
+  "connections are temporarily refused": {
     act: ({ relays }) =>
       onEach(relays, async (relay) => {
         await relay.refuse(true);
@@ -77,7 +78,7 @@ const scenarios: Record<string, Scenario> = {
         await relay.refuse(false);
       }),
   },
-  "a link that is slow": {
+  "the network is slow": {
     client: () => ({ attemptTimeoutMs: 1_000 }),
     async act({ relays }) {
       for (const relay of relays) {
@@ -89,15 +90,15 @@ const scenarios: Record<string, Scenario> = {
       }
     },
   },
-  "the seeds that come first are down": {
+  "the first seed brokers are unreachable": {
     client: ({ urls }) => ({ brokers: [nowhere, refusing, ...urls] }),
     act: (world) => killed(world, [2]),
   },
-  "names that no longer resolve": {
+  "broker host names stop resolving": {
     client: ({ mapBrokerUrl }, astray) => ({ mapBrokerUrl: (url) => (astray.on ? nowhere : mapBrokerUrl(url)) }),
     act: (world, _, astray) => goAstray(world, astray),
   },
-  "addresses that lead in a circle": {
+  "broker addresses form a redirect loop": {
     client: ({ mapBrokerUrl, urls }, astray) => ({
       mapBrokerUrl: (url) => {
         const right = mapBrokerUrl(url);
@@ -106,14 +107,14 @@ const scenarios: Record<string, Scenario> = {
     }),
     act: (world, _, astray) => goAstray(world, astray),
   },
-  "a proxy answers 503 for the broker": {
+  "a proxy reports no healthy upstream": {
     async act({ embedded }) {
       embedded?.fault({ rpc: "SendMessage", code: 14, message: "no healthy upstream", times: 60 });
       embedded?.fault({ rpc: "TopicLookup", code: 14, message: "no healthy upstream", times: 10 });
       await wait(1_000);
     },
   },
-  "answers are lost": {
+  "responses are lost": {
     async act({ embedded }) {
       embedded?.fault({ rpc: "SendMessage", drop: "response", times: 5 });
       embedded?.fault({ rpc: "CreateProducer", drop: "response", times: 3 });
@@ -124,7 +125,7 @@ const scenarios: Record<string, Scenario> = {
 
 async function goAstray({ embedded }: World, astray: Switch): Promise<void> {
   astray.on = true;
-  // So that the way is asked for.
+  // Forces new lookups.
   await embedded?.restart(0);
   await embedded?.restart(1);
   await wait(1_500);
@@ -190,12 +191,12 @@ describe.concurrent("every message is accounted for when", () => {
         });
         for (const [manner, { sent, acknowledged, lost, wrong }] of Object.entries(accounts)) {
           expect({ manner, lost, wrong }).toEqual({ manner, lost: [], wrong: [] });
-          // Those that wait for 400 ms only, or give up what is unknown, may have little luck.
+          // Producers that time out after 400 ms or do not retry unknown outcomes may get few acknowledgements.
           if (manner !== "hasty" && manner !== "once") {
             expect(acknowledged, `${manner}, ${sent} sent`).toBeGreaterThan(10);
           }
         }
-        // Something did go wrong.
+        // Verify that the fault had an effect.
         expect(danube.status().events.map(({ type }) => type)).toContain("retrying");
       } finally {
         await danube.close({ timeoutMs: 0 });

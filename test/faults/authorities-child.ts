@@ -1,7 +1,7 @@
 import process from "node:process";
 import { type ConnectOptions, connect } from "@danube-messaging/client";
 
-// Asks a broker whether it is there, from a process of its own: which authorities a runtime trusts is settled when it starts.
+// Calls ready() in a separate process, because a runtime loads its trusted CAs at startup.
 
 const [options = "{}"] = process.argv.slice(2);
 const danube = connect({ onEvent: () => {}, ...(JSON.parse(options) as ConnectOptions) });

@@ -7,7 +7,7 @@ import type { ConnectOptions } from "@danube-messaging/client";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-// Whom a client trusts that is told nothing: the authorities of its runtime, each in its own way.
+// By default, the client trusts the CAs of its runtime. Each runtime configures them differently.
 
 const path = (name: string) => fileURLToPath(new URL(`../certs/${name}`, import.meta.url));
 const pem = (name: string) => readFileSync(path(name), "utf8");
@@ -15,7 +15,7 @@ const child = fileURLToPath(new URL("./authorities-child.ts", import.meta.url));
 const runtime = "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node";
 const command = runtime === "deno" ? ["run", "-A", child] : [child];
 
-/** How a runtime is told of an authority: beside its own, and in the system's store. */
+/** Environment variables that add a CA, either as an extra certificate or through the system store. */
 const stores: Record<typeof runtime, Record<string, string>[]> = {
   node: [{ NODE_EXTRA_CA_CERTS: path("ca.pem") }, { NODE_OPTIONS: "--use-system-ca", SSL_CERT_FILE: path("ca.pem") }],
   deno: [
@@ -27,7 +27,7 @@ const stores: Record<typeof runtime, Record<string, string>[]> = {
 };
 
 let broker: EmbeddedBroker;
-/** Its certificate is for another host than the one it is at. */
+/** A broker whose certificate was issued for a different host. */
 let elsewhere: EmbeddedBroker;
 beforeAll(async () => {
   broker = await startBroker({ tls: { cert: pem("server.pem"), key: pem("server.key") } });
@@ -43,24 +43,24 @@ async function ask(env: Record<string, string>, options: Partial<ConnectOptions>
 }
 
 describe.each(stores[runtime].map((env) => [Object.keys(env).join(" with "), env] as const))("%s", (_, env) => {
-  test("its authority is trusted, without being named", async () => {
+  test("trusts the runtime's CAs by default", async () => {
     expect(await ask(env)).toBe("ready");
   });
 
-  test("and no other one, when `ca` is given: that is instead, not beside", async () => {
+  test("does not trust the runtime's CAs when tls.ca is set", async () => {
     expect(await ask(env, { tls: { ca: pem("other-ca.pem") } })).toMatch(/^PROTOCOL: .*certificate/i);
   });
 
-  test("nor a host that its certificate does not name", async () => {
+  test("rejects a certificate for another host unless tls.serverName matches it", async () => {
     expect(await ask(env, {}, elsewhere)).toMatch(/^PROTOCOL: .*(altname|does not match)/i);
     expect(await ask(env, { tls: { serverName: "client.test" } }, elsewhere)).toBe("ready");
   });
 });
 
-test("nobody is trusted whom no authority speaks for", async () => {
+test("rejects a certificate from an unknown CA", async () => {
   expect(await ask({})).toMatch(/^PROTOCOL: .*certificate/i);
 });
 
-test("also where the environment says not to look (NODE_TLS_REJECT_UNAUTHORIZED)", async () => {
+test("verifies certificates even with NODE_TLS_REJECT_UNAUTHORIZED=0", async () => {
   expect(await ask({ NODE_TLS_REJECT_UNAUTHORIZED: "0" })).toMatch(/^PROTOCOL: .*certificate/i);
 });

@@ -6,7 +6,7 @@ import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testi
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { connect } from "./connect.ts";
 
-// Whoever answers: a clear error, in time, and nothing left open.
+// Connecting to the wrong kind of server must fail promptly with a clear error and leave no connection open.
 
 const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const closing: (() => unknown)[] = [];
@@ -15,7 +15,7 @@ afterEach(async () => {
   await Promise.all(closing.splice(0).map((close) => close()));
 });
 
-/** A server that does `greet` with each connection; tells how many connections it has. */
+/** Starts a server that calls `greet` for each connection and counts its open connections. */
 async function serve(
   greet: (socket: Socket) => void,
   server: Server = createServer(greet),
@@ -23,7 +23,7 @@ async function serve(
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
     sockets.add(socket);
-    // A socket that nobody reads does not notice its end.
+    // A socket emits "close" only if it is being read.
     socket.resume();
     socket.on("error", () => {});
     socket.on("close", () => sockets.delete(socket));
@@ -38,14 +38,14 @@ async function serve(
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, connections: () => sockets.size };
 }
 
-/** For those who are waited for until the time is over: long enough for some attempts. */
+/** Timeouts for cases that retry until the deadline; long enough for several attempts. */
 const short: Partial<ConnectOptions> = { attemptTimeoutMs: 300, createTimeoutMs: 1_500 };
 
 async function tryBoth(options: ConnectOptions): Promise<{ ready: DanubeError; create: DanubeError }> {
   const danube = connect({ onEvent: () => {}, ...options });
   const refusal = (promise: Promise<unknown>) =>
     promise.then(
-      () => ({ code: "none", message: "it worked" }) as never,
+      () => ({ code: "none", message: "expected a rejection" }) as never,
       (reason: DanubeError) => reason,
     );
   const result = {
@@ -56,15 +56,15 @@ async function tryBoth(options: ConnectOptions): Promise<{ ready: DanubeError; c
   return result;
 }
 
-describe("a server that is no Danube broker", () => {
+describe("a server that is not a Danube broker", () => {
   const noise = Uint8Array.from({ length: 3_000 }, (_, i) => (i * 7_919) % 251);
   const servers: [what: string, greet: (socket: Socket) => void, server?: Server][] = [
     ["speaks HTTP/1", () => {}, createHttp1Server((_, response) => response.end("<html>hello</html>"))],
-    ["sends rubbish", (socket) => socket.write(noise)],
-    ["sends rubbish and closes", (socket) => socket.end(noise)],
+    ["sends malformed data", (socket) => socket.write(noise)],
+    ["sends malformed data and disconnects", (socket) => socket.end(noise)],
   ];
   for (const [what, greet, server] of servers) {
-    test(`${what}: PROTOCOL, and the connection is gone`, async () => {
+    test(`fails with PROTOCOL and closes the connection if the server ${what}`, async () => {
       const { url, connections } = await serve(greet, server);
       const { ready, create } = await tryBoth({ brokers: url });
       expect(ready).toMatchObject({ code: "PROTOCOL", retryable: false });
@@ -74,7 +74,7 @@ describe("a server that is no Danube broker", () => {
     });
   }
 
-  test("accepts and says nothing: UNAVAILABLE and TIMEOUT in time, and the connection is gone", async () => {
+  test("fails with UNAVAILABLE or TIMEOUT and closes the connection if the server never responds", async () => {
     const { url, connections } = await serve(() => {});
     const { ready, create } = await tryBoth({ brokers: url, ...short });
     expect(ready.code).toBe("UNAVAILABLE");
@@ -83,24 +83,24 @@ describe("a server that is no Danube broker", () => {
   });
 
   for (const [what, afterMs] of [
-    ["at once", 0],
-    ["after a moment", 50],
+    ["immediately", 0],
+    ["after 50 ms", 50],
   ] as const) {
-    // As a forwarded port does while its broker starts: waited for, with a warning that tells the other reasons.
-    test(`closes ${what}: UNAVAILABLE and TIMEOUT, with a hint and a warning`, async () => {
+    // A forwarded port does this while its broker starts, so the client retries and warns about other possible causes.
+    test(`warns, and fails with a TLS hint, if the server disconnects ${what}`, async () => {
       const { url, connections } = await serve((socket) => setTimeout(() => socket.destroy(), afterMs));
       const warnings: string[] = [];
       const onEvent = (event: DanubeEvent) => event.type === "warning" && warnings.push(event.code);
       const { ready, create } = await tryBoth({ brokers: url, onEvent, ...short });
       expect(ready).toMatchObject({ code: "UNAVAILABLE", retryable: true });
       expect(create).toMatchObject({ code: "TIMEOUT", cause: { code: "UNAVAILABLE" } });
-      expect(create.message).toContain("For TLS the URL begins with https://");
+      expect(create.message).toContain("if it requires TLS, use an https:// URL");
       expect(warnings).toContain("BROKER_SILENT");
       await expect.poll(connections, { timeout: 20_000 }).toBe(0);
     });
   }
 
-  test("beside one that is: the broker is found", async () => {
+  test("uses the next seed if the first one sends malformed data", async () => {
     const broker = await startBroker();
     closing.push(() => broker.close());
     const { url } = await serve((socket) => socket.end(noise));
@@ -130,39 +130,45 @@ describe("TLS", () => {
 
   const url = (broker: EmbeddedBroker) => broker.urls[0] as string;
   const refusals: [what: string, options: () => ConnectOptions][] = [
-    ["a TLS client and a plain port", () => ({ brokers: url(plain).replace("http", "https") })],
-    ["an authority that nobody trusts", () => ({ brokers: url(secure) })],
-    ["another authority", () => ({ brokers: url(secure), tls: { ca: pem("other-ca.pem") } })],
-    ["another server name", () => ({ brokers: url(secure), tls: { ca, serverName: "elsewhere.test" } })],
-    ["no client certificate where one is wanted", () => ({ brokers: url(mutual), tls: { ca } })],
+    ["an https:// URL for a plaintext port", () => ({ brokers: url(plain).replace("http", "https") })],
+    ["a certificate from an unknown CA", () => ({ brokers: url(secure) })],
+    ["a tls.ca that did not issue the certificate", () => ({ brokers: url(secure), tls: { ca: pem("other-ca.pem") } })],
+    ["a mismatched tls.serverName", () => ({ brokers: url(secure), tls: { ca, serverName: "elsewhere.test" } })],
+    ["a missing client certificate", () => ({ brokers: url(mutual), tls: { ca } })],
   ];
   for (const [what, options] of refusals) {
-    test(`${what}: PROTOCOL`, async () => {
+    test(`fails with PROTOCOL on ${what}`, async () => {
       const { ready, create } = await tryBoth(options());
       expect(ready.code).toBe("PROTOCOL");
       expect(create.code).toBe("PROTOCOL");
     });
   }
 
-  test("a plain client and a TLS port: a time-out that names the remedy", async () => {
+  test("times out and suggests https:// when an http:// URL points to a TLS port", async () => {
     const { ready, create } = await tryBoth({ brokers: url(secure).replace("https", "http"), ...short });
-    expect(ready.message).toContain("For TLS the URL begins with https://");
+    expect(ready.message).toContain("if it requires TLS, use an https:// URL");
     expect(create.code).toBe("TIMEOUT");
-    expect(create.message).toContain("For TLS the URL begins with https://");
+    expect(create.message).toContain("if it requires TLS, use an https:// URL");
   });
 
   const successes: [what: string, options: () => ConnectOptions][] = [
-    ["a custom authority, and a token", () => ({ brokers: url(secure), tls: { ca }, token: "secret" })],
+    ["a custom CA and a token", () => ({ brokers: url(secure), tls: { ca }, token: "secret" })],
     [
-      "bytes instead of strings",
+      "a CA certificate passed as bytes",
       () => ({ brokers: url(secure), tls: { ca: [new TextEncoder().encode(ca)] }, token: "secret" }),
     ],
-    ["a server name", () => ({ brokers: url(secure), tls: { ca, serverName: "broker.test" }, token: "secret" })],
+    [
+      "a custom tls.serverName",
+      () => ({ brokers: url(secure), tls: { ca, serverName: "broker.test" }, token: "secret" }),
+    ],
     ["a client certificate", () => ({ brokers: url(mutual), tls: { ca, ...client } })],
-    ["no scheme, since tls is given", () => ({ brokers: url(mutual).replace("https://", ""), tls: { ca, ...client } })],
+    [
+      "TLS options and a URL without a scheme",
+      () => ({ brokers: url(mutual).replace("https://", ""), tls: { ca, ...client } }),
+    ],
   ];
   for (const [what, options] of successes) {
-    test(`${what}: it works`, async () => {
+    test(`publishes with ${what}`, async () => {
       const danube = connect({ onEvent: () => {}, ...options() });
       closing.push(() => danube.close());
       await danube.ready();
@@ -170,7 +176,7 @@ describe("TLS", () => {
     });
   }
 
-  test("tokens: none and a wrong one are UNAUTHENTICATED; a function is asked once more", async () => {
+  test("rejects a missing or invalid token with UNAUTHENTICATED, and refreshes a rejected token once", async () => {
     const tls = { ca };
     expect((await tryBoth({ brokers: url(secure), tls })).create).toMatchObject({ code: "UNAUTHENTICATED" });
     expect((await tryBoth({ brokers: url(secure), tls, token: "wrong" })).create).toMatchObject({

@@ -5,7 +5,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { afterEach, expect, test } from "vitest";
 import { connect } from "./connect.ts";
 
-// A proxy that ends TLS, as ingresses do, before brokers that have none and do not know of it.
+// A TLS-terminating proxy, such as an ingress, in front of plaintext brokers that are unaware of it.
 
 const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const closing: (() => unknown)[] = [];
@@ -16,7 +16,7 @@ afterEach(async () => {
   }
 });
 
-/** Passes what comes by TLS on to `port()`, without it. */
+/** Terminates TLS and forwards the plaintext to `port()`. */
 async function endTls(port: () => number): Promise<number> {
   const sockets = new Set<TLSSocket>();
   const server = createServer({ cert: pem("server.pem"), key: pem("server.key"), ALPNProtocols: ["h2"] }, (socket) => {
@@ -45,7 +45,7 @@ test.each<[how: string, connectUrl: (port: number) => string]>([
   ["host:port", (port) => `127.0.0.1:${port}`],
   ["http://host:port", (port) => `http://127.0.0.1:${port}`],
   ["https://host:port", (port) => `https://127.0.0.1:${port}`],
-])("brokers whose --connect-url is %s are reached through it", async (_how, connectUrl) => {
+])("publishes through a TLS-terminating proxy when --connect-url is %s", async (_how, connectUrl) => {
   let inner = 0;
   const port = await endTls(() => inner);
   const broker = await startBroker({ connectUrl: connectUrl(port) });

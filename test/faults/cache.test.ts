@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { refusingPort } from "../refusing-port.ts";
 import { connect } from "./connect.ts";
 
-// A cache that remembers producers for the clients to come, and one that lies.
+// The producer cache that successive clients share, with valid and invalid entries.
 
 const closing: (() => Promise<unknown>)[] = [];
 const topic = "/default/cached";
@@ -21,7 +21,7 @@ async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   return broker;
 }
 
-/** A store that counts. */
+/** Creates an in-memory store that records its writes. */
 function createStore() {
   const values = new Map<string, string>();
   const written: string[] = [];
@@ -35,7 +35,7 @@ function createStore() {
   return { store, values, written };
 }
 
-/** What a new client does for one message. */
+/** Publishes with a new client, then closes it. */
 async function publish(
   store: CacheStore,
   options: ConnectOptions,
@@ -60,33 +60,30 @@ const asked = (broker: EmbeddedBroker) => [
   broker.calls("CreateProducer"),
 ];
 
-describe("a cache", () => {
+describe("the producer cache", () => {
   test.each<[string, BrokerOptions, number | undefined]>([
     ["one broker", {}, undefined],
     ["a cluster", { brokers: 3 }, undefined],
     ["partitions", { brokers: 3 }, 3],
     ["a proxy", { brokers: 3, proxy: true }, undefined],
-  ])(
-    "%s: what one client found, the next does not ask for; nothing new, nothing is written",
-    async (_, options, partitions) => {
-      const broker = await start(options);
-      const { store, written } = createStore();
-      const more = { messages: ["1", "2", "3"], ...(partitions !== undefined && { partitions }) };
-      await publish(store, { brokers: broker.urls }, more);
-      const before = asked(broker);
-      expect(written).toHaveLength(1);
-      for (let i = 0; i < 3; i++) {
-        expect((await publish(store, { brokers: broker.urls }, more)).partitions).toBe(partitions ?? 0);
-      }
-      expect(asked(broker)).toEqual(before);
-      expect(written).toHaveLength(1);
-      expect(broker.topics().map(({ servedBy, producers }) => [servedBy.length, producers.length])).toEqual(
-        broker.topics().map(() => [1, 1]),
-      );
-    },
-  );
+  ])("skips lookups, producer creation and cache writes on a cache hit with %s", async (_, options, partitions) => {
+    const broker = await start(options);
+    const { store, written } = createStore();
+    const more = { messages: ["1", "2", "3"], ...(partitions !== undefined && { partitions }) };
+    await publish(store, { brokers: broker.urls }, more);
+    const before = asked(broker);
+    expect(written).toHaveLength(1);
+    for (let i = 0; i < 3; i++) {
+      expect((await publish(store, { brokers: broker.urls }, more)).partitions).toBe(partitions ?? 0);
+    }
+    expect(asked(broker)).toEqual(before);
+    expect(written).toHaveLength(1);
+    expect(broker.topics().map(({ servedBy, producers }) => [servedBy.length, producers.length])).toEqual(
+      broker.topics().map(() => [1, 1]),
+    );
+  });
 
-  test("who does not say how many partitions there are gets all of them, if not at once", async () => {
+  test("discovers added partitions once the cache entry is a minute old", async () => {
     const broker = await start();
     const { store, values } = createStore();
     const options = { brokers: broker.urls };
@@ -105,7 +102,7 @@ describe("a cache", () => {
     expect((await publish(store, options)).partitions).toBe(3);
   });
 
-  test("a topic that has moved is found again, and that is kept", async () => {
+  test("looks up a moved topic and updates the cache entry", async () => {
     const broker = await start({ brokers: 3 });
     const { store, written } = createStore();
     const options = { brokers: broker.urls };
@@ -119,7 +116,7 @@ describe("a cache", () => {
     expect(asked(broker)).toEqual(before);
   });
 
-  test("the owner is dead, and the seed that named it too", async () => {
+  test("recovers when the cached owner is dead", async () => {
     const broker = await start({ brokers: 3 });
     const { store } = createStore();
     const options = { brokers: broker.urls };
@@ -128,8 +125,8 @@ describe("a cache", () => {
     expect((await publish(store, options)).status.counters.messagesAcknowledged).toBe(1n);
   });
 
-  describe("what version 0.1.0 wrote", () => {
-    /** For a topic that it took for a non-reliable one. */
+  describe("cache entries written by version 0.1.0", () => {
+    /** An entry that records the topic as non-reliable. */
     const textOf = (url: string, producerId: string) =>
       String.raw`["[[\"${url}\"],false,\"${topic}\",\"danube-js\",null,null,\"shared\"]",1798075099190,0,"non-reliable",[["${url}","",false,"${url}","${producerId}",true]]]`;
 
@@ -145,13 +142,13 @@ describe("a cache", () => {
       return { broker, store, written, options, before: asked(broker) };
     }
 
-    test("is read", async () => {
+    test("uses the entry without a lookup", async () => {
       const { broker, store, options, before } = await startWith("non-reliable");
       await publish(store, options);
       expect(asked(broker)).toEqual(before);
     });
 
-    test("is put right by the next CreateProducer: brokers from 0.17 on take producers of either kind", async () => {
+    test("corrects a wrong cached dispatch mode on the next CreateProducer (Danube 0.17)", async () => {
       const { broker, store, written, options, before } = await startWith("reliable");
       await publish(store, options);
       expect(asked(broker)).toEqual(before);
@@ -161,7 +158,7 @@ describe("a cache", () => {
     });
   });
 
-  test("nothing that is secret is kept", async () => {
+  test("does not store tokens or payloads", async () => {
     const broker = await start({ tokens: ["a-token-to-be-kept-secret"] });
     const { store, written, values } = createStore();
     await publish(
@@ -174,8 +171,8 @@ describe("a cache", () => {
   });
 });
 
-describe("a cache that lies", () => {
-  test("rubbish, what another version wrote, what is of another client: as if there were nothing", async () => {
+describe("an invalid or failing producer cache", () => {
+  test("treats malformed, incompatible and foreign entries as cache misses", async () => {
     const broker = await start();
     const other = await start();
     const options = { brokers: broker.urls };
@@ -217,7 +214,7 @@ describe("a cache that lies", () => {
     expect(other.messages(topic)).toHaveLength(1);
   });
 
-  test("a producer that there is not, a broker that is another one's: found out by the first message", async () => {
+  test("detects an unknown producer or a stale owner on the first send", async () => {
     const broker = await start();
     const nobody = await start();
     await nobody.close();
@@ -237,7 +234,7 @@ describe("a cache that lies", () => {
     expect(broker.messages(topic)).toHaveLength(3);
   });
 
-  test("no way from TLS to a broker without", async () => {
+  test("ignores a cached plaintext address when the client uses TLS", async () => {
     const broker = await start({ tls: { cert: pem("server.pem"), key: pem("server.key") } });
     const evil = await start();
     const { store, written } = createStore();
@@ -250,7 +247,7 @@ describe("a cache that lies", () => {
     expect(evil.calls("SendMessage")).toBe(0);
   });
 
-  test("an address that mapBrokerUrl refuses: nobody is dialled", async () => {
+  test("does not connect to a cached address that mapBrokerUrl rejects", async () => {
     const broker = await start();
     const evil = await start();
     const { store, values, written } = createStore();
@@ -276,22 +273,22 @@ describe("a cache that lies", () => {
     ["throws", { get: fails, put: fails }],
     ["rejects", { get: async () => fails(), put: async () => fails() }],
     ["hangs", { get: () => new Promise(() => {}), put: () => new Promise(() => {}) }],
-  ])("one that %s: a warning, and all goes on", async (how, store) => {
+  ])("warns and keeps publishing if the cache store %s", async (how, store) => {
     const broker = await start();
     const { status } = await publish(store, { brokers: broker.urls }, { messages: ["one", "two"] });
     expect(status.counters.messagesAcknowledged).toBe(2n);
     expect(status.warnings.map(({ code, message }) => [code, message.split(":")[0]])).toEqual([
-      ["CACHE_FAILED", "the cache failed to get"],
-      ...(how === "hangs" ? [] : [["CACHE_FAILED", "the cache failed to put"]]),
+      ["CACHE_FAILED", "cache get() failed"],
+      ...(how === "hangs" ? [] : [["CACHE_FAILED", "cache put() failed"]]),
     ]);
   });
 
-  test("what is no store is refused", () => {
+  test("rejects an invalid store or cache option", () => {
     expect(() => cacheIn({} as CacheStore)).toThrow(TypeError);
     expect(() => connect({ brokers: "http://b", cache: {} as never })).toThrow(/"cache" must be/);
   });
 });
 
 function fails(): never {
-  throw new Error("the store is away");
+  throw new Error("store unavailable");
 }

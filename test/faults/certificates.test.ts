@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { refusingPort } from "../refusing-port.ts";
 import { connect } from "./connect.ts";
 
-// Certificates as operators have them: renewed while the program runs, late, locked, or not what they should be.
+// Certificates that are rotated at runtime, loaded asynchronously, encrypted or invalid.
 
 const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const identity = (name: string) => ({ cert: pem(`${name}.pem`), key: pem(`${name}.key`) });
@@ -27,7 +27,7 @@ async function serve(tls: ServerTls, port = 0): Promise<EmbeddedBroker & { port:
   return { ...broker, port: Number(new URL(broker.urls[0] as string).port) };
 }
 
-/** A client, and the codes of its warnings. */
+/** Creates a client that records its warning codes. */
 function client(options: ConnectOptions<TlsSource>): Danube & { warnings: string[] } {
   const warnings: string[] = [];
   const onEvent = (event: DanubeEvent) => void (event.type === "warning" && warnings.push(event.code));
@@ -39,29 +39,29 @@ function client(options: ConnectOptions<TlsSource>): Danube & { warnings: string
 const refused = (promise: Promise<unknown>): Promise<DanubeError> =>
   promise.then(
     () => {
-      throw new Error("it worked");
+      throw new Error("expected a rejection");
     },
     (reason) => reason,
   );
 
-describe("an authority that is renewed reaches a running client", () => {
+describe("CA rotation", () => {
   let file = ca;
   const mutable: { ca: string } = { ca };
   const ways: [how: string, tls: TlsSource][] = [
-    ["by the object that was given", mutable],
-    ["by a function for one setting", { ca: () => file }],
-    ["by one that takes its time", { ca: async () => file }],
-    ["by a function for all", () => ({ ca: file })],
-    ["by an async one", async () => ({ ca: [file] })],
+    ["a mutated tls object", mutable],
+    ["a tls.ca function", { ca: () => file }],
+    ["an async tls.ca function", { ca: async () => file }],
+    ["a tls function", () => ({ ca: file })],
+    ["an async tls function", async () => ({ ca: [file] })],
   ];
-  test.each(ways)("%s", async (_, tls) => {
+  test.each(ways)("picks up a new CA from %s on reconnect", async (_, tls) => {
     file = mutable.ca = ca;
     const before = await serve(identity("server"));
     const danube = client({ brokers: before.urls, tls });
     const { send } = await danube.createProducer({ topic });
     await send("before");
     file = mutable.ca = otherCa;
-    // The connection that stands is left alone.
+    // The existing connection stays open.
     await send("the same connection");
     expect(danube.status().counters.disconnected).toBe(0);
     await before.close();
@@ -72,12 +72,12 @@ describe("an authority that is renewed reaches a running client", () => {
   });
 });
 
-describe("a broker that was trusted and is not", () => {
+describe("an untrusted broker", () => {
   test.each([
-    ["with a certificate that has expired", identity("expired")],
-    ["with one of an authority that nobody knows", identity("other-server")],
-    ["that wants a certificate of the client", { ...identity("server"), ca }],
-  ])("%s: messages wait for it, and a warning says so", async (_, tls) => {
+    ["presents an expired certificate", identity("expired")],
+    ["presents a certificate from an unknown CA", identity("other-server")],
+    ["requires a client certificate", { ...identity("server"), ca }],
+  ])("warns and keeps messages queued if a previously trusted broker %s", async (_, tls) => {
     const before = await serve(identity("server"));
     const danube = client({ brokers: before.urls, tls: { ca } });
     const { send } = await danube.createProducer({ topic });
@@ -96,26 +96,26 @@ describe("a broker that was trusted and is not", () => {
     expect(right.messages(topic).map(({ text }) => text)).toEqual(["0", "1", "2", "3", "4"]);
   });
 
-  test("but one that never was fails at once", async () => {
+  test("fails immediately if the certificate is invalid on the first connection", async () => {
     const broker = await serve(identity("expired"));
     const danube = client({ brokers: broker.urls, tls: { ca } });
     const error = await refused(danube.createProducer({ topic }));
     expect(error).toMatchObject({ code: "PROTOCOL", retryable: false });
-    // Deno does not tell what is wrong with it.
+    // Deno does not report why the certificate is invalid.
     expect(error.message).toMatch(/certificate/i);
     expect(danube.warnings).toEqual([]);
   });
 
-  test("and where its authority is not known, the error names the setting", async () => {
+  test("suggests tls.ca if the certificate is from an unknown CA", async () => {
     const broker = await serve(identity("server"));
     for (const tls of [undefined, { ca: otherCa }]) {
       const error = await refused(client({ brokers: broker.urls, tls }).createProducer({ topic }));
-      expect(error.message).toContain('is its authority in "tls.ca"?');
+      expect(error.message).toContain('add the CA certificate to "tls.ca"');
     }
   });
 });
 
-describe("a client's certificate", () => {
+describe("client certificates", () => {
   const own = identity("client");
   const secret = createPrivateKey(own.key);
   const locked = (type: "pkcs8" | "sec1") =>
@@ -124,15 +124,15 @@ describe("a client's certificate", () => {
   test.each([
     ["PKCS #8", own.key, undefined],
     ["SEC 1", secret.export({ type: "sec1", format: "pem" }) as string, undefined],
-    ["locked PKCS #8", locked("pkcs8"), "s3cr3t"],
-    ["locked as of old", locked("sec1"), "s3cr3t"],
-  ])("with its key in %s", async (_, key, passphrase) => {
+    ["encrypted PKCS #8", locked("pkcs8"), "s3cr3t"],
+    ["encrypted SEC 1", locked("sec1"), "s3cr3t"],
+  ])("authenticates with a private key in %s format", async (_, key, passphrase) => {
     const broker = await serve({ ...identity("server"), ca });
     const danube = client({ brokers: broker.urls, tls: { ca, cert: own.cert, key, passphrase } });
     await (await danube.createProducer({ topic })).send("x");
   });
 
-  test("each of its parts may be asked for", async () => {
+  test("accepts a function for every TLS setting and calls it lazily", async () => {
     const broker = await serve({ ...identity("server"), ca });
     const asked: string[] = [];
     const say = (name: string, value: string) => () => {
@@ -154,18 +154,18 @@ describe("a client's certificate", () => {
   });
 });
 
-describe("a function in tls that", () => {
+describe("functions in the tls option", () => {
   const misdeeds: [what: string, tls: TlsSource, words: RegExp][] = [
     ["throws", { ca: fail }, /the function "tls.ca" failed/],
     ["rejects", async () => fail(), /the function "tls" failed/],
-    ["hangs", { ca: () => new Promise(() => {}) }, /a function in "tls" took more than/],
+    ["hangs", { ca: () => new Promise(() => {}) }, /a function in "tls" timed out after/],
     ["cannot read its file", { ca: () => readFileSync("/nowhere/ca.pem") }, /"tls.ca" failed \(ENOENT\)/],
   ];
   function fail(): never {
     throw new Error("the token s3cr3t is refused");
   }
 
-  test.each(misdeeds)("%s: asked again, and the error names it", async (_, tls, words) => {
+  test.each(misdeeds)("retries until the timeout and reports the cause if a tls function %s", async (_, tls, words) => {
     const broker = await serve(identity("server"));
     const danube = client({ brokers: broker.urls, tls, createTimeoutMs: 2_000 });
     const error = await refused(danube.createProducer({ topic }));
@@ -175,14 +175,14 @@ describe("a function in tls that", () => {
   });
 
   test.each<[what: string, tls: TlsSource, words: RegExp]>([
-    ["a path", { ca: () => "/etc/danube/ca.pem" }, /"tls.ca" must be the PEM itself/],
-    ["nothing", { ca: () => undefined as never }, /"tls.ca" gave undefined/],
-    ["nothing at all", () => undefined as never, /"tls" gave undefined/],
-    ["another thing", () => 5 as never, /"tls" must be an object/],
-    ["a misspelt setting", () => ({ CA: ca }) as never, /"tls" cannot have "CA"/],
-    ["a certificate without its key", () => ({ ca, cert: pem("client.pem") }), /go together/],
-    ["another one's key", () => ({ ca, cert: pem("client.pem"), key: pem("server.key") }), /not the key/],
-  ])("gives %s: fails at once, and says why", async (_, tls, words) => {
+    ["a file path", { ca: () => "/etc/danube/ca.pem" }, /"tls.ca" must be PEM data/],
+    ["an undefined CA", { ca: () => undefined as never }, /"tls.ca" must return a setting, received undefined/],
+    ["undefined", () => undefined as never, /"tls" must return a setting, received undefined/],
+    ["a number", () => 5 as never, /"tls" must be an object/],
+    ["a misspelt setting", () => ({ CA: ca }) as never, /unknown property "CA" in "tls"/],
+    ["a certificate without its key", () => ({ ca, cert: pem("client.pem") }), /must be set together/],
+    ["a mismatched key", () => ({ ca, cert: pem("client.pem"), key: pem("server.key") }), /does not match "tls.cert"/],
+  ])("fails immediately with PROTOCOL if a tls function returns %s", async (_, tls, words) => {
     const broker = await serve(identity("server"));
     const danube = client({ brokers: broker.urls, tls });
     const error = await refused(danube.createProducer({ topic }));
@@ -190,7 +190,7 @@ describe("a function in tls that", () => {
     expect(error.message).toMatch(words);
   });
 
-  test("fails for a while: messages wait", async () => {
+  test("resumes sending after a tls function fails temporarily", async () => {
     const broker = await serve(identity("server"));
     let away = false;
     const danube = client({ brokers: broker.urls, tls: { ca: () => (away ? fail() : ca) } });
@@ -208,7 +208,7 @@ describe("a function in tls that", () => {
   });
 });
 
-test("a transport of one's own gets plain settings, as they are when it is made", async () => {
+test("passes the current, resolved TLS settings to each new custom transport", async () => {
   let file = ca;
   const given: unknown[] = [];
   const enough = new AbortController();
@@ -226,6 +226,6 @@ test("a transport of one's own gets plain settings, as they are when it is made"
     },
   });
   await refused(danube.createProducer({ topic, signal: enough.signal }));
-  // No names beside those: it may spread them over settings of its own.
+  // No undefined properties, because a transport may spread these settings over its defaults.
   expect(given.slice(0, 2)).toStrictEqual([{ ca }, { ca: otherCa }]);
 });

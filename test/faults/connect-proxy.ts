@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
-/** A CONNECT that came. */
+/** A received CONNECT request. */
 export interface Asked {
   target: string;
   authorization: string | undefined;
@@ -10,15 +10,15 @@ export interface Asked {
 export interface ConnectProxy {
   port: number;
   asked: Asked[];
-  /** Connections from clients that are open. */
+  /** Number of open client connections. */
   open(): number;
   close(): void;
 }
 
-/** Where a tunnel leads (a port of this machine), or what is done with who asks for one. */
+/** The local port to tunnel to, or a function that handles the client socket instead. */
 export type Way = number | ((client: Socket) => void);
 
-/** An HTTP proxy that knows CONNECT alone. What the other side says first comes in one piece with its answer. */
+/** Starts a CONNECT-only HTTP proxy. It sends the target's first bytes in the same write as its own response. */
 export async function connectProxy(way: (asked: Asked) => Way): Promise<ConnectProxy> {
   const asked: Asked[] = [];
   const sockets = new Set<Socket>();
@@ -65,7 +65,7 @@ export async function connectProxy(way: (asked: Asked) => Way): Promise<ConnectP
         client.resume();
       }
     };
-    // A server of HTTP/2 without TLS speaks first; with TLS it waits.
+    // A plaintext HTTP/2 server sends first; a TLS server waits for the client.
     const waited = setTimeout(begin, 50);
     broker.on("data", (chunk: Buffer) => (begun ? client.write(chunk) : begin(chunk)));
     broker.on("close", () => {

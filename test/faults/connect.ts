@@ -3,7 +3,7 @@ import { type ConnectOptions, type Danube, connect as make, type TlsSource } fro
 
 const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TEST_TRANSPORT"]);
 
-/** As the client's own, over the transport that DANUBE_TEST_TRANSPORT names. */
+/** Calls `connect` with the transport selected by DANUBE_TEST_TRANSPORT. */
 export function connect(options: ConnectOptions<TlsSource>): Danube {
   return make(transport ? { transport, ...options } : options);
 }

@@ -1,19 +1,19 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 
-// Tests of users' replace timers and the date while a client publishes to the embedded broker: neither stands still by it, and no message
-// is given up, or kept for ever.
+// Application tests may fake timers and the date while publishing to the embedded broker. Neither the client nor the
+// broker may stall, and messages must not time out early or wait forever.
 
 const topic = "/default/fake-timers";
 const real = { setTimeout, clearTimeout };
-// Their connections wait for it themselves.
+// On Deno and Bun, the runtime's connections depend on setImmediate.
 const immediate: "setImmediate"[] = "Deno" in globalThis || "Bun" in globalThis ? [] : ["setImmediate"];
 const usual = ["setTimeout", "setInterval", "Date", "performance", ...immediate] as const;
 
-/** What would wait for a timer that nobody advances fails by a real one. */
+/** Rejects after a real timeout if `work` is waiting for a fake timer. */
 async function inTime<T>(work: Promise<T>): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = real.setTimeout(() => reject(new Error("it hangs")), 20_000);
+    timer = real.setTimeout(() => reject(new Error("timed out after 20 s")), 20_000);
   });
   return Promise.race([work, late]).finally(() => real.clearTimeout(timer));
 }
@@ -47,13 +47,13 @@ describe.each<[string, Parameters<typeof vi.useFakeTimers>[0]]>([
   ["", { toFake: [...usual] }],
   [" and microtasks", { toFake: [...usual, "queueMicrotask"] }],
 ])("with fake timers%s", (_, options) => {
-  test("the client and the embedded broker work", async () => {
+  test("publishes, fails over and times out if the modules load before timers are faked", async () => {
     await import("@danube-messaging/client/testing");
     vi.useFakeTimers(options);
     await inTime(publish());
   });
 
-  test("they do when they are loaded afterwards, too", async () => {
+  test("publishes, fails over and times out if the modules load after timers are faked", async () => {
     vi.resetModules();
     vi.useFakeTimers(options);
     await inTime(publish());
@@ -61,7 +61,7 @@ describe.each<[string, Parameters<typeof vi.useFakeTimers>[0]]>([
 });
 
 if (immediate.length === 0) {
-  test("where connections stand still without setImmediate, that is told", async () => {
+  test("warns that faking setImmediate stalls connections on Deno and Bun", async () => {
     const { startBroker } = await import("@danube-messaging/client/testing");
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     const told = new Promise<string>((resolve) => warn.mockImplementation(resolve));

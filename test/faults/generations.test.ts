@@ -8,7 +8,7 @@ import {
 import { describe, expect, test } from "vitest";
 import { connect } from "./connect.ts";
 
-// What brokers of older generations do to a client, and what becomes of it when they are replaced.
+// Compatibility with older broker versions, including upgrades and downgrades while a client is running.
 
 const topic = "/default/generations";
 const soon = { backoff: () => 20 };
@@ -24,8 +24,8 @@ async function code(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe("the generation", () => {
-  test.each(["0.4", "0.5"] as const)("%s is found out once, however many producers there are", async (generation) => {
+describe("protocol version detection", () => {
+  test.each(["0.4", "0.5"] as const)("detects protocol %s once for all producers", async (generation) => {
     await using broker = await startBroker({ generation, brokers: 2, loadMs: 10 });
     const events: DanubeEvent[] = [];
     await using danube = connect({ brokers: broker.urls, ...soon, onEvent: (event) => events.push(event) });
@@ -38,11 +38,11 @@ describe("the generation", () => {
       { type: "protocol-found", protocol: generation, url: expect.stringContaining("http://") },
     ]);
     expect(danube.status().protocol).toBe(generation);
-    // One question to each broker that a producer was created on.
+    // At most one probe per broker.
     expect(broker.calls("ListVersions")).toBeLessThanOrEqual(2);
   });
 
-  test.each(["0.7", "0.15"] as const)("%s is not asked for", async (generation) => {
+  test.each(["0.7", "0.15"] as const)("does not probe the protocol version of Danube %s", async (generation) => {
     await using broker = await startBroker({ generation });
     await using danube = connect({ brokers: broker.urls, ...soon });
     const { send } = await danube.createProducer({ topic, schema: text("s") });
@@ -52,7 +52,7 @@ describe("the generation", () => {
   });
 
   test.each(["reliable", "non-reliable"] as const)(
-    "the brokers are upgraded and replaced, and the producer of a %s topic goes on",
+    "keeps publishing to a %s topic across broker upgrades and downgrades",
     async (dispatch) => {
       const generations = ["0.4", "0.5", "0.6", "0.7", "0.15", "0.5", "0.15", "0.4"] as const;
       let broker = await startBroker({ generation: generations[0], loadMs: 10 });
@@ -72,7 +72,7 @@ describe("the generation", () => {
         for (const [i, generation] of generations.entries()) {
           await broker.close();
           broker = await startBroker({ generation, port, loadMs: 10 });
-          // The first finds the producer gone, and was written for the brokers before.
+          // The first message is encoded for the previous broker, and finds that its producer no longer exists.
           await send(BigInt(i));
           await send(77n);
           const inline = generation === "0.4" || generation === "0.5";
@@ -92,7 +92,7 @@ describe("the generation", () => {
     },
   );
 
-  test("a token is good to the brokers before and after they are upgraded", async () => {
+  test("keeps authenticating with a token across broker upgrades and downgrades", async () => {
     for (const token of ["a-token", () => "a-token"]) {
       let broker = await startBroker({ generation: "0.7", tokens: ["a-token"], loadMs: 10 });
       const port = portOf(broker);
@@ -113,7 +113,7 @@ describe("the generation", () => {
     }
   });
 
-  test("a version that old brokers do not have is asked for again when they are new", async () => {
+  test("retries an unsupported schema version after the broker is upgraded", async () => {
     let broker = await startBroker({ generation: "0.4", loadMs: 10 });
     const port = portOf(broker);
     const danube = connect({ brokers: broker.urls, ...soon });
@@ -130,7 +130,7 @@ describe("the generation", () => {
     }
   });
 
-  test("of a topic of 0.4 that is adopted, no partition is made that might be otherwise", async () => {
+  test("requires an explicit dispatch mode to add partitions on Danube 0.4", async () => {
     await using broker = await startBroker({ generation: "0.4", brokers: 2, loadMs: 10 });
     await using danube = connect({ brokers: broker.urls, ...soon });
     await danube.createProducer({ topic, name: "first", partitions: 2, dispatch: "reliable" });
@@ -141,7 +141,7 @@ describe("the generation", () => {
     expect(broker.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable", "reliable", "reliable"]);
   });
 
-  test("what was told is not doubted", async () => {
+  test("skips detection if the protocol option is set, and fails with PROTOCOL on a mismatch", async () => {
     await using broker = await startBroker({ generation: "0.5", loadMs: 10 });
     await using right = connect({ brokers: broker.urls, protocol: "0.5", ...soon });
     const { send } = await right.createProducer({ topic, schema: text("s") });
@@ -159,7 +159,7 @@ describe("the generation", () => {
 describe("API keys", () => {
   const withKey: BrokerOptions = { generation: "0.4", apiKeys: ["the key"], loadMs: 10 };
 
-  test("are exchanged once, for all calls of all producers", async () => {
+  test("exchanges the API key once for all producers", async () => {
     await using broker = await startBroker({ ...withKey, brokers: 2 });
     await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
     const create = (i: number) => danube.createProducer({ topic: `${topic}${i}`, schema: text("s") });
@@ -168,7 +168,7 @@ describe("API keys", () => {
     expect(broker.calls("Authenticate")).toBe(1);
   });
 
-  test("again when the token is refused: a broker that was restarted knows none", async () => {
+  test("exchanges the API key again when a restarted broker rejects the token", async () => {
     let broker = await startBroker(withKey);
     const danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
     try {
@@ -186,7 +186,7 @@ describe("API keys", () => {
     }
   });
 
-  test("a wrong one is UNAUTHENTICATED, at once, and not told", async () => {
+  test("fails with UNAUTHENTICATED on an invalid API key, without revealing the key", async () => {
     await using broker = await startBroker(withKey);
     await using danube = connect({ brokers: broker.urls, apiKey: "a wrong key", ...soon });
     const error = await danube.createProducer({ topic }).catch((e) => e);
@@ -195,7 +195,7 @@ describe("API keys", () => {
     expect(await code(danube.ready())).toBe("UNAUTHENTICATED");
   });
 
-  test("a broker that is away is waited for", async () => {
+  test("retries the API key exchange until the broker is available", async () => {
     let broker = await startBroker(withKey);
     const port = portOf(broker);
     await broker.close();
@@ -213,7 +213,7 @@ describe("API keys", () => {
     }
   });
 
-  test("brokers that know of none say what they want instead", async () => {
+  test("suggests the token option if the broker does not support API keys", async () => {
     await using broker = await startBroker({ tokens: ["a token"] });
     await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
     const error = await danube.createProducer({ topic }).catch((e) => e);
@@ -221,7 +221,7 @@ describe("API keys", () => {
     expect(error.message).toContain('"token"');
   });
 
-  test("a token may also be given, and old brokers get it alone", async () => {
+  test("sends a token without the Bearer prefix to Danube 0.7", async () => {
     for (const token of ["a token", () => "a token".replace(" ", "-")] as const) {
       const good = typeof token === "string" ? "a-token" : token();
       await using broker = await startBroker({ generation: "0.7", tokens: [good], loadMs: 10 });
@@ -234,9 +234,9 @@ describe("API keys", () => {
   });
 });
 
-describe("a topic that exists", () => {
+describe("an existing topic", () => {
   test.each(["0.4", "0.5", "0.6", "0.15"] as const)(
-    "%s: partitions are adopted, and never become a plain topic beside them",
+    "uses the existing partitions instead of creating a non-partitioned topic on Danube %s",
     async (generation) => {
       await using broker = await startBroker({ generation, brokers: 2, loadMs: 10 });
       await using danube = connect({ brokers: broker.urls, ...soon });

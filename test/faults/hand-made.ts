@@ -17,22 +17,21 @@ import {
   TopicPartitionsResponseSchema,
 } from "../../gen/danube/danube_api_pb.ts";
 
-// A broker that says whatever it is told to, as none of good will would.
+// A scriptable fake broker that can send arbitrary, including hostile, responses.
 
-/** What it answers: a message, a status with what else goes with it, or something of its own. */
+/** A response: a message, a custom stream handler, or an error status with optional metadata. */
 export type Answer =
   | { message: Uint8Array }
   | { by: (stream: ServerHttp2Stream) => void }
   | { status: number; words?: string; header?: OutgoingHttpHeaders; trailer?: OutgoingHttpHeaders };
 
-/** A call that came. */
+/** A received call. */
 export interface Came {
   rpc: string;
   header: IncomingHttpHeaders;
 }
 
 export interface HandMade {
-  /** Without the scheme and the host. */
   port: number;
   calls: Came[];
   close(): void;
@@ -42,13 +41,13 @@ export function answerWith<D extends DescMessage>(schema: D, message: MessageIni
   return { message: toBinary(schema, create(schema, message)) };
 }
 
-/** A Redirect; or, with `proxy`, the way through one. */
+/** Builds a Redirect lookup response, which points to a proxy if `proxy` is true. */
 export function redirectTo(connectUrl: string, brokerUrl: string = connectUrl, proxy = false): Answer {
   const responseType = TopicLookupResponse_LookupType.Redirect;
   return answerWith(TopicLookupResponseSchema, { responseType, connectUrl, brokerUrl, proxy });
 }
 
-/** `undefined`: the call is never answered. `host`: to listen on. */
+/** Starts a fake broker that listens on `host`. If `answer` returns `undefined`, the call gets no response. */
 export async function handMade(
   answer: (call: Came) => Answer | undefined,
   tls?: { cert: string; key: string },
@@ -91,7 +90,7 @@ export async function handMade(
   };
 }
 
-/** An answer to every call as of a broker that serves every topic. */
+/** Responds like a healthy broker that owns every topic. */
 export function served({ rpc, header }: Came): Answer {
   const url = `${header[":scheme"]}://${header[":authority"]}`;
   switch (rpc) {

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { startBroker } from "@danube-messaging/client/testing";
 
-// A broker that does nothing for as many milliseconds as it is told, and says how many messages it has.
+// A broker process that blocks for a requested number of milliseconds, or reports its message count.
 
 const broker = await startBroker();
 const tell = (message: unknown) => new Promise((resolve) => process.send?.(message, resolve));

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { type ConnectOptions, connect } from "@danube-messaging/client";
 
-// Sends messages with a second each, or for each attempt, and does nothing for two while their answers come.
+// Sends messages with a 1 s send or attempt timeout, then blocks the event loop for 2 s while the responses arrive.
 
 const [brokers = "", topic = "", how] = process.argv.slice(2);
 const intercepted: Partial<ConnectOptions> = {
@@ -14,7 +14,7 @@ const { send } = await danube.createProducer({ topic, order: "none" });
 await send("before", { timeoutMs: 60_000 });
 const sent = Array.from({ length: 20 }, (_, i) => send(String(i)));
 const compute = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
-// Where timers come next, and sockets after them.
+// Block in the check phase, so that timers run before socket I/O afterwards.
 setTimeout(() => setImmediate(compute), 100);
 const results = await Promise.allSettled(sent);
 const failed = results.flatMap((result) => (result.status === "rejected" ? String(result.reason) : []));

@@ -5,7 +5,7 @@ import { type ConnectOptions, connect, type DanubeError } from "@danube-messagin
 import { afterEach, describe, expect, test } from "vitest";
 import { type Answer, type HandMade, handMade, served } from "./hand-made.ts";
 
-// What stands between a client and its brokers answers by HTTP's statuses, and not by gRPC's.
+// Proxies and load balancers respond with HTTP statuses instead of gRPC statuses.
 
 const topic = "/default/behind";
 const closing: (() => unknown)[] = [];
@@ -25,7 +25,7 @@ async function refusal(options: ConnectOptions): Promise<DanubeError> {
   const danube = connect({ onEvent: () => {}, ...options });
   closing.unshift(() => danube.close({ timeoutMs: 0 }));
   return danube.createProducer({ topic }).then(
-    () => ({ code: "none", message: "it worked" }) as never,
+    () => ({ code: "none", message: "expected a rejection" }) as never,
     (reason: DanubeError) => reason,
   );
 }
@@ -37,10 +37,10 @@ async function serve(answer: Parameters<typeof handMade>[0]): Promise<HandMade &
 }
 
 const ways: Record<string, Partial<ConnectOptions>> = {
-  "over socket": { transport: "socket" },
-  "over socket, with an interceptor": { transport: "socket", interceptors: [(next) => (request) => next(request)] },
-  "over node": { transport: "node" },
-  "over a transport of one's own": { transport: (baseUrl) => createGrpcTransport({ baseUrl }) },
+  "socket transport": { transport: "socket" },
+  "socket transport with an interceptor": { transport: "socket", interceptors: [(next) => (request) => next(request)] },
+  "node transport": { transport: "node" },
+  "custom transport": { transport: (baseUrl) => createGrpcTransport({ baseUrl }) },
 };
 
 const codes: [status: number, code: string][] = [
@@ -52,25 +52,25 @@ const codes: [status: number, code: string][] = [
   [500, "PROTOCOL"],
   [502, "TIMEOUT"],
 ];
-/** Who fails at once has time for it, and who waits has little. */
+/** Uses a short timeout only for cases that are expected to time out. */
 const timeFor = (code: string) => ({ createTimeoutMs: code === "TIMEOUT" ? 1_500 : 20_000 });
 
 for (const [way, options] of Object.entries(ways)) {
   describe(way, () => {
-    test.each(codes)("HTTP %d is %s, and the words say whose it was", async (status, code) => {
+    test.each(codes)("maps HTTP %d to %s and reports the URL and status", async (status, code) => {
       const elsewhere = await serve(served);
       const { url, calls } = await serve(() => http(status, { location: `${elsewhere.url}/login?secret=1` }));
       const error = await refusal({ ...options, ...timeFor(code), brokers: url });
       expect(error).toMatchObject({ code });
       expect(error.message).toContain(
-        `${url} answered with HTTP ${status} (a redirect to ${elsewhere.url}/login, which is not followed) instead of gRPC`,
+        `${url} responded with HTTP ${status} (a redirect to ${elsewhere.url}/login, which is not followed) instead of gRPC`,
       );
       expect(elsewhere.calls).toEqual([]);
-      // Nobody is taken for a broker of another generation.
+      // An HTTP error must not trigger protocol version detection.
       expect(new Set(calls.map(({ rpc }) => rpc))).not.toContain("ListVersions");
     });
 
-    test("HTTP 401 renews the token, as UNAUTHENTICATED does", async () => {
+    test("refreshes the token after HTTP 401", async () => {
       const { url } = await serve((call) => (call.header.authorization === "Bearer new" ? served(call) : http(401)));
       const tokens = ["old", "new", "unused"];
       const danube = connect({ ...options, brokers: url, onEvent: () => {}, token: () => tokens.shift() as string });
@@ -79,7 +79,7 @@ for (const [way, options] of Object.entries(ways)) {
       expect(tokens).toEqual(["unused"]);
     });
 
-    test("HTTP 403 for a message: it was not taken, and goes once", async () => {
+    test("rejects a send with PERMISSION_DENIED after HTTP 403, without retrying", async () => {
       const { url, calls } = await serve((call) => (call.rpc === "SendMessage" ? http(403) : served(call)));
       const danube = connect({ ...options, brokers: url, onEvent: () => {} });
       closing.unshift(() => danube.close());
@@ -88,14 +88,14 @@ for (const [way, options] of Object.entries(ways)) {
       expect(calls.filter(({ rpc }) => rpc === "SendMessage").length).toBe(1);
     });
 
-    test("HTTP 404 for CreateProducer, as from a proxy without that route: no older broker is looked for", async () => {
+    test("does not probe for an older protocol version after HTTP 404 for CreateProducer", async () => {
       const { url, calls } = await serve((call) => (call.rpc === "CreateProducer" ? http(404) : served(call)));
       expect(await refusal({ ...options, brokers: url })).toMatchObject({ code: "PROTOCOL" });
       expect(calls.filter(({ rpc }) => rpc === "CreateProducer").length).toBe(1);
       expect(calls.filter(({ rpc }) => rpc === "ListVersions")).toEqual([]);
     });
 
-    test("beside a broker, who lets nobody in is passed over", async () => {
+    test("uses the next seed if the first one responds with HTTP 401", async () => {
       const [web, broker] = [await serve(() => http(401)), await serve(served)];
       const danube = connect({ ...options, brokers: [web.url, broker.url], onEvent: () => {} });
       closing.unshift(() => danube.close());
@@ -104,14 +104,14 @@ for (const [way, options] of Object.entries(ways)) {
   });
 }
 
-describe("in HTTP/1, by who does not know what to make of HTTP/2", () => {
+describe("an HTTP/1 server without HTTP/2 support", () => {
   const text = "<html><center>nginx</center></html>";
   test.each<[status: string, code: string, said?: string]>([
     ["400 Bad Request", "PROTOCOL"],
     ["301 Moved Permanently\r\nLocation: https://danube.invalid/?a=b", "PROTOCOL", "https://danube.invalid/, which"],
     ["200 OK", "PROTOCOL"],
     ["502 Bad Gateway", "TIMEOUT"],
-  ])("%s", async (status, code, said = "in HTTP/1") => {
+  ])("reports the HTTP/1 response %s", async (status, code, said = "over HTTP/1") => {
     const server = createTcpServer((socket) => {
       socket.on("error", () => {});
       socket.once("data", () => socket.end(`HTTP/1.1 ${status}\r\nContent-Length: ${text.length}\r\n\r\n${text}`));
@@ -121,14 +121,14 @@ describe("in HTTP/1, by who does not know what to make of HTTP/2", () => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const error = await refusal({ transport: "socket", ...timeFor(code), brokers: url });
     expect(error).toMatchObject({ code });
-    expect(error.message).toContain(`${url} answered with HTTP ${status.slice(0, 3)} (in HTTP/1`);
+    expect(error.message).toContain(`${url} responded with HTTP ${status.slice(0, 3)} (over HTTP/1`);
     expect(error.message).toContain(said);
     expect(error.message).not.toContain("nginx");
   });
 });
 
-describe("over fetch", () => {
-  test.each(codes.filter(([status]) => status !== 301))("HTTP %d is %s", async (status, code) => {
+describe("fetch transport", () => {
+  test.each(codes.filter(([status]) => status !== 301))("maps HTTP %d to %s", async (status, code) => {
     const tokens: (string | undefined)[] = [];
     const server = createServer((request, response) => {
       tokens.push(request.headers.authorization);
@@ -148,7 +148,7 @@ describe("over fetch", () => {
       token: () => `token-${++asked}`,
     });
     expect(error).toMatchObject({ code });
-    expect(error.message).toContain(`${url} answered with HTTP ${status} (no) instead of gRPC-Web`);
+    expect(error.message).toContain(`${url} responded with HTTP ${status} (no) instead of gRPC-Web`);
     expect(asked).toBe(status === 401 ? 2 : 1);
     expect(tokens[0]).toBe("Bearer token-1");
   });

@@ -7,7 +7,7 @@ import { refusingPort } from "../refusing-port.ts";
 import { connect } from "./connect.ts";
 import { type ConnectProxy, connectProxy, type Way } from "./connect-proxy.ts";
 
-// Machines from which everything goes through an HTTP proxy, which alone knows the brokers' names.
+// Hosts where all traffic goes through an HTTP proxy, and only the proxy can resolve broker host names.
 
 const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const tls = { ca: pem("ca.pem"), serverName: "broker.test" };
@@ -40,16 +40,16 @@ const portOf = (url = "") => Number(new URL(url).port);
 const refused = (promise: Promise<unknown>): Promise<DanubeError> =>
   promise.then(
     () => {
-      throw new Error("it worked");
+      throw new Error("expected a rejection");
     },
     (reason) => reason,
   );
 
-describe("through a proxy", () => {
+describe("connecting through an HTTP proxy", () => {
   test.each([
     ["with TLS", { tls: { cert: pem("server.pem"), key: pem("server.key") } }, { tls }],
-    ["without", {}, {}],
-  ] as const)("%s: names are the proxy's to know, and messages arrive", async (what, served, options) => {
+    ["without TLS", {}, {}],
+  ] as const)("publishes %s and leaves name resolution to the proxy", async (what, served, options) => {
     const broker = await serve(served);
     const port = portOf(broker.urls[0]);
     const proxy = await proxyTo(() => port);
@@ -57,7 +57,7 @@ describe("through a proxy", () => {
     const danube = client({ brokers: `${scheme}://danube.invalid:${port}`, proxy: proxy.url, ...options });
     await danube.ready();
     const { send } = await danube.createProducer({ topic });
-    // Larger than what is read at once.
+    // The second message is larger than a single socket read.
     await Promise.all([send("x"), send(new Uint8Array(1_000_000))]);
     expect(broker.messages(topic).map(({ payload }) => payload.length)).toEqual([1, 1_000_000]);
     expect(proxy.asked).toEqual([{ target: `danube.invalid:${port}`, authorization: undefined }]);
@@ -65,7 +65,7 @@ describe("through a proxy", () => {
     await expect.poll(proxy.open).toBe(0);
   });
 
-  test("the default ports, and addresses of IPv6", async () => {
+  test("includes default ports and bracketed IPv6 addresses in the CONNECT target", async () => {
     const broker = await serve();
     const proxy = await proxyTo(() => portOf(broker.urls[0]));
     for (const url of ["http://danube.invalid", "http://[2001:db8::1]:6650", "http://[2001:db8::1]"]) {
@@ -78,17 +78,17 @@ describe("through a proxy", () => {
     ]);
   });
 
-  test("a name that the certificate does not bear is refused", async () => {
+  test("rejects a certificate that does not match the broker's host name", async () => {
     const broker = await serve({ tls: { cert: pem("server.pem"), key: pem("server.key") } });
     const proxy = await proxyTo(() => portOf(broker.urls[0]));
-    // Nor one that is only where the tunnel leads.
+    // The certificate is valid for the tunnel's actual destination, which must not count.
     for (const host of ["danube.invalid", "192.0.2.1"]) {
       const danube = client({ brokers: `https://${host}:6650`, proxy: proxy.url, tls: { ca: tls.ca } });
       expect(await refused(danube.ready())).toMatchObject({ code: "PROTOCOL" });
     }
   });
 
-  test("every broker is reached, also those that others name, and after one has died", async () => {
+  test("reaches advertised brokers through the proxy, including after a failover", async () => {
     const cluster = await serve({ brokers: 3, advertisedHost: "inside.invalid", failoverMs: 300 });
     const proxy = await proxyTo((target) => Number(target.split(":")[1]));
     const danube = client({ brokers: `http://seed.invalid:${portOf(cluster.urls[0])}`, proxy: proxy.url });
@@ -103,7 +103,7 @@ describe("through a proxy", () => {
     await Promise.all(Array.from({ length: 30 }, (_, key) => producer.send("y", { key: `${key}` })));
   });
 
-  test("the user and the password go to it, and nowhere else", async () => {
+  test("sends proxy credentials to the proxy, and omits them from errors, events and status()", async () => {
     const broker = await serve();
     const asked: (string | undefined)[] = [];
     const proxy = await connectProxy(({ authorization }) => {
@@ -132,15 +132,15 @@ describe("through a proxy", () => {
   });
 });
 
-describe("a proxy that", () => {
+describe("a failing HTTP proxy", () => {
   const says = (text: string) => (client: Socket) => void client.end(`${text}\r\n\r\n`);
 
   test.each<[what: string, way: Way, code: string, words: RegExp]>([
-    ["wants credentials", says("HTTP/1.1 407 Proxy Authentication Required"), "UNAUTHENTICATED", /407.*"proxy"/],
-    ["forbids it", says("HTTP/1.1 403 Forbidden"), "PERMISSION_DENIED", /403/],
-    ["is no proxy", says("HTTP/1.1 405 Method Not Allowed"), "PROTOCOL", /405.*CONNECT/],
-    ["speaks no HTTP", says("220 mail.example ESMTP"), "PROTOCOL", /no HTTP/],
-  ])("%s: fails at once", async (_, way, code, words) => {
+    ["requires credentials", says("HTTP/1.1 407 Proxy Authentication Required"), "UNAUTHENTICATED", /407.*"proxy"/],
+    ["denies access", says("HTTP/1.1 403 Forbidden"), "PERMISSION_DENIED", /403/],
+    ["does not support CONNECT", says("HTTP/1.1 405 Method Not Allowed"), "PROTOCOL", /405.*CONNECT/],
+    ["does not speak HTTP", says("220 mail.example ESMTP"), "PROTOCOL", /invalid HTTP response/],
+  ])("fails immediately if the proxy %s", async (_, way, code, words) => {
     const proxy = await proxyTo(() => way);
     const danube = client({
       brokers: "http://danube.invalid:6650",
@@ -158,11 +158,11 @@ describe("a proxy that", () => {
   test.each<[what: string, way: Way, words: RegExp]>([
     ["cannot reach the broker", says("HTTP/1.1 502 Bad Gateway"), /502/],
     ["is busy", says("HTTP/1.0 503 Service Unavailable"), /503/],
-    ["waits for the broker in vain", says("HTTP/1.1 504 Gateway Timeout"), /504/],
-    ["closes", (client) => client.destroy(), /closed|ECONNRESET/i],
-    ["hangs", () => {}, /did not answer within 1000 ms/],
-    ["hangs in the middle of its answer", (client) => client.write("HTTP/1.1 2"), /did not answer within/],
-  ])("%s: is waited for, and named", async (_, way, words) => {
+    ["times out waiting for the broker", says("HTTP/1.1 504 Gateway Timeout"), /504/],
+    ["closes the connection", (client) => client.destroy(), /closed|ECONNRESET/i],
+    ["hangs", () => {}, /did not respond within 1000 ms/],
+    ["hangs mid-response", (client) => client.write("HTTP/1.1 2"), /did not respond within/],
+  ])("retries and reports the proxy URL if the proxy %s", async (_, way, words) => {
     const broker = await serve();
     let well = false;
     const proxy = await proxyTo(() => (well ? portOf(broker.urls[0]) : way));
@@ -176,7 +176,7 @@ describe("a proxy that", () => {
     await (await creating).send("x");
   });
 
-  test("is not there: is waited for, and named", async () => {
+  test("retries and reports the proxy URL if the proxy is unreachable", async () => {
     const proxy = `http://127.0.0.1:${await refusingPort()}`;
     const danube = client({ brokers: "http://danube.invalid:6650", proxy, createTimeoutMs: 2_000 });
     const error = await refused(danube.createProducer({ topic }));

@@ -17,7 +17,7 @@ const brokers: BrokerOptions[] = [
   { host: "::1", brokers: 2, generation: "0.7" },
 ];
 
-test.each(brokers)("brokers at ::1 are reached by their URLs: %j", async (options) => {
+test.each(brokers)("publishes to brokers on ::1 with the options %j", async (options) => {
   await using broker = await startBroker(options);
   await using danube = connect({ brokers: broker.urls, onEvent: () => {} });
   const { send } = await danube.createProducer({ topic: "/default/ipv6", partitions: 3 });
@@ -26,10 +26,10 @@ test.each(brokers)("brokers at ::1 are reached by their URLs: %j", async (option
   }
 });
 
-test("and in whatever way it is written", async () => {
+test("accepts bracketed, unbracketed and expanded IPv6 addresses", async () => {
   await using broker = await startBroker({ host: "::1" });
   const port = Number(new URL(broker.urls[0] as string).port);
-  // With a port of four digits, `::1:6650` could be an address of its own.
+  // With a four-digit port, `::1:6650` is itself a valid IPv6 address.
   for (const url of spellings
     .map((spelling) => spelling(port))
     .filter((one) => port > 9_999 || !one.startsWith("::"))) {

@@ -4,13 +4,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { type Relay, relay } from "../workers/relay.ts";
 import { connect } from "./connect.ts";
 
-// Many topics, many producers, and a broker that is slower than who sends to it.
+// Many topics, many producers, and a broker that is slower than its producers.
 
-/** Calls are counted here, and none is to be made again, or given up, because the machine is slow. */
+/** These tests count calls, so a slow machine must not cause retries or timeouts. */
 const patient = { attemptTimeoutMs: 300_000, createTimeoutMs: 300_000, sendTimeoutMs: 300_000 };
 
 describe("1,000 topics on 3 brokers", () => {
-  // None begins as another does.
+  // No name is a prefix of another.
   const topics = Array.from({ length: 1_000 }, (_, i) => `/default/load-${String(i).padStart(3, "0")}`);
   let broker: EmbeddedBroker;
   let danube: Danube;
@@ -28,7 +28,7 @@ describe("1,000 topics on 3 brokers", () => {
     }
   });
 
-  /** A client all of whose connections are counted. */
+  /** Creates a client that connects through relays, which count its connections. */
   async function client(): Promise<Danube> {
     relays = new Map(await Promise.all(broker.urls.map(async (url) => [url, await relay(url)] as const)));
     const mapBrokerUrl = (url: string) => (relays.get(url) as Relay).url;
@@ -36,13 +36,13 @@ describe("1,000 topics on 3 brokers", () => {
     return danube;
   }
 
-  /** Of each broker. One that was silent for a while, since the machine was busy, was tried on another one, which ends by itself. */
+  /** Open connections per broker. On a busy machine, a temporary second connection may probe a silent broker. */
   const connections = () => [...relays.values()].map((one) => one.open());
 
-  /** How often calls may have been made: again for each broker that was silent for so long, on a busy machine, that it was taken for lost. */
+  /** Maximum number of attempts per call: on a busy machine, a silent broker can cause a disconnect and retries. */
   const times = () => 1 + danube.status().counters.disconnected;
 
-  test("that are new: all at once, two lookups for each, and a connection to each broker", async () => {
+  test("creates topics concurrently with two lookups per topic and one connection per broker", async () => {
     const { createProducer, status } = await client();
     await Promise.all(
       topics.map(async (topic) => {
@@ -50,7 +50,7 @@ describe("1,000 topics on 3 brokers", () => {
         await send(topic);
       }),
     );
-    // The first finds that there is no such topic, and the second who was given it.
+    // The first lookup finds no topic, and the second finds its owner.
     const { lookups, messagesAcknowledged } = status().counters;
     expect(lookups).toBeLessThanOrEqual(2_000 * times());
     expect(messagesAcknowledged).toBe(1_000n);
@@ -62,7 +62,7 @@ describe("1,000 topics on 3 brokers", () => {
     }
   });
 
-  test("and 2,000 producers on them, created at once: one lookup for each topic, and a connection to each broker", async () => {
+  test("creates 2,000 producers concurrently with one lookup per topic and one connection per broker", async () => {
     const { createProducer, status } = await client();
     const before = broker.calls("CreateProducer");
     const names = ["one", "other"];
@@ -80,7 +80,7 @@ describe("1,000 topics on 3 brokers", () => {
   });
 }, 300_000);
 
-describe("a broker that is slower than who sends", () => {
+describe("a broker that is slower than the producer", () => {
   const topic = "/default/slow";
   const delayMs = 20;
   let broker: EmbeddedBroker;
@@ -101,10 +101,10 @@ describe("a broker that is slower than who sends", () => {
 
   test.each([
     { maxQueuedMessages: 8, maxQueuedBytes: 2 ** 26, payloadBytes: 1_024 },
-    // Of which the largest message that there could be takes four.
+    // The queue reserves 4 MiB of this for a message of the maximum size.
     { maxQueuedMessages: 1_000, maxQueuedBytes: 5 * 2 ** 20, payloadBytes: 2 ** 18 },
   ])(
-    "slows the sender that awaits ready(), and the queue stays within its limits: $maxQueuedMessages messages, $maxQueuedBytes bytes",
+    "ready() keeps the queue within $maxQueuedMessages messages and $maxQueuedBytes bytes",
     async ({ payloadBytes, ...limits }) => {
       const { producer, queue } = await slowProducer({ ...limits, order: "none", maxInFlight: 4 });
       const payload = new Uint8Array(payloadBytes);
@@ -116,14 +116,14 @@ describe("a broker that is slower than who sends", () => {
         expect(queue().queuedMessages).toBeLessThanOrEqual(limits.maxQueuedMessages);
         expect(queue().queuedBytes).toBeLessThanOrEqual(limits.maxQueuedBytes);
       }
-      // All but those that are queued had to be through, four at a time.
+      // All but the queued messages must have completed, four at a time.
       expect(performance.now() - startedAt).toBeGreaterThanOrEqual(((80 - 8) / 4) * (delayMs - 1));
       await Promise.all(sends);
       expect(broker.messages(topic)).toHaveLength(80);
     },
   );
 
-  test("keeps its connection when 2,000 messages are given up at once, and those that are waited for arrive once", async () => {
+  test("keeps the connection and sends other messages once when 2,000 sends time out together", async () => {
     broker = await startBroker();
     danube = connect({ ...patient, brokers: broker.urls });
     const impatient = await danube.createProducer({ topic, order: "none", maxInFlight: 2_000, sendTimeoutMs: 1_000 });
@@ -138,7 +138,7 @@ describe("a broker that is slower than who sends", () => {
     expect(broker.messages(topic).filter(({ text }) => text === "kept")).toHaveLength(100);
   });
 
-  test("takes no more than the queue holds from who does not wait: the rest is refused at once", async () => {
+  test("rejects sends immediately with QUEUE_FULL when the queue is full", async () => {
     const { producer, queue } = await slowProducer({ maxQueuedMessages: 8 });
     const results: string[] = [];
     const sends = Array.from({ length: 10_000 }, async () => {

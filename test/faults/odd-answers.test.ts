@@ -11,7 +11,7 @@ import {
 } from "../../gen/danube/danube_api_pb.ts";
 import { connect } from "./connect.ts";
 
-// A broker that answers by hand, frame by frame, so that an answer can end where no gRPC server would end it.
+// A fake broker that writes responses frame by frame, so that it can truncate them in ways that no gRPC server would.
 
 const closing: (() => Promise<unknown> | unknown)[] = [];
 
@@ -37,11 +37,11 @@ const acknowledgement = toBinary(MessageResponseSchema, create(MessageResponseSc
 
 interface ByHand {
   url: string;
-  /** The SendMessage calls that came. */
+  /** Number of SendMessage calls received. */
   sends(): number;
 }
 
-/** `odd` answers the second SendMessage, or those that `isOdd` selects; everything else is answered as it should be. */
+/** `odd` handles the SendMessage calls that `isOdd` selects (default: the second). Other calls are handled normally. */
 async function serve(
   odd: (stream: ServerHttp2Stream, cut: () => void) => void,
   age?: (session: ServerHttp2Session) => void,
@@ -70,7 +70,7 @@ async function serve(
       } else if (path.endsWith("CreateProducer")) {
         answerOk(stream, toBinary(ProducerResponseSchema, create(ProducerResponseSchema, { producerId: 5n })));
       } else if (!path.endsWith("SendMessage")) {
-        // As brokers before 0.17 answer what they do not know.
+        // UNIMPLEMENTED, as Danube 0.16 and earlier return for unknown methods.
         stream.respond({ ...headers, "grpc-status": "12" }, { endStream: true });
       } else if (isOdd(++sends)) {
         odd(stream, () => sockets.forEach((socket) => void socket.destroy()));
@@ -90,19 +90,19 @@ async function serve(
 
 const soon = (work: () => void) => setTimeout(work, 20);
 
-describe("an answer that ends too early is a lost one: the message goes again", () => {
+describe("retries a send when", () => {
   const odd: Record<string, (stream: ServerHttp2Stream, cut: () => void) => void> = {
-    "the stream is closed without an answer and without an error": (stream) => stream.close(0),
+    "the stream is closed with NO_ERROR before a response": (stream) => stream.close(0),
     "the stream is closed after the message": (stream) => {
       stream.respond(headers, { waitForTrailers: true });
       stream.write(framed(acknowledgement));
       soon(() => stream.close(0));
     },
-    "the message comes, and no trailers": (stream) => {
+    "the response has a message but no trailers": (stream) => {
       stream.respond(headers);
       stream.end(framed(acknowledgement));
     },
-    "the headers come, and nothing else": (stream) => {
+    "the response has only headers": (stream) => {
       stream.respond(headers);
       stream.end();
     },
@@ -118,7 +118,7 @@ describe("an answer that ends too early is a lost one: the message goes again", 
     "the stream is reset (INTERNAL_ERROR)": (stream) => stream.close(2),
     "the stream is refused": (stream) => stream.close(7),
     "the stream is cancelled": (stream) => stream.close(8),
-    "a proxy answers 503": (stream) => {
+    "a proxy responds with HTTP 503": (stream) => {
       stream.respond({ ":status": 503 });
       stream.end("no upstream");
     },
@@ -126,7 +126,7 @@ describe("an answer that ends too early is a lost one: the message goes again", 
   for (const [what, answer] of Object.entries(odd)) {
     test(what, async () => {
       const { url, sends } = await serve(answer);
-      // Longer than the test: nothing comes by waiting for its end.
+      // The attempt timeout exceeds the test timeout, so it cannot be the cause of the retry.
       const danube = connect({ brokers: url, attemptTimeoutMs: 600_000, onEvent: () => {} });
       closing.unshift(() => danube.close({ timeoutMs: 0 }));
       const { send } = await danube.createProducer({ topic: "/default/odd" });
@@ -137,9 +137,9 @@ describe("an answer that ends too early is a lost one: the message goes again", 
   }
 });
 
-describe("a send outlasts a restarting proxy that resets streams for 3 s", () => {
+describe("a send survives a restarting proxy that resets streams for 3 s", () => {
   for (const [name, code] of Object.entries({ INTERNAL_ERROR: 2, CANCEL: 8, ENHANCE_YOUR_CALM: 11 })) {
-    test(name, async () => {
+    test(`retries after RST_STREAM with ${name}`, async () => {
       let isRestarting = true;
       const answer = (stream: ServerHttp2Stream) =>
         isRestarting ? stream.close(code) : answerOk(stream, acknowledgement);
@@ -155,10 +155,10 @@ describe("a send outlasts a restarting proxy that resets streams for 3 s", () =>
   }
 });
 
-describe("a broker that ages its connections every 300 ms loses no message and fails none", () => {
+describe("a broker that recycles its connections every 300 ms", () => {
   const ways: Record<string, (session: ServerHttp2Session) => void> = {
-    "by closing gracefully": (session) => session.close(),
-    "by announcing it first, as gRPC servers do": (session) => {
+    "completes every send when connections are closed gracefully": (session) => session.close(),
+    "completes every send when connections are closed with a two-phase GOAWAY": (session) => {
       session.goaway(0, 2 ** 31 - 1);
       setTimeout(() => session.close(), 50);
     },

@@ -3,7 +3,7 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-me
 import { afterEach, describe, expect, test } from "vitest";
 import { connect } from "./connect.ts";
 
-// The way to the owner: proxies, addresses that mean nothing, names that begin alike.
+// Finding a topic's owner through proxies, with unroutable addresses, and with topic names that share a prefix.
 
 const closing: (() => Promise<unknown>)[] = [];
 
@@ -25,7 +25,7 @@ function client(options: ConnectOptions) {
 }
 
 describe("a proxy in front of the cluster", () => {
-  test("every call goes to the proxy and names its broker; each owner has a connection", async () => {
+  test("routes all calls through the proxy and reaches the owner of each topic", async () => {
     const broker = await start({ brokers: 3, proxy: true });
     const { danube } = client({ brokers: broker.urls });
     const topics = Array.from({ length: 6 }, (_, i) => `/default/proxied${i}`);
@@ -38,7 +38,7 @@ describe("a proxy in front of the cluster", () => {
     expect(new Set(danube.status().owners.map(({ url }) => url))).toEqual(new Set(broker.urls));
   });
 
-  test("one that is not the broker's own is named by connectUrl", async () => {
+  test("reaches the broker through an external proxy advertised as connectUrl", async () => {
     const broker = await start({ connectUrl: "http://danube.invalid:6650" });
     const [url] = broker.urls as [string];
     const mapBrokerUrl = (advertised: string) => (advertised === "http://danube.invalid:6650" ? url : advertised);
@@ -49,7 +49,7 @@ describe("a proxy in front of the cluster", () => {
     expect(danube.status().connections).toMatchObject([{ url }, { url, brokerUrl: url }]);
   });
 
-  test("the owner dies behind it", async () => {
+  test("recovers when the owner dies behind the proxy", async () => {
     const broker = await start({ brokers: 3, proxy: true });
     const { send } = await client({ brokers: broker.urls }).danube.createProducer({
       topic: "/default/proxied",
@@ -63,7 +63,7 @@ describe("a proxy in front of the cluster", () => {
 });
 
 describe("advertised addresses", () => {
-  test("0.0.0.0 is not dialled where the broker that answered is the owner", async () => {
+  test("does not connect to an advertised 0.0.0.0 if the responding broker is the owner", async () => {
     const broker = await start({ brokers: 1, advertisedHost: "0.0.0.0" });
     const { danube } = client({ brokers: broker.urls });
     const { send } = await danube.createProducer({ topic: "/default/unspecified" });
@@ -71,7 +71,7 @@ describe("advertised addresses", () => {
     expect(danube.status().connections.map(({ url }) => url)).toEqual(broker.urls);
   });
 
-  test("a name that means nothing here: the error names it, the seed, and what to do", async () => {
+  test("reports the address and the seed, and suggests mapBrokerUrl, if an advertised host does not resolve", async () => {
     const broker = await start({ brokers: 3, advertisedHost: "danube-broker.invalid" });
     // A seed that is not the owner.
     const { danube: any } = client({ brokers: broker.urls });
@@ -92,7 +92,7 @@ describe("advertised addresses", () => {
     expect(events.filter(({ type }) => type === "warning")).toMatchObject([{ code: "BROKER_ADDRESS" }]);
   });
 
-  test("mapBrokerUrl rewrites it", async () => {
+  test("rewrites advertised addresses with mapBrokerUrl", async () => {
     const broker = await start({ brokers: 3, advertisedHost: "danube-broker.invalid" });
     const mapBrokerUrl = (url: string) => url.replace("danube-broker.invalid", "127.0.0.1");
     for (const seed of broker.urls) {
@@ -105,12 +105,12 @@ describe("advertised addresses", () => {
   });
 });
 
-describe("names that begin alike", () => {
+describe("topic names that share a prefix", () => {
   const names = ["/default/orders", "/default/orders-eu", "/default/orders-eu-north", "/default/orders-us"];
   const servedBy = (broker: EmbeddedBroker, topic: string) =>
     broker.topics().find((state) => state.topic === topic)?.servedBy;
 
-  /** A cluster with the topics; `turn` shifts which broker gets which. */
+  /** Starts a cluster with these topics. `turn` shifts their assignment to brokers. */
   async function withNames(turn: number, options: BrokerOptions = {}): Promise<EmbeddedBroker> {
     const broker = await start({ brokers: 3, ...options });
     const { danube } = client({ brokers: broker.urls });
@@ -121,7 +121,7 @@ describe("names that begin alike", () => {
   }
 
   for (const turn of [0, 1, 2]) {
-    test(`are served once each, whichever seed is asked first (turn ${turn})`, async () => {
+    test(`keeps one owner per topic regardless of seed order (assignment ${turn})`, async () => {
       const broker = await withNames(turn);
       for (const i of [0, 1, 2]) {
         const { danube } = client({ brokers: [...broker.urls.slice(i), ...broker.urls.slice(0, i)] });
@@ -136,7 +136,7 @@ describe("names that begin alike", () => {
       }
     });
 
-    test(`are never split by a client with a single seed: it finds the owner, or says what it lacks (turn ${turn})`, async () => {
+    test(`finds the owner or reports AMBIGUOUS_OWNER with a single seed (assignment ${turn})`, async () => {
       const broker = await withNames(turn);
       for (const seed of broker.urls) {
         const { danube, events } = client({ brokers: seed });
@@ -145,7 +145,7 @@ describe("names that begin alike", () => {
             .createProducer({ topic, name: `by ${seed}`, createTimeoutMs: 8_000 })
             .catch((reason: DanubeError) => reason);
           if (result instanceof Error) {
-            expect(result.message).toContain('Give all brokers in "brokers"');
+            expect(result.message).toContain('list all brokers in "brokers"');
             expect(events).toContainEqual(expect.objectContaining({ type: "warning", code: "AMBIGUOUS_OWNER" }));
           } else {
             await result.send(seed);
@@ -156,7 +156,7 @@ describe("names that begin alike", () => {
     });
   }
 
-  test("with a single seed too, where other topics lead to every broker", async () => {
+  test("finds the owner from a single seed if other topics reveal every broker", async () => {
     const broker = await withNames(1);
     const { danube: all } = client({ brokers: broker.urls });
     await Promise.all(Array.from({ length: 6 }, (_, i) => all.createProducer({ topic: `/default/beside${i}` })));
@@ -172,7 +172,7 @@ describe("names that begin alike", () => {
     }
   });
 
-  test("behind a proxy too, where nobody chooses which broker is asked", async () => {
+  test("finds the owner behind a proxy that picks the broker for each lookup", async () => {
     const broker = await withNames(1, { proxy: true });
     for (let i = 0; i < 5; i++) {
       const { danube } = client({ brokers: broker.urls });
@@ -186,18 +186,18 @@ describe("names that begin alike", () => {
     }
   });
 
-  test("a producer that is created after a move does not split the topic", async () => {
+  test("does not create a second owner for a producer created after the topic moves", async () => {
     const broker = await start({ brokers: 3 });
     const { danube } = client({ brokers: broker.urls });
     await danube.createProducer({ topic: "/default/first" });
     const short = await danube.createProducer({ topic: "/default/orders", dispatch: "reliable" });
     await short.send("1");
-    // The broker that had the short name keeps one that begins alike, and so takes the short one for its own.
+    // The previous owner keeps a topic with the same prefix, so its lookups still claim the shorter name.
     const before = broker.topics().find(({ topic }) => topic === "/default/orders")?.owner as number;
     await danube.createProducer({ topic: "/default/orders-eu", dispatch: "reliable" });
     await broker.moveTopic("/default/orders-eu", before);
     await broker.moveTopic("/default/orders", 2);
-    // Owners that were confirmed within the last second are believed.
+    // The client trusts an owner that was confirmed within the last second.
     await new Promise((resolve) => setTimeout(resolve, 1_100));
     const late = await danube.createProducer({ topic: "/default/orders", name: "late" });
     await late.send("2");
@@ -206,10 +206,10 @@ describe("names that begin alike", () => {
     expect(broker.messages("/default/orders").map(({ text }) => text)).toEqual(["1", "2", "3"]);
   });
 
-  test("the trap is there: a client that believes a Redirect makes a second owner", async () => {
+  test("the embedded broker returns the wrong owner for some topic names that share a prefix", async () => {
     const broker = await start({ brokers: 3 });
     const { danube } = client({ brokers: broker.urls });
-    // Owners go by turns: the first broker gets this one, the second the short name, and the first a long one again.
+    // Topics are assigned round-robin, so the short name and the longer names end up on different brokers.
     await danube.createProducer({ topic: "/default/first" });
     const names = ["/default/a", "/default/a-1", "/default/a-2", "/default/a-3", "/default/a-4", "/default/a-5"];
     for (const topic of names) {

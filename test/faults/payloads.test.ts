@@ -5,12 +5,12 @@ import { startRelay } from "../soak/relay.ts";
 import { type Random, seeded } from "../unit/support/random.ts";
 import { connect } from "./connect.ts";
 
-// The client uses the memory of messages again. If it did so too early, another message's bytes would go out in the place of these, and
-// brokers would take them.
+// The client reuses message buffers. Reusing one too early would send another message's bytes, which brokers would
+// accept.
 
 const count = 1_500;
 
-/** Its number, and as many bytes behind it as make it one that lies alone, or side by side with others. */
+/** Returns the number followed by random-length filler, so that both shared and dedicated buffers are used. */
 function payloadOf(number: number, random: Random): Uint8Array {
   const payload = new Uint8Array(4 + random.below(random.pick([10, 1_000, 5_000]))).fill(number * 31);
   new DataView(payload.buffer).setUint32(0, number);
@@ -18,7 +18,7 @@ function payloadOf(number: number, random: Random): Uint8Array {
 }
 
 test.each<Order>(["none", "key", "partition"])(
-  'order "%s": what arrives is what was sent, byte by byte, over a slow way that breaks in the middle',
+  'delivers payloads intact over a slow, interrupted connection with order "%s"',
   async (order) => {
     const broker = await startBroker();
     const relay = await startRelay(broker.urls[0] as string);
@@ -42,7 +42,7 @@ test.each<Order>(["none", "key", "partition"])(
         await ready();
         const copy = payload.slice();
         sends.push(send(copy, { key: `key-${i % 7}` }));
-        // Sent is sent, whatever becomes of the user's bytes.
+        // Changing the buffer after send() must not affect the message.
         copy.fill(255);
       }
       relay.slow(undefined);
@@ -66,7 +66,7 @@ test.each<Order>(["none", "key", "partition"])(
   },
 );
 
-test("as many large messages at once as the queue holds arrive", async () => {
+test("delivers 60 concurrent messages of 1 MB each", async () => {
   const broker = await startBroker();
   const danube = connect({ brokers: broker.urls, onEvent() {} });
   const topic = "/default/large";

@@ -6,7 +6,7 @@ import { connect, type Message, type Subscription } from "@danube-messaging/clie
 import { type BrokerOptions, startBroker } from "@danube-messaging/client/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
 
-// Readers that fail, stop and close, by the streams, timers and contexts of each runtime.
+// Consumers that fail, stop and close, using each runtime's streams, timers and async context.
 
 const topic = "/default/rows";
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i));
@@ -46,7 +46,7 @@ describe.each<[string, (stream: ReadableStream<Message>, write: Write) => Promis
         .pipeTo(new WritableStream({ write })),
   ],
 ])("readable() in %s", (_, pipe) => {
-  test("the disk is full: the next reader begins with the message that was not written", async () => {
+  test("resumes with the unwritten message after the destination stream fails", async () => {
     const { rows, warnings, broker } = await setUp(30);
     const written: string[] = [];
     const failing = async ({ text }: Message) => {
@@ -60,13 +60,13 @@ describe.each<[string, (stream: ReadableStream<Message>, write: Write) => Promis
     await broker.acknowledged(topic, "s");
   });
 
-  test("stop() ends it", async () => {
+  test("ends the stream on stop()", async () => {
     const { rows } = await setUp(5);
     await pipe(rows.readable(), async () => rows.stop());
     expect(rows.status().handled).toBe(1);
   });
 
-  test("it fails as the subscription does", async () => {
+  test("fails the stream with CLOSED if the subscription is closed", async () => {
     const { rows } = await setUp(0);
     await rows.close();
     await expect(pipe(rows.readable(), async () => {})).rejects.toMatchObject({ code: "CLOSED" });
@@ -77,7 +77,7 @@ test.each<[string, (rows: Subscription) => AsyncIterable<Message>]>([
   ["a subscription", (rows) => rows],
   ["messages()", (rows) => rows.messages()],
   ["Readable.from", (rows) => Readable.from(rows)],
-])("STREAM_READS_AHEAD: %s in a pipeline", async (_, source) => {
+])("warns with STREAM_READS_AHEAD when %s is the source of a pipeline", async (_, source) => {
   const { rows, warnings } = await setUp(1);
   await pipeline(
     source(rows),
@@ -97,7 +97,7 @@ describe.each<[string, (rows: Subscription, handle: Write) => Promise<unknown>]>
     },
   ],
 ])("close() in %s", (_, read) => {
-  test("by a timer waits for the message that has set the timer", async () => {
+  test("waits for the running handler when its timer calls close()", async () => {
     const { rows, danube, broker } = await setUp(1);
     const steps: string[] = [];
     await read(rows, async () => {
@@ -109,7 +109,7 @@ describe.each<[string, (rows: Subscription, handle: Write) => Promise<unknown>]>
     await broker.acknowledged(topic, "s");
   });
 
-  test.each([0, 10])("that is awaited after %d ms does not wait for itself", async (ms) => {
+  test.each([0, 10])("does not deadlock when a handler awaits close() after %d ms", async (ms) => {
     const { rows } = await setUp(1);
     // Longer than the test may take.
     const close = () => rows.close({ timeoutMs: 600_000 });
@@ -118,7 +118,7 @@ describe.each<[string, (rows: Subscription, handle: Write) => Promise<unknown>]>
   });
 });
 
-test("a handler finds the context of run(), and nothing that an earlier one has entered", async () => {
+test("runs each handler in the async context of run(), isolated from earlier handlers", async () => {
   const { rows } = await setUp(3);
   const storage = new AsyncLocalStorage<string>();
   const found: unknown[] = [];
@@ -131,7 +131,7 @@ test("a handler finds the context of run(), and nothing that an earlier one has 
 });
 
 test.each(["0.15", "0.19"] as const)(
-  "a shared consumer that is stopped holds up no other one (%s)",
+  "a stopped shared consumer does not block other consumers on Danube %s",
   async (generation) => {
     const { rows, danube, broker } = await setUp(30, { generation });
     const other = await danube.subscribe({ topic, subscription: "s" });

@@ -3,8 +3,8 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-me
 import { afterEach, describe, expect, test } from "vitest";
 import { connect } from "./connect.ts";
 
-// What the recovery loop does when the cluster misbehaves. The embedded broker lives in this process, so that faults
-// can be timed; the suite runs on Node, Deno and Bun.
+// Producer recovery from cluster failures, on Node, Deno and Bun. The embedded broker runs in this process so that
+// faults can be timed precisely.
 
 const topic = "/default/faults";
 const closing: (() => Promise<unknown>)[] = [];
@@ -42,9 +42,9 @@ async function failure(promise: Promise<unknown>): Promise<DanubeError> {
   return error as DanubeError;
 }
 
-describe("a send survives", () => {
+describe("send recovery", () => {
   for (const dispatch of ["reliable", "non-reliable"] as const) {
-    test(`its owner's death: another broker gets the ${dispatch} topic`, async () => {
+    test(`sends to the new owner of a ${dispatch} topic after a failover`, async () => {
       const broker = await cluster();
       const { danube, events } = client(broker);
       const { send } = await danube.createProducer({ topic, dispatch });
@@ -58,7 +58,7 @@ describe("a send survives", () => {
     });
   }
 
-  test("its owner's restart: the producer is created again", async () => {
+  test("recreates the producer after the owner restarts", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await send("before");
@@ -68,7 +68,7 @@ describe("a send survives", () => {
     expect(broker.calls("CreateProducer")).toBeGreaterThan(2);
   });
 
-  test("the move of its topic, and the unload of a reliable one", async () => {
+  test("keeps sending after a reliable topic is moved or unloaded", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await send("1");
@@ -79,7 +79,7 @@ describe("a send survives", () => {
     expect(texts(broker)).toEqual(["1", "2", "3"]);
   });
 
-  test("the death of all brokers, when they come back", async () => {
+  test("completes a pending send after all brokers are killed and restarted", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await send("before");
@@ -90,7 +90,7 @@ describe("a send survives", () => {
     expect(texts(broker)).toEqual(["before", "after"]);
   });
 
-  test("in order, when many are waiting while the owner dies and the topic moves", async () => {
+  test("preserves the order of queued messages across a topic move and a failover", async () => {
     const broker = await cluster();
     const { danube } = client(broker);
     const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
@@ -101,11 +101,11 @@ describe("a send survives", () => {
     await sends[60];
     await broker.kill(ownerOf(broker));
     await Promise.all(sends);
-    // First deliveries are in order; a message whose answer was lost may be there twice.
+    // First occurrences are in order. A message whose response was lost may be duplicated.
     expect([...new Set(texts(broker))]).toEqual(wanted);
   });
 
-  test("one recovery for many waiting sends", async () => {
+  test("recreates the producer only once for many pending sends", async () => {
     const broker = await cluster();
     const { danube } = client(broker);
     const { send } = await danube.createProducer({ topic, dispatch: "reliable", order: "none" });
@@ -118,8 +118,8 @@ describe("a send survives", () => {
   });
 });
 
-describe("what is known about a message", () => {
-  test("an answer that is lost is sent again: the message may be there twice", async () => {
+describe("send outcomes", () => {
+  test("retries a send whose response is lost, which duplicates the message", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     broker.fault({ rpc: "SendMessage", drop: "response" });
@@ -127,7 +127,7 @@ describe("what is known about a message", () => {
     expect(texts(broker)).toEqual(["twice", "twice"]);
   });
 
-  test("a request that is lost is sent again, once", async () => {
+  test("retries a send whose request is lost, without a duplicate", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     broker.fault({ rpc: "SendMessage", drop: "request" });
@@ -135,25 +135,25 @@ describe("what is known about a message", () => {
     expect(texts(broker)).toEqual(["once"]);
   });
 
-  test("TIMEOUT while no broker was reached: not-sent, with the reason as its cause", async () => {
+  test("times out with outcome not-sent and cause UNAVAILABLE if no broker is reachable", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     await Promise.all([0, 1, 2].map((i) => broker.kill(i)));
-    // What is written to a connection that is dying is of unknown fate: this one shows the client that it is dead.
+    // A write to a dying connection has an unknown outcome. This send makes the client detect the dead connection.
     await failure(send("first", { timeoutMs: 500 }));
     const error = await failure(send("x", { timeoutMs: 1_000 }));
     expect(error).toMatchObject({ code: "TIMEOUT", outcome: "not-sent", retryable: true });
     expect(error.cause).toMatchObject({ code: "UNAVAILABLE" });
   });
 
-  test("TIMEOUT while the answer is awaited: unknown", async () => {
+  test("times out with outcome unknown while waiting for the response", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
     expect(await failure(send("x", { timeoutMs: 200 }))).toMatchObject({ code: "TIMEOUT", outcome: "unknown" });
   });
 
-  test("a broker that hangs: the attempt's time ends it, and the message goes again", async () => {
+  test("retries a send after attemptTimeoutMs if the broker hangs", async () => {
     const broker = await cluster();
     const { send } = await client(broker, { attemptTimeoutMs: 300 }).danube.createProducer({
       topic,
@@ -164,7 +164,7 @@ describe("what is known about a message", () => {
     expect(texts(broker)).toContain("x");
   });
 
-  test("CANCELED while the answer is awaited: unknown; while another is in flight: not-sent", async () => {
+  test("reports outcome unknown for an aborted in-flight send, and not-sent for a queued one", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
@@ -178,7 +178,7 @@ describe("what is known about a message", () => {
     ]);
   });
 
-  test("what the broker refuses is rejected", async () => {
+  test("reports outcome rejected if the broker rejects the message", async () => {
     const broker = await cluster({ maxMessageSize: 10 });
     const { send } = await client(broker).danube.createProducer({ topic });
     expect(await failure(send("more than ten bytes"))).toMatchObject({
@@ -189,7 +189,7 @@ describe("what is known about a message", () => {
     await send("short");
   });
 
-  test("close() with a time rejects what is left with CLOSED", async () => {
+  test("rejects pending sends with CLOSED when the close() timeout expires", async () => {
     const broker = await cluster();
     const producer = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
@@ -203,10 +203,10 @@ describe("what is known about a message", () => {
 });
 
 describe("a partitioned topic", () => {
-  test("when one partition cannot be created the call rejects, keeps nothing here, and can be made again", async () => {
+  test("leaves no producer behind and allows a retry if one partition cannot be created", async () => {
     const broker = await cluster();
     const { danube } = client(broker);
-    // The third partition's: the first two CreateProducer calls of a cluster are answered "redo the lookup".
+    // Fails the third partition. The cluster responds to the first two CreateProducer calls with "redo the lookup".
     broker.fault({ rpc: "CreateProducer", code: 7, message: "no binding grants Produce on Topic", broker: 2 });
     const error = await failure(danube.createProducer({ topic, partitions: 6, access: "exclusive" }));
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
@@ -216,7 +216,7 @@ describe("a partitioned topic", () => {
     expect(producer.partitions).toBe(6);
   });
 
-  test("the partitions of a dead broker recover; the others go on meanwhile, and each keeps its order", async () => {
+  test("recovers a dead broker's partitions in order, without blocking the other partitions", async () => {
     const broker = await cluster({ failoverMs: 2_000 });
     const { danube } = client(broker);
     const { send } = await danube.createProducer({ topic, partitions: 6, dispatch: "reliable" });
@@ -232,7 +232,7 @@ describe("a partitioned topic", () => {
       ),
     );
     expect(new Set(ids.map(({ partition }) => partition)).size).toBe(6);
-    // Those of living brokers did not wait for those of the dead one.
+    // Partitions on healthy brokers did not wait for the failover.
     const first = settled.slice(0, 20);
     expect(first).not.toContain(0);
     for (let i = 0; i < 6; i++) {
@@ -242,8 +242,8 @@ describe("a partitioned topic", () => {
   });
 });
 
-describe("what is kept", () => {
-  test("messages that are given up leave nothing behind, though one in front is still under way", async () => {
+describe("cleanup after failures", () => {
+  test("removes timed-out messages from the queue while an earlier send is in flight", async () => {
     const broker = await cluster();
     const producer = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 2_000 });
@@ -260,7 +260,7 @@ describe("what is kept", () => {
     expect(texts(broker)).toEqual(["first"]);
   });
 
-  test("a token function that hangs holds nothing longer than the call may take", async () => {
+  test("times out a send if the token function hangs, and recovers afterwards", async () => {
     const broker = await cluster();
     let hang = false;
     const token = () => (hang ? new Promise<string>(() => {}) : { token: "t", expiresAtMs: Date.now() + 5_100 });
@@ -273,11 +273,11 @@ describe("what is kept", () => {
     expect(error).toMatchObject({ code: "TIMEOUT", outcome: "not-sent" });
     hang = false;
     await send("after");
-    // Attempts that took longer than they may were made again.
+    // Attempts that timed out were retried, so duplicates are possible.
     expect([...new Set(texts(broker))]).toEqual(["before", "after"]);
   });
 
-  test("a token function that fails is asked again, and its words stay in the cause", async () => {
+  test("retries a failing token function and omits its error message from events", async () => {
     const broker = await cluster({ tokens: ["good"] });
     let asked = 0;
     const token = () => {
@@ -294,9 +294,9 @@ describe("what is kept", () => {
   });
 });
 
-describe("closing while something is under way", () => {
+describe("closing during createProducer()", () => {
   for (const microtasks of [0, 1, 2, 4, 8, 16, 32]) {
-    test(`${microtasks} steps after the owner was found: createProducer ends with CLOSED, or gives a closed producer`, async () => {
+    test(`rejects with CLOSED or returns a closed producer, ${microtasks} microtasks after the lookup`, async () => {
       const broker = await cluster({ brokers: 1 });
       let found = () => {};
       const owner = new Promise<void>((resolve) => (found = resolve));
@@ -316,8 +316,8 @@ describe("closing while something is under way", () => {
   }
 });
 
-describe("an end in its time", () => {
-  test("a non-reliable topic that was unloaded has no owner, and the error says so", async () => {
+describe("persistent and unrecognized failures", () => {
+  test("reports that no broker serves an unloaded non-reliable topic", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "non-reliable" });
     await send("before");
@@ -327,7 +327,7 @@ describe("an end in its time", () => {
     expect(error.message).toContain("no broker serves it");
   });
 
-  test("a standalone broker that was restarted serves nothing, and the error says so", async () => {
+  test("reports that no broker serves the topic after a standalone broker restarts", async () => {
     const broker = await cluster({ brokers: 1 });
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await send("before");
@@ -336,7 +336,7 @@ describe("an end in its time", () => {
     expect(error.message).toContain("no broker serves it");
   });
 
-  test("words that the table does not know: the broker that still has the producer is believed", async () => {
+  test("fails a send on an unrecognized error if the broker still has the producer", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", code: 7, message: "Unable to publish the message: the stars are wrong" });
@@ -345,7 +345,7 @@ describe("an end in its time", () => {
     await send("y");
   });
 
-  test("words that the table does not know: a broker that has lost the producer is recovered from", async () => {
+  test("recreates the producer on an unrecognized error if the broker has lost it", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await broker.moveTopic(topic, (ownerOf(broker) + 1) % 3);
@@ -354,7 +354,7 @@ describe("an end in its time", () => {
     expect(texts(broker)).toEqual(["x"]);
   });
 
-  test("a failure that is forgiven is not forgiven for ever", async () => {
+  test("stops retrying a transient error that persists", async () => {
     const broker = await cluster();
     const { send } = await client(broker, { backoff: { initialMs: 1 } }).danube.createProducer({ topic });
     broker.fault({
@@ -369,7 +369,7 @@ describe("an end in its time", () => {
 });
 
 describe("creating a producer", () => {
-  test("waits for a broker that comes later", async () => {
+  test("waits for an unavailable broker to start", async () => {
     const broker = await cluster({ brokers: 1, mode: "cluster" });
     await broker.kill(0);
     const creating = client(broker).danube.createProducer({ topic });
@@ -377,7 +377,7 @@ describe("creating a producer", () => {
     await (await creating).send("x");
   });
 
-  test("refuses a second producer beside an exclusive one where the broker enforces it", async () => {
+  test("rejects a second producer if the broker enforces exclusive access", async () => {
     const broker = await cluster({ enforceExclusive: true });
     await client(broker).danube.createProducer({ topic, name: "first", access: "exclusive" });
     const second = client(broker).danube.createProducer({ topic, name: "second" });
@@ -386,7 +386,7 @@ describe("creating a producer", () => {
     });
   });
 
-  test("meets the broker's limits", async () => {
+  test("fails with PRODUCER_LIMIT at the producer limit, and TOPIC_NOT_FOUND without auto-creation", async () => {
     const broker = await cluster({ maxProducersPerTopic: 1, autoCreateTopics: true });
     const { danube } = client(broker);
     await danube.createProducer({ topic, name: "first" });
@@ -395,7 +395,7 @@ describe("creating a producer", () => {
     expect(await failure(client(strict).danube.createProducer({ topic }))).toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("is given up with its signal", async () => {
+  test("rejects with CANCELED when the signal is aborted", async () => {
     const broker = await cluster();
     broker.fault({ rpc: "TopicLookup", delayMs: 600_000, times: 10 });
     const aborted = new AbortController();
@@ -404,10 +404,10 @@ describe("creating a producer", () => {
     expect(await creating).toMatchObject({ code: "CANCELED" });
   });
 
-  test("a seed that hangs is not waited for alone", async () => {
+  test("queries the next seed while the first one hangs", async () => {
     const broker = await cluster();
     broker.fault({ rpc: "TopicLookup", broker: 0, delayMs: 600_000 });
-    // Neither its answer nor the end of the attempt comes before the end of this test.
+    // Both the delay and the attempt timeout exceed the test timeout.
     const { send } = await client(broker, { attemptTimeoutMs: 600_000 }).danube.createProducer({ topic });
     await send("x");
   });

@@ -8,7 +8,7 @@ import { refusingPort } from "../refusing-port.ts";
 import { connect } from "./connect.ts";
 import { type Answer, type Came, type HandMade, handMade, served } from "./hand-made.ts";
 
-// Canaries: distinctive secrets go through many failures, and whatever comes out is searched for them.
+// Passes distinctive secrets (canaries) through many failures, then searches all output for them.
 
 const token = "eyJhbGciOiJIUzI1NiJ9.Y2FuYXJ5LXRva2VuLXRoYXQtc2luZ3M.C4n4rySignature-0123456789";
 const canaries = {
@@ -22,7 +22,7 @@ const canaries = {
 };
 const topic = "/default/secrets";
 
-/** Everything that can be reached from a value, hidden or not, and what of it is base64. */
+/** Serializes everything reachable from a value, including hidden properties and decoded base64. */
 function everything(value: unknown, seen = new Set<unknown>()): string {
   if (typeof value === "string") {
     const plain = value.split(/[^\w+/-]+/).map((word) => Buffer.from(word, "base64").toString("latin1"));
@@ -42,7 +42,7 @@ function everything(value: unknown, seen = new Set<unknown>()): string {
     .join("\n");
 }
 
-/** What came out, by where it came out. */
+/** All collected output, with its source. */
 const found: { where: string; text: string }[] = [];
 const note = (where: string, value: unknown) => {
   found.push({ where, text: `${everything(value)}\n${JSON.stringify(value)}` });
@@ -59,17 +59,17 @@ afterAll(() => {
   servers.forEach((server) => void server.close());
 });
 
-/** A broker that answers one call in its own way, and the others well. */
+/** Starts a broker that handles `rpc` (or every call, for "*") with `answer`, and other calls normally. */
 async function serve(rpc: string, answer: (call: Came) => Answer | undefined): Promise<string> {
   const server = await handMade((call) => (call.rpc === rpc || rpc === "*" ? answer(call) : served(call)));
   servers.push(server);
   return `http://127.0.0.1:${server.port}`;
 }
 
-/** For what is refused at once, however slow the machine is. */
+/** Long timeouts for calls that fail immediately, so that a slow machine cannot cause a TIMEOUT. */
 const patient = { attemptTimeoutMs: 20_000, createTimeoutMs: 20_000, sendTimeoutMs: 20_000 };
 
-/** Uses a client, which tells the console what it would tell `onEvent`, and notes all it says. Gives its errors' codes. */
+/** Runs `work` on a client that logs to the console, records its errors and status, and returns the error codes. */
 async function use(what: string, options: ConnectOptions, work = sendOne): Promise<string[]> {
   const codes: string[] = [];
   const danube = connect({ token, attemptTimeoutMs: 300, createTimeoutMs: 800, sendTimeoutMs: 800, ...options });
@@ -96,11 +96,11 @@ async function sendOne(danube: Danube): Promise<unknown> {
   return send(payload, { attributes: { a: attribute }, key });
 }
 
-/** Says everywhere what the request was; where `detailed`, in the details that go before the words. */
+/** Echoes the authorization header everywhere. If `detailed`, also in the status details, which take precedence. */
 function echo({ header }: Came, status: number, detailed: boolean): Answer {
   const heard = String(header.authorization);
   const words = `who is ${heard}? ${heard} is nobody`;
-  // google.rpc.Status, and the ErrorMessage of old brokers: a number, and a text.
+  // A code and a string: valid both as google.rpc.Status and as the ErrorMessage of older brokers.
   const bin = Buffer.from(`\x08${String.fromCharCode(status)}\x12${String.fromCharCode(heard.length)}${heard}`);
   const trailer = { "x-heard": heard, "error-message-bin": bin.toString("base64") };
   return {
@@ -111,7 +111,7 @@ function echo({ header }: Came, status: number, detailed: boolean): Answer {
   };
 }
 
-test("a broker that repeats the token wherever it can", async () => {
+test("redacts a token that the broker echoes in status messages, headers and trailers", async () => {
   for (const [i, status] of [3, 5, 7, 13, 14, 16].entries()) {
     for (const [j, rpc] of ["HealthCheck", "TopicLookup", "CreateProducer", "SendMessage"].entries()) {
       const brokers = await serve(rpc, (call) => echo(call, status, (i + j) % 2 === 0));
@@ -121,7 +121,7 @@ test("a broker that repeats the token wherever it can", async () => {
   expect(found.filter(({ text: words }) => words.includes("who is Bearer [secret]?")).length).toBeGreaterThan(10);
 });
 
-test("what is no gRPC, and repeats it", async () => {
+test("handles non-gRPC and malformed responses that echo the token", async () => {
   const odd: Record<string, (call: Came) => Answer> = {
     "HTTP 403": ({ header }) => ({
       by(stream) {
@@ -145,14 +145,14 @@ test("what is no gRPC, and repeats it", async () => {
         stream.end(String(header.authorization));
       },
     }),
-    "a farewell": ({ header }) => ({
+    "a GOAWAY frame": ({ header }) => ({
       by(stream) {
         stream.session?.goaway(11, 0, Buffer.from(String(header.authorization)));
         stream.close(2);
         setTimeout(() => stream.session?.destroy(), 20);
       },
     }),
-    "words that are no words": ({ header }) => ({
+    "a malformed grpc-message": ({ header }) => ({
       by(stream) {
         stream.respond({
           ":status": 200,
@@ -163,7 +163,7 @@ test("what is no gRPC, and repeats it", async () => {
         stream.end();
       },
     }),
-    "a code that there is none of": ({ header }) => ({
+    "an invalid grpc-status": ({ header }) => ({
       by(stream) {
         stream.respond({
           ":status": 200,
@@ -182,7 +182,7 @@ test("what is no gRPC, and repeats it", async () => {
   }
 });
 
-test("who does not answer, or is not there", async () => {
+test("reports silent, unreachable and resetting brokers as TIMEOUT or UNAVAILABLE", async () => {
   expect(await use("silence", { brokers: await serve("*", () => undefined) })).toContain("TIMEOUT");
   expect(await use("silent sends", { brokers: await serve("SendMessage", () => undefined) })).toContain("TIMEOUT");
   expect(await use("nobody", { brokers: `http://127.0.0.1:${await refusingPort()}` })).toContain("UNAVAILABLE");
@@ -190,7 +190,7 @@ test("who does not answer, or is not there", async () => {
   expect(await use("reset", { brokers: await serve("SendMessage", () => calls) })).toContain("TIMEOUT");
 });
 
-test("what is refused before it is sent", async () => {
+test("rejects invalid messages that contain secrets before sending them", async () => {
   const brokers = await serve("none", served);
   const { payload, number, attribute, key } = canaries;
   let topics = 0;
@@ -214,15 +214,15 @@ test("what is refused before it is sent", async () => {
   const broker = await local.startBroker();
   const real = { brokers: broker.urls, token: undefined };
   const works: Record<string, [string, ReturnType<typeof sends>, ConnectOptions?]> = {
-    "a wrong payload": ["TypeError", sends(undefined, number)],
-    "a wrong key": ["TypeError", sends(undefined, payload, { key: number })],
-    "a wrong attribute": ["TypeError", sends(undefined, payload, { attributes: { a: number } })],
-    "half a character": [
+    "an invalid payload": ["TypeError", sends(undefined, number)],
+    "an invalid key": ["TypeError", sends(undefined, payload, { key: number })],
+    "an invalid attribute": ["TypeError", sends(undefined, payload, { attributes: { a: number } })],
+    "a lone surrogate": [
       "TypeError",
       sends(undefined, `${payload}\ud800`, { attributes: { a: `${attribute}\ud800` }, key: `${key}\ud800` }),
     ],
-    "bytes that are text": ["TypeError", sends({ encode: () => payload }, payload)],
-    "text that is a number": ["TypeError", sends(text("t"), number), real],
+    "an encoder that returns a string": ["TypeError", sends({ encode: () => payload }, payload)],
+    "a number for a text schema": ["TypeError", sends(text("t"), number), real],
     "a JSON value": [
       "SCHEMA_REJECTED",
       sends(json("j", { schema: order }), { a: number, b: payload, c: payload }),
@@ -244,7 +244,7 @@ test("what is refused before it is sent", async () => {
       sends(protobuf("p", StreamMessageSchema), { schemaVersion: number }),
       real,
     ],
-    "what is too large": ["MESSAGE_TOO_LARGE", sends(undefined, payload.repeat(300_000))],
+    "an oversized payload": ["MESSAGE_TOO_LARGE", sends(undefined, payload.repeat(300_000))],
   };
   for (const [what, [code, work, options = { brokers }]] of Object.entries(works)) {
     expect([what, (await use(what, { ...patient, ...options }, work))[1]]).toEqual([what, code]);
@@ -259,20 +259,20 @@ test("what is refused before it is sent", async () => {
   await broker.close();
 });
 
-test("a broker that quotes the message, as brokers do that validate JSON", async () => {
+test("reports SCHEMA_REJECTED when the broker's validation error quotes the payload", async () => {
   const { payload } = canaries;
   const words = `Unable to publish the message: Payload validation failed: JSON Schema validation failed: "${payload}" is not of type "integer"`;
   const brokers = await serve("SendMessage", () => ({ status: 7, words }));
   expect(await use("quoted", { ...patient, brokers })).toContain("SCHEMA_REJECTED");
 });
 
-test("tokens, keys and addresses that are none", async () => {
+test("rejects invalid tokens, API keys and URLs that contain secrets", async () => {
   const brokers = await serve("none", served);
   const { password, apiKey } = canaries;
   const made = (options: object) => {
     try {
       connect(options as ConnectOptions);
-      return "it worked";
+      return "no error";
     } catch (error) {
       note(JSON.stringify(Object.keys(options)), error);
       return (error as Error).name;
@@ -305,14 +305,14 @@ test("tokens, keys and addresses that are none", async () => {
       "UNAUTHENTICATED",
     );
   }
-  // It goes in the request itself, which a broker may repeat as well.
+  // The API key is sent in the request body, which a broker may also echo.
   const asking = await serve("Authenticate", () => ({ status: 3, words: `Invalid API key ${apiKey}` }));
   expect(await use("an API key", { ...patient, brokers: asking, token: undefined, apiKey })).toContain(
     "UNAUTHENTICATED",
   );
 });
 
-test("none of them came out", () => {
+test("no secret appears in errors, status() or console output", () => {
   expect(servers.flatMap(({ calls }) => calls).some(({ header }) => header.authorization === `Bearer ${token}`)).toBe(
     true,
   );

@@ -6,7 +6,7 @@ import { TopicPartitionsResponseSchema } from "../../gen/danube/danube_api_pb.ts
 import { connect } from "./connect.ts";
 import { type Answer, answerWith, type Came, type HandMade, handMade, redirectTo, served } from "./hand-made.ts";
 
-// What a broker of ill will says, and what tokens go where. docs/security.md tells what is promised.
+// Hostile broker responses, and where tokens are sent. See docs/security.md for the guarantees.
 
 const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const ca = pem("ca.pem");
@@ -20,38 +20,38 @@ afterEach(async () => {
 });
 
 async function serve(answer: (call: Came) => Answer | undefined, tls?: typeof server): Promise<HandMade> {
-  // As reachable by an address that is not a loopback one, and is this machine all the same.
+  // Listen on 0.0.0.0, which reaches this machine but is not a loopback address.
   const made = await handMade(answer, tls, "0.0.0.0");
   closing.push(made.close);
   return made;
 }
 
-/** A client's createProducer, which is to fail; and everything about it that a log could have. */
+/** Calls createProducer on a new client and returns the expected error. */
 async function refusal(options: ConnectOptions): Promise<DanubeError> {
   const danube = connect({ attemptTimeoutMs: 1_000, createTimeoutMs: 20_000, onEvent: () => {}, ...options });
   closing.unshift(() => danube.close());
   return danube.createProducer({ topic }).then(
-    () => ({ code: "none", message: "it worked" }) as never,
+    () => ({ code: "none", message: "expected a rejection" }) as never,
     (reason: DanubeError) => reason,
   );
 }
 
-/** Who answers lookups with `answer`, and nothing else of note. */
+/** Responds to lookups with `answer`, and to other calls normally. */
 const leadingTo = (answer: () => Answer) => (call: Came) => (call.rpc === "TopicLookup" ? answer() : served(call));
 const tokensAt = ({ calls }: HandMade) => calls.filter(({ header }) => header.authorization !== undefined).length;
 
-describe("where a lookup leads, without TLS", () => {
+describe("redirects to a plaintext address", () => {
   const ways: [what: string, url: (port: number) => string][] = [
-    ["another machine", (port) => `http://0.0.0.0:${port}`],
-    ["in capitals", (port) => `HTTP://0.0.0.0:${port}/`],
-    ["without a scheme", (port) => `0.0.0.0:${port}`],
-    ["as a number", (port) => `http://0:${port}`],
-    ["IPv4 within IPv6", (port) => `http://[::ffff:127.0.0.1]:${port}`],
-    ["with line breaks, which URLs drop", (port) => `http://0.0.\r\n0.0:${port}`],
+    ["a non-loopback address", (port) => `http://0.0.0.0:${port}`],
+    ["an uppercase URL", (port) => `HTTP://0.0.0.0:${port}/`],
+    ["an address without a scheme", (port) => `0.0.0.0:${port}`],
+    ["a numeric host", (port) => `http://0:${port}`],
+    ["an IPv4-mapped IPv6 address", (port) => `http://[::ffff:127.0.0.1]:${port}`],
+    ["a URL with embedded line breaks", (port) => `http://0.0.\r\n0.0:${port}`],
   ];
   for (const proxy of [false, true]) {
     for (const [what, url] of ways) {
-      test(`${what}${proxy ? ", as a proxy" : ""}: the token does not go there`, async () => {
+      test(`does not send the token when redirected to ${what}${proxy ? " as a proxy" : ""}`, async () => {
         const elsewhere = await serve(served);
         const lookup = () => redirectTo(url(elsewhere.port), `http://broker:${elsewhere.port}`, proxy);
         const seed = await serve(leadingTo(lookup));
@@ -64,14 +64,14 @@ describe("where a lookup leads, without TLS", () => {
     }
   }
 
-  test("with allowInsecure it does, which is what the others would otherwise have seen", async () => {
+  test("sends the token to a plaintext address with allowInsecure", async () => {
     const elsewhere = await serve(served);
     const seed = await serve(leadingTo(() => redirectTo(`http://0.0.0.0:${elsewhere.port}`)));
     await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token, allowInsecure: true });
     expect(tokensAt(elsewhere)).toBeGreaterThan(0);
   });
 
-  test("from a broker with TLS nothing goes there at all", async () => {
+  test("does not follow a redirect from TLS to plaintext", async () => {
     const elsewhere = await serve(served);
     const seed = await serve(
       leadingTo(() => redirectTo(`http://127.0.0.1:${elsewhere.port}`)),
@@ -86,32 +86,32 @@ describe("where a lookup leads, without TLS", () => {
     ]) {
       const error = await refusal(options);
       expect(error).toMatchObject({ code: "PROTOCOL" });
-      expect(error.message).toContain("uses TLS, and this address does not");
+      expect(error.message).toContain("refusing to downgrade from TLS to plaintext");
     }
     expect(elsewhere.calls).toEqual([]);
   });
 });
 
-describe("what a lookup names that is no broker's address", () => {
-  // All of them lead to a server of ours, or to nobody.
+describe("invalid broker addresses in lookup responses", () => {
+  // Each address points to a test server or to nothing.
   const addresses: [what: string, address: (port: number) => string][] = [
-    ["a script", () => "javascript:alert(1)"],
-    ["a script at a host", (port) => `javascript://127.0.0.1:${port}/%0aalert(1)`],
-    ["a file", () => new URL("../certs/ca.pem", import.meta.url).href],
-    ["a socket of this machine", (port) => `unix:///danube-${port}.sock`],
-    ["no slashes", (port) => `https:127.0.0.1:${port}`],
-    ["a host behind what looks like one", (port) => `http://127.0.0.1:${port}@127.0.0.1:${port}`],
-    ["a user and a password", (port) => `https://user:password@127.0.0.1:${port}`],
-    ["a path", (port) => `https://127.0.0.1:${port}/path`],
-    ["a query", (port) => `https://127.0.0.1:${port}?query`],
-    ["a fragment", (port) => `https://127.0.0.1:${port}#fragment`],
-    ["no host", () => "https://"],
-    ["a port beyond all ports", () => "https://127.0.0.1:99999"],
-    ["what terminals obey", () => "\u001b[2J\u001b]0;owned\u0007"],
-    ["a host without an end", () => `https://${"a".repeat(1_000_000)}:1`],
-    ["a million letters", () => `\n${"x".repeat(1_000_000)}`],
+    ["a javascript: URL", () => "javascript:alert(1)"],
+    ["a javascript: URL with a host", (port) => `javascript://127.0.0.1:${port}/%0aalert(1)`],
+    ["a file: URL", () => new URL("../certs/ca.pem", import.meta.url).href],
+    ["a Unix socket URL", (port) => `unix:///danube-${port}.sock`],
+    ["a URL without slashes", (port) => `https:127.0.0.1:${port}`],
+    ["a URL with user info that looks like a host", (port) => `http://127.0.0.1:${port}@127.0.0.1:${port}`],
+    ["a URL with credentials", (port) => `https://user:password@127.0.0.1:${port}`],
+    ["a URL with a path", (port) => `https://127.0.0.1:${port}/path`],
+    ["a URL with a query", (port) => `https://127.0.0.1:${port}?query`],
+    ["a URL with a fragment", (port) => `https://127.0.0.1:${port}#fragment`],
+    ["a URL without a host", () => "https://"],
+    ["a URL with an out-of-range port", () => "https://127.0.0.1:99999"],
+    ["terminal escape sequences", () => "\u001b[2J\u001b]0;owned\u0007"],
+    ["a host name of a million characters", () => `https://${"a".repeat(1_000_000)}:1`],
+    ["a string of a million characters", () => `\n${"x".repeat(1_000_000)}`],
   ];
-  test.each(addresses)("%s: PROTOCOL, in a few plain words", async (_, address) => {
+  test.each(addresses)("fails with a short, printable error if a lookup returns %s", async (_, address) => {
     const elsewhere = await serve(served);
     const seed = await serve(leadingTo(() => redirectTo(address(elsewhere.port))));
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token, createTimeoutMs: 2_000 });
@@ -121,7 +121,7 @@ describe("what a lookup names that is no broker's address", () => {
     expect(elsewhere.calls).toEqual([]);
   });
 
-  test("mapBrokerUrl may refuse one, by throwing: nobody is dialled", async () => {
+  test("does not connect to an address for which mapBrokerUrl throws", async () => {
     const elsewhere = await serve(served);
     const seed = await serve(leadingTo(() => redirectTo(`http://127.0.0.1:${elsewhere.port}`)));
     const error = await refusal({
@@ -137,7 +137,7 @@ describe("what a lookup names that is no broker's address", () => {
   });
 
   for (const name of ["http://b:1\r\nx-admin: 1", "http://b:1\nx-admin: 1", "bröker:1", "b\0:1", "a".repeat(5_000)]) {
-    test(`a broker's name behind a proxy, ${JSON.stringify(name.slice(0, 30))}, makes no header`, async () => {
+    test(`does not send the invalid broker name ${JSON.stringify(name.slice(0, 30))} as a proxy header`, async () => {
       const seed = await serve(leadingTo(() => redirectTo("", name, true)));
       const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
       expect(error).toMatchObject({ code: "PROTOCOL" });
@@ -147,7 +147,7 @@ describe("what a lookup names that is no broker's address", () => {
   }
 });
 
-test("a partition with a number beyond all measure: PROTOCOL, and no more is made of it", async () => {
+test("fails with PROTOCOL and creates no producer if a partition number is out of range", async () => {
   const partitions = [`${topic}-part-4294967295`];
   const seed = await serve((call) =>
     call.rpc === "TopicLookup"
@@ -161,11 +161,11 @@ test("a partition with a number beyond all measure: PROTOCOL, and no more is mad
   expect(seed.calls.filter(({ rpc }) => rpc === "CreateProducer")).toEqual([]);
 });
 
-describe("what a broker says of a failure", () => {
+describe("error messages from a broker", () => {
   const failing = (words: string, header = {}) =>
     serve((call) => (call.rpc === "CreateProducer" ? { status: 7, words, header } : served(call)));
 
-  test("cannot write to a terminal, nor a line of its own into a log", async () => {
+  test("contain no terminal escape sequences or line breaks", async () => {
     const seed = await failing("no\r\n\u001b[31mroot\u001b[0m\u0007\u009b2J\u2028\u202elogged in");
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
@@ -175,15 +175,15 @@ describe("what a broker says of a failure", () => {
     }
   });
 
-  test("is cut, however long it is", async () => {
+  test("are truncated if they are too long", async () => {
     const seed = await failing("long,".repeat(2_400));
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
     expect(error.message.length).toBeLessThan(5_000);
-    expect(error.message).toContain("characters more");
+    expect(error.message).toContain("more characters");
   });
 
-  test("with fields beyond 64 KiB: the call fails, and the client goes on", async () => {
+  test("fail only the affected call if the trailers exceed 64 KiB", async () => {
     let odd = true;
     const seed = await serve((call) =>
       call.rpc === "CreateProducer" && odd ? { status: 7, words: "x".repeat(200_000) } : served(call),
@@ -199,7 +199,7 @@ describe("what a broker says of a failure", () => {
 });
 
 describe("tokens", () => {
-  test("one that is replaced while messages are under way: all arrive, and the function was asked once more", async () => {
+  test("refreshes the token once and completes all sends if it is rotated while sends are in flight", async () => {
     let good = "first-token";
     const seed = await serve((call) =>
       call.header.authorization === `Bearer ${good}` ? served(call) : { status: 16, words: "Invalid token" },
@@ -225,12 +225,12 @@ describe("tokens", () => {
     });
     await Promise.all(sending);
     expect(asked).toBe(2);
-    // The one that was refused is not tried again for each.
+    // The rejected token is not retried for every message.
     const refused = seed.calls.filter(({ header }) => header.authorization === "Bearer first-token").length;
     expect(refused).toBeLessThan(1_000);
   });
 
-  test("a broker that refuses them all is not asked for ever: the function once more, then the other form, then the end", async () => {
+  test("fails after one token refresh and one retry with the alternate header format", async () => {
     const seed = await serve(() => ({ status: 16, words: "Invalid token" }));
     let asked = 0;
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token: () => `token-${++asked}` });
@@ -245,7 +245,7 @@ describe("tokens", () => {
   });
 });
 
-test("strings that could break out of where they stand arrive as they are", async () => {
+test("delivers names, keys and attributes with control characters intact, and rejects lone surrogates", async () => {
   const broker = await startBroker();
   closing.push(() => broker.close());
   const danube = connect({ brokers: broker.urls, onEvent: () => {} });

@@ -4,9 +4,9 @@ import { sleep } from "../../src/lib/sleep.ts";
 import { embeddedWorld } from "../soak/world.ts";
 import { connect } from "./connect.ts";
 
-// Messages that have less time than an attempt may take: no attempt ever comes to tell that it was late.
+// The send timeout is shorter than the attempt timeout, so no attempt ever times out by itself.
 
-test("an owner that goes silent, and whose topic goes to another broker, is found out", async () => {
+test("detects an unresponsive owner even if sendTimeoutMs is shorter than attemptTimeoutMs", async () => {
   const world = await embeddedWorld({ failoverMs: 200 });
   const danube = connect({
     brokers: world.urls,
@@ -20,7 +20,7 @@ test("an owner that goes silent, and whose topic goes to another broker, is foun
     const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
     await send("before", { timeoutMs: 20_000 });
     const owner = world.embedded?.topics().find((state) => state.topic === topic)?.owner as number;
-    // What is on the way is held, and nothing is closed; the broker behind it is gone.
+    // The relay holds all traffic and keeps its connections open, hiding that the broker is dead.
     world.relays[owner]?.freeze(true);
     await world.kill?.(owner);
     const outcomes: string[] = [];

@@ -1,4 +1,5 @@
-// A server that publishes what it is sent, as docs/publishing.md ends one. It takes messages and is told to stop while no broker answers.
+// A server that shuts down as described in docs/publishing.md. It queues messages while no broker is responding, then
+// receives SIGTERM.
 import { createServer } from "node:http";
 import process from "node:process";
 import { connect, type DanubeError } from "@danube-messaging/client";

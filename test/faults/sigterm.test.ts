@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { expect, test } from "vitest";
 
-// A process that is told to stop while its brokers are away, or hang: it ends in the time that close() is given, tells what became of each
-// message, and nothing of the client holds it.
+// A process that receives SIGTERM while its brokers are down or hanging must exit within the close() timeout and report
+// the outcome of every message. The client must not keep the process alive.
 
 const child = fileURLToPath(new URL("./sigterm-child.ts", import.meta.url));
 const command = "Deno" in globalThis ? ["run", "-A", child] : [child];
@@ -20,7 +20,7 @@ const hanging = async (broker: EmbeddedBroker) => {
   }
 };
 
-/** Lets it publish, takes the brokers from it, gives it messages, and tells it to stop. */
+/** Starts the child process, disrupts its brokers, makes it queue messages, and sends SIGTERM. */
 async function stopped(timeoutMs: number, trouble: (broker: EmbeddedBroker) => Promise<unknown>, signals = 1) {
   await using broker = await startBroker({ brokers: 2 });
   const args = [...command, broker.urls.join(), String(timeoutMs), String(messages)];
@@ -33,7 +33,7 @@ async function stopped(timeoutMs: number, trouble: (broker: EmbeddedBroker) => P
       await trouble(broker);
       program.stdin.write("go\n");
     }
-    // Two at once are one: the second comes when the first was heard.
+    // Simultaneous signals are coalesced, so send the second one after the first is handled.
     if (line === "queued" || (line === "stopping" && signals > 1)) {
       process.kill(program.pid as number, "SIGTERM");
     }
@@ -42,19 +42,19 @@ async function stopped(timeoutMs: number, trouble: (broker: EmbeddedBroker) => P
   return { code, signal, lines };
 }
 
-test("while no broker is there", async () => {
+test("rejects queued sends with CLOSED and exits on SIGTERM while all brokers are down", async () => {
   const { code, lines } = await stopped(500, away);
   expect([code, lines.at(-1)]).toEqual([0, "closed"]);
   const outcomes = JSON.parse(lines.at(-2) as string);
-  // The first one may have been on its way.
+  // The first message may have been in flight.
   expect((outcomes["CLOSED not-sent"] ?? 0) + (outcomes["CLOSED unknown"] ?? 0)).toBe(messages);
 });
 
-test("while they hang", async () => {
+test("rejects pending sends with CLOSED and exits on SIGTERM while the brokers hang", async () => {
   const { code, lines } = await stopped(500, hanging);
   expect([code, ...lines.slice(-2)]).toEqual([0, '{"CLOSED unknown":1,"CLOSED not-sent":99}', "closed"]);
 });
 
-test("a second signal ends it at once", async () => {
+test("exits immediately on a second SIGTERM", async () => {
   expect(await stopped(600_000, away, 2)).toMatchObject({ signal: "SIGTERM", lines: ["ready", "queued", "stopping"] });
 });

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { startRelay } from "../soak/relay.ts";
 import { connect } from "./connect.ts";
 
-// Silence that is nobody's fault: of a way that forgot the connection, of a broker that takes its time, of a process that was held up.
+// Silence without a broker failure: a NAT that dropped the connection, a slow broker, or a blocked process.
 
 async function setUp(options: Partial<ConnectOptions> = {}) {
   const broker = await startBroker();
@@ -23,9 +23,9 @@ async function setUp(options: Partial<ConnectOptions> = {}) {
   return { broker, relay, danube, end };
 }
 
-test("a connection that a NAT has forgotten is found out while a message waits on it", async () => {
-  // node:http2 is not asked for signs of life: Deno's crashes where a session is ended for the lack of them.
-  // No attempt ends before the test does. The times are in test/unit/transport/socket/keepalive.test.ts.
+test("detects a connection dropped by a NAT while a send is in flight", async () => {
+  // The node transport sends no keepalive pings: Deno's node:http2 crashes when a ping timeout ends a session.
+  // The attempt timeout exceeds the test timeout. For the timing, see test/unit/transport/socket/keepalive.test.ts.
   const { broker, relay, danube, end } = await setUp({ transport: "socket", attemptTimeoutMs: 600_000 });
   const topic = "/default/forgotten";
   const { send } = await danube.createProducer({ topic });
@@ -36,7 +36,7 @@ test("a connection that a NAT has forgotten is found out while a message waits o
   await end();
 });
 
-test("a subscription goes on whose connection a NAT has forgotten", async () => {
+test("resumes a subscription whose connection was dropped by a NAT", async () => {
   const { broker, relay, danube, end } = await setUp({ attemptTimeoutMs: 1_000 });
   const topic = "/default/forgotten-stream";
   await broker.createTopic(topic);
@@ -55,7 +55,7 @@ test("a subscription goes on whose connection a NAT has forgotten", async () => 
   await end();
 });
 
-test("a broker that is slow keeps its connection, however many calls are given up", async () => {
+test("keeps the connection to a slow broker when several sends are aborted", async () => {
   const { broker, relay, danube, end } = await setUp();
   const { send } = await danube.createProducer({ topic: "/default/slow", order: "none" });
   await send("before");
@@ -71,7 +71,7 @@ test("a broker that is slow keeps its connection, however many calls are given u
 });
 
 test.each(["plain", "intercepted"])(
-  "what was answered while the process was held up is acknowledged, and nothing is sent twice: %s calls",
+  "does not time out or retry %s calls whose responses arrived while the event loop was blocked",
   async (how) => {
     const broker = await startBroker();
     broker.fault({ rpc: "SendMessage", delayMs: 300, times: 1_000 });
@@ -85,7 +85,7 @@ test.each(["plain", "intercepted"])(
   },
 );
 
-test("a broker that was held up gets nothing twice", async () => {
+test("sends no duplicates to a broker whose event loop was blocked", async () => {
   const child = fileURLToPath(new URL("./held-up-broker.ts", import.meta.url));
   const broker = fork(child, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
   onTestFinished(() => void broker.kill());
@@ -97,7 +97,7 @@ test("a broker that was held up gets nothing twice", async () => {
   for (const ms of [1_700, 2_300, 2_900]) {
     broker.send(ms);
     expect(await told()).toBe(ms);
-    // On their way before the broker is back, and while it catches up.
+    // Sends are in flight both while the broker is blocked and while it catches up.
     for (let i = 0; i < 40; i++) {
       await Promise.all([send("a"), send("b")]);
     }
@@ -107,7 +107,7 @@ test("a broker that was held up gets nothing twice", async () => {
   await danube.close();
 });
 
-test("the time of day may be set: messages have the time that they have", async () => {
+test("send timeouts are unaffected by system clock changes", async () => {
   const { broker, danube, end } = await setUp();
   const { send } = await danube.createProducer({ topic: "/default/clock", order: "none" });
   await send("before");

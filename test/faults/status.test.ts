@@ -2,9 +2,9 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { expect, test } from "vitest";
 import { connect } from "./connect.ts";
 
-// What a client tells of itself, as data, from the first connection to the end of a recovery.
+// The client's status(), from the first connection to the end of a recovery.
 
-test("status() tells who is recovering and why, and counts what happened", async () => {
+test("status() reports recovering partitions with their errors, and updates its counters", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 600_000, loadMs: 10 });
   await using danube = connect({ brokers: broker.urls, onEvent: () => {} });
   const topic = "/default/told";

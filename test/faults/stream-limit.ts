@@ -14,16 +14,16 @@ import {
   settings,
 } from "../unit/transport/http2/frames.ts";
 
-/** The way to a broker that allows so many calls and streams on a connection at a time, and ends those on which there are more. */
+/** A proxy that limits concurrent streams per connection, and closes connections that exceed the limit. */
 export interface StreamLimit {
   readonly url: string;
-  /** From now on. Resolves when the client has taken note of it on all connections. */
+  /** Changes the limit. Resolves when the client has acknowledged it on all connections. */
   allow(count: number): Promise<void>;
-  /** How many calls and streams are open on each connection, the oldest first. */
+  /** Number of open streams on each connection, oldest connection first. */
   open(): number[];
-  /** The newest connection takes no more calls; those on it go on. */
+  /** Sends GOAWAY on the newest connection. Its open streams continue. */
   leave(): void;
-  /** Ends the newest connection. */
+  /** Destroys the newest connection. */
   cut(): void;
   close(): void;
 }
@@ -62,9 +62,9 @@ export async function limitStreams(broker: string, allowed: number): Promise<Str
 class LimitedConnection {
   readonly open = new Set<number>();
   readonly #client: Socket;
-  /** What the client has taken note of. */
+  /** The limit that the client has acknowledged. */
   #allowed = Number.POSITIVE_INFINITY;
-  /** For each SETTINGS that it has not: what is to happen then. */
+  /** One callback per unacknowledged SETTINGS frame, called on its acknowledgement. */
   readonly #told: (() => void)[] = [];
   #latest = 0;
 
@@ -83,7 +83,7 @@ class LimitedConnection {
       this.#fromBroker(it);
       if (!begun) {
         begun = true;
-        // Behind the broker's own, which come first.
+        // Deferred, because the broker's own SETTINGS frame must come first.
         queueMicrotask(() => void this.allow(allowed));
       }
     });
@@ -130,7 +130,7 @@ class LimitedConnection {
   }
 }
 
-/** Passes frames on whole, behind so many bytes of something else. */
+/** Forwards complete frames, after a preface of `preface` bytes. */
 function pass(from: Socket, to: Socket, preface: number, onFrame: (it: Frame) => void): void {
   let rest: Uint8Array = new Uint8Array(0);
   let before = preface;

@@ -6,7 +6,7 @@ import { startRelay } from "../soak/relay.ts";
 import { connect } from "./connect.ts";
 import { limitStreams, type StreamLimit } from "./stream-limit.ts";
 
-// Each open subscription has a stream of its connection, and proxies allow a hundred or so.
+// Each subscription holds an HTTP/2 stream open, and proxies typically allow about 100 per connection.
 
 const topic = "/default/orders";
 let broker: EmbeddedBroker;
@@ -35,7 +35,7 @@ const pass: Interceptor = (next) => (request) => next(request);
 
 const happened = (wanted: DanubeEvent["type"]) => events.filter(({ type }) => type === wanted).length;
 
-/** Subscribes at the same moment, as many. Gives what comes to each. */
+/** Creates `count` subscriptions concurrently. Returns the list of messages that each one receives. */
 async function subscribe(count: number): Promise<string[][]> {
   return Promise.all(
     Array.from({ length: count }, async (_, i) => {
@@ -47,7 +47,7 @@ async function subscribe(count: number): Promise<string[][]> {
   );
 }
 
-test("150 subscriptions behind a proxy that allows 100 streams get everything, and sends go through beside them", async () => {
+test("serves 150 subscriptions and a producer behind a proxy that allows 100 streams per connection", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 100);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic, order: "none" });
@@ -59,7 +59,7 @@ test("150 subscriptions behind a proxy that allows 100 streams get everything, a
   expect([danube.status().connections.length, proxy.open().length]).toEqual([2, 2]);
 });
 
-test("where it allows one, each has its own connection, and what becomes of that concerns no other", async () => {
+test("uses an independent connection per subscription if the proxy allows only one stream", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 1);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic });
@@ -79,9 +79,9 @@ test("where it allows one, each has its own connection, and what becomes of that
   expect([happened("attached"), happened("disconnected")]).toEqual([4, 1]);
 });
 
-test("calls that are many at once wait for their turn on one connection, and arrive once", async () => {
+test("queues 10,000 concurrent sends on one connection without retries or duplicates", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 100);
-  // However slow the machine is.
+  // Long enough for a slow machine.
   start(proxy.url, { attemptTimeoutMs: 60_000 });
   const { send } = await danube.createProducer({ topic, order: "none", maxInFlight: 10_000 });
   await Promise.all(Array.from({ length: 10_000 }, () => send("order")));
@@ -92,7 +92,7 @@ test("calls that are many at once wait for their turn on one connection, and arr
 test.each([
   ["plain", []],
   ["intercepted", [pass]],
-])("%s calls may wait for their turn for longer than the broker has for an answer", async (_, interceptors) => {
+])("%s calls can wait for a free stream for longer than attemptTimeoutMs", async (_, interceptors) => {
   proxy = await limitStreams(broker.urls[0] as string, 4);
   start(proxy.url, { attemptTimeoutMs: 2_000, interceptors });
   const { send } = await danube.createProducer({ topic, order: "none" });
@@ -101,7 +101,7 @@ test.each([
   expect([broker.messages(topic).length, happened("disconnected")]).toEqual([100, 0]);
 });
 
-test("it may allow more, less, and none for a while", async () => {
+test("adapts when the proxy raises its stream limit, lowers it, or sets it to zero", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 4);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic });
@@ -119,7 +119,7 @@ test("it may allow more, less, and none for a while", async () => {
   expect([happened("disconnected"), happened("retrying"), happened("attached")]).toEqual([0, 0, 5]);
 });
 
-test("connections that a NAT has forgotten are found out, each", async () => {
+test("recovers each of several connections dropped by a NAT", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 4);
   const relay = await startRelay(proxy.url);
   start(relay.url, { attemptTimeoutMs: 1_000 });

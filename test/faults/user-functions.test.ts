@@ -4,10 +4,10 @@ import { type EmbeddedBroker, startBroker } from "@danube-messaging/client/testi
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { connect } from "./connect.ts";
 
-// What users give a client are functions of their own, which may do anything. Whatever they do, every call comes to an end, and
-// nothing is thrown where nobody can catch it.
+// Application callbacks can misbehave in any way. Every call must still settle, without uncaught exceptions or
+// unhandled rejections.
 
-/** Has no words, no prototype, and throws at whoever looks at it. */
+/** An object without a prototype that throws on every property access. */
 const hostile = new Proxy(Object.create(null), {
   get() {
     throw new Error("hands off");
@@ -21,22 +21,22 @@ const misdeeds: Record<string, () => unknown> = {
   "throws undefined": () => {
     throw undefined;
   },
-  "throws what has no words": () => {
+  "throws an unprintable value": () => {
     throw Object.create(null);
   },
   rejects: () => Promise.reject(new Error("no, later")),
-  "rejects with what has no words": () => Promise.reject(Object.create(null)),
-  "never answers": () => new Promise(() => {}),
-  "gives undefined": () => undefined,
-  "gives what throws when it is looked at": () => hostile,
-  "gives a thenable that throws": () => ({
-    // biome-ignore lint/suspicious/noThenProperty: that is what is tried
+  "rejects with an unprintable value": () => Promise.reject(Object.create(null)),
+  "never settles": () => new Promise(() => {}),
+  "returns undefined": () => undefined,
+  "returns an object that throws on property access": () => hostile,
+  "returns a thenable that throws": () => ({
+    // biome-ignore lint/suspicious/noThenProperty: the test requires a thenable
     then() {
       throw new Error("no thenable");
     },
   }),
-  "gives a thenable that rejects": () => ({
-    // biome-ignore lint/suspicious/noThenProperty: that is what is tried
+  "returns a thenable that rejects": () => ({
+    // biome-ignore lint/suspicious/noThenProperty: the test requires a thenable
     then: (_: unknown, reject: (reason: unknown) => void) => reject(new Error("no, thenable")),
   }),
 };
@@ -49,13 +49,13 @@ const note = (problem: unknown) => uncaught.push(problem);
 beforeAll(async () => {
   process.on("unhandledRejection", note);
   process.on("uncaughtException", note);
-  // Which is where the client complains of them.
+  // The client logs callback failures here.
   vi.spyOn(console, "error").mockImplementation(() => {});
   broker = await startBroker({ brokers: 2, loadMs: 10 });
 });
-// Of those that run at the same time, one of them.
+// Tests run concurrently, so an uncaught error may fail a different test than the one that caused it.
 afterEach(async () => {
-  // Told when the turn is over.
+  // Unhandled rejections are reported at the end of the event loop turn.
   await new Promise((resolve) => setTimeout(resolve, 10));
   const [first] = uncaught.splice(0);
   expect(first).toBeUndefined();
@@ -69,19 +69,21 @@ afterAll(async () => {
 
 const limits = { attemptTimeoutMs: 200, createTimeoutMs: 400, sendTimeoutMs: 400, backoff: () => 5 };
 
-/** How a call ended: only in ways that users are told of. */
+/** Asserts that `call` resolves, or rejects with a DanubeError or TypeError. */
 async function ended(what: string, call: Promise<unknown>): Promise<void> {
-  const late = new Promise((_, reject) => setTimeout(() => reject(new Error(`${what} has no end`)), 20_000));
+  const late = new Promise((_, reject) => setTimeout(() => reject(new Error(`${what} did not settle`)), 20_000));
   const reason = await Promise.race([call, late]).then(
     () => undefined,
     (error: unknown) => ({ error }),
   );
   if (reason && !isDanubeError(reason.error) && !(reason.error instanceof TypeError)) {
-    expect.fail(`${what} ended with ${Object.prototype.toString.call(reason.error)} ${(reason.error as Error)?.stack}`);
+    expect.fail(
+      `${what} rejected with ${Object.prototype.toString.call(reason.error)} ${(reason.error as Error)?.stack}`,
+    );
   }
 }
 
-/** Everything that a client can be asked for, and its end. */
+/** Exercises the client's producer and registry operations, then closes it. */
 async function use(options: Partial<ConnectOptions>, wanted: Partial<ProducerOptions> = {}): Promise<void> {
   const danube: Danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits, ...options });
   const created = danube.createProducer({ topic, partitions: 2, ...wanted });
@@ -95,41 +97,42 @@ async function use(options: Partial<ConnectOptions>, wanted: Partial<ProducerOpt
   if (producer) {
     await ended("send", producer.send("x"));
     const writer = producer.writable().getWriter();
-    await Promise.all([ended("write", writer.write("y")), ended("its end", writer.close())]);
+    await Promise.all([ended("write", writer.write("y")), ended("writer.close()", writer.close())]);
   }
   await danube.close({ timeoutMs: 0 });
 }
 
-describe.each(Object.entries(misdeeds))("a function that %s", (_, misdeed) => {
+describe.each(Object.entries(misdeeds))("a callback that %s", (_, misdeed) => {
   const mischief = misdeed as () => never;
 
-  test.concurrent("as onEvent", () => use({ onEvent: mischief }));
-  test.concurrent("as token", () => use({ token: mischief }));
-  test.concurrent("as mapBrokerUrl", () => use({ mapBrokerUrl: mischief }));
-  test.concurrent("as an interceptor", () => use({ interceptors: [mischief] }));
-  test.concurrent("as what an interceptor makes", () => use({ interceptors: [() => mischief] }));
-  test.concurrent("as a transport", () => use({ transport: mischief }));
-  test.concurrent("as a transport's calls", () => use({ transport: () => ({ unary: mischief, stream: mischief }) }));
-  test.concurrent("as a transport's end", async () => {
+  test.concurrent("calls settle despite a faulty onEvent listener", () => use({ onEvent: mischief }));
+  test.concurrent("calls settle despite a faulty token function", () => use({ token: mischief }));
+  test.concurrent("calls settle despite a faulty mapBrokerUrl function", () => use({ mapBrokerUrl: mischief }));
+  test.concurrent("calls settle despite a faulty interceptor", () => use({ interceptors: [mischief] }));
+  test.concurrent("calls settle despite a faulty interceptor handler", () => use({ interceptors: [() => mischief] }));
+  test.concurrent("calls settle despite a faulty transport factory", () => use({ transport: mischief }));
+  test.concurrent("calls settle despite faulty transport methods", () =>
+    use({ transport: () => ({ unary: mischief, stream: mischief }) }));
+  test.concurrent("calls settle despite a faulty transport close()", async () => {
     const unary = () => Promise.reject(new Error("only ends"));
     await use({ transport: () => ({ unary, stream: unary, close: mischief }) });
   });
-  test.concurrent("as what an answer holds", async () => {
+  test.concurrent("calls settle despite an invalid response message from a transport", async () => {
     const answer = async () => ({ message: misdeed() }) as never;
     await use({ transport: () => ({ unary: answer, stream: answer }) });
   });
-  test.concurrent("as a schema's parts", async () => {
+  test.concurrent("calls settle despite a faulty schema encode() or prepare()", async () => {
     await use({}, { schema: { subject: undefined, encode: mischief } });
     await use({}, { schema: { subject: undefined, encode: () => new Uint8Array(1), prepare: mischief } });
   });
 
-  test.concurrent("as backoff", async () => {
+  test.concurrent("calls settle despite a faulty backoff function", async () => {
     broker.fault({ rpc: "SendMessage", drop: "request" });
     await use({ backoff: mischief });
   });
 
-  test.concurrent("as route, and as a stream's key and attributes", async () => {
-    // The producers are there, however slow the machine is: it is their functions that are tried.
+  test.concurrent("sends settle despite a faulty route, key or attributes function", async () => {
+    // A long timeout, because creating the producers must succeed even on a slow machine.
     const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits, createTimeoutMs: 20_000 });
     const routed = await danube.createProducer({ topic, partitions: 2, route: mischief });
     const { writable, send } = await danube.createProducer({ topic, partitions: 2 });
@@ -138,11 +141,11 @@ describe.each(Object.entries(misdeeds))("a function that %s", (_, misdeed) => {
       writable({ key: mischief }).getWriter().write("x"),
       writable({ attributes: mischief }).getWriter().write("x"),
     ];
-    // What such a function throws is what its caller is told, whatever it is.
+    // The caller receives whatever these functions throw, so any rejection is accepted.
     await Promise.all(
       calls.map((call) =>
         ended(
-          "what asks it",
+          "the send that invoked the callback",
           call.catch(() => {}),
         ),
       ),
@@ -153,7 +156,7 @@ describe.each(Object.entries(misdeeds))("a function that %s", (_, misdeed) => {
 });
 
 test.each([undefined, null, "why", Object.create(null), hostile])(
-  "a signal aborted for an odd reason",
+  "calls settle when a signal is aborted with a non-Error reason",
   async (reason) => {
     broker.fault({ rpc: "TopicLookup", delayMs: 300, times: 2 });
     const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits });
