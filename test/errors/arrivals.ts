@@ -1,9 +1,9 @@
 import { type ConnectOptions, DanubeError } from "@danube-messaging/client";
 import { type EmbeddedBroker, openReader } from "@danube-messaging/client/testing";
 
-/** What came to a topic since somebody began to look. */
+/** Counts the messages that have arrived on a topic since observation began. */
 export interface Arrivals {
-  /** How often `text` arrived. Waits for the first where it must come. */
+  /** Returns how many times `text` arrived. If `must` is true, waits for the first occurrence. */
   count(text: string, must: boolean): Promise<number>;
   close(): void;
 }
@@ -18,7 +18,7 @@ export function embeddedArrivals(broker: EmbeddedBroker, topic: string): Arrival
 const firstMs = 3_000;
 const laterMs = 300;
 
-/** By reading. A topic that moved ends the reader; the next one of the same subscription goes on. */
+/** Counts arrivals with a reader. If a topic move ends it, a new reader resumes the same subscription. */
 export async function readArrivals(options: ConnectOptions, topic: string): Promise<Arrivals> {
   let reader = await openReader(options, topic);
   const texts: string[] = [];

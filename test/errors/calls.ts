@@ -2,16 +2,16 @@ import type { Danube, Subscription } from "@danube-messaging/client";
 import { type Attempt, type RowContext, type Rpc, registryRpcs } from "./row.ts";
 import type { Tamper } from "./wire.ts";
 
-/** What there is before the call that is judged. */
+/** Fixtures that exist before the call under test. */
 export interface Prepared {
   topic: string;
   subject: string;
   schemaId: bigint;
-  /** Of the calls that have a time of their own. */
+  /** For calls that accept a timeout. */
   createTimeoutMs?: number;
 }
 
-/** The library's call that makes each RPC; the other RPCs it takes are not what is judged. */
+/** The client operation that triggers each RPC. Other RPCs that the operation makes are not under test. */
 export const calls: Record<Rpc, (danube: Danube, prepared: Prepared) => Promise<unknown>> = {
   TopicLookup: (danube, { topic, createTimeoutMs }) =>
     danube.createProducer({ topic, name: "judged", createTimeoutMs }),
@@ -19,10 +19,10 @@ export const calls: Record<Rpc, (danube: Danube, prepared: Prepared) => Promise<
     danube.createProducer({ topic: `${topic}-p`, partitions: 1, createTimeoutMs }),
   CreateProducer: (danube, { topic, createTimeoutMs }) =>
     danube.createProducer({ topic, name: "judged", createTimeoutMs }),
-  SendMessage: () => Promise.reject(new Error("sends are made by sending()")),
+  SendMessage: () => Promise.reject(new Error("use sending() to test SendMessage")),
   Subscribe: subscribing,
   ReceiveMessages: subscribing,
-  Ack: () => Promise.reject(new Error("acknowledgements are made by acknowledging()")),
+  Ack: () => Promise.reject(new Error("use acknowledging() to test Ack")),
   HealthCheck: (danube) => danube.ready(),
   RegisterSchema: ({ schemas }, { subject }) => schemas.register(`${subject}-new`, { type: "string" }),
   GetSchema: ({ schemas }, { schemaId }) => schemas.get(schemaId),
@@ -44,7 +44,7 @@ function subscribing(
   return danube.subscribe({ topic, subscription: "judged", name: "judged", createTimeoutMs });
 }
 
-/** Makes the library call `rpc`, with its calls changed by `tampers`. */
+/** Makes the client call `rpc`, with its calls modified by `tampers`. */
 export async function calling(context: RowContext, rpc: Rpc, tampers: readonly Tamper[] = []): Promise<Attempt> {
   if (rpc === "SendMessage") {
     return sending(context, tampers);
@@ -58,7 +58,7 @@ export async function calling(context: RowContext, rpc: Rpc, tampers: readonly T
   return { result: calls[rpc](danube, prepared), passes: pass(tampers) };
 }
 
-/** Makes the library send one message to a reliable topic of its own. */
+/** Makes the client send one message to a new reliable topic. */
 export async function sending(context: RowContext, tampers: readonly Tamper[] = []): Promise<Attempt> {
   const topic = context.topic();
   const danube = context.connect(tampers);
@@ -70,8 +70,8 @@ export async function sending(context: RowContext, tampers: readonly Tamper[] = 
 }
 
 /**
- * Makes the library acknowledge one message. The broker refuses that, nobody is told, and the next consumer gets the message again.
- * `arrives`: the broker knows of it in the end, and the next consumer gets what follows.
+ * Makes the client acknowledge one message. By default, expects the Ack to have no effect, no error to be reported, and
+ * the next consumer to receive the message again. With `arrives`, expects the Ack to succeed eventually.
  */
 export async function acknowledging(
   context: RowContext,
@@ -91,7 +91,7 @@ export async function acknowledging(
     const next = await subscribing(context.other(), { topic });
     for await (const message of next.messages({ limit: 1 })) {
       if (message.text() !== (arrives ? "the next one" : "the message")) {
-        throw new Error(`the next consumer got ${message.text()}`);
+        throw new Error(`the next consumer received an unexpected message: ${message.text()}`);
       }
     }
   }
@@ -99,8 +99,8 @@ export async function acknowledging(
 }
 
 /**
- * Sends until a send is refused, and gives that one: what operators and other clients do takes a moment to reach the
- * owner of a topic.
+ * Sends until the broker rejects a message, and returns that send. Changes made by operators and other clients take a
+ * moment to reach the topic's owner.
  */
 export async function sendUntilRefused(
   context: RowContext,
@@ -121,7 +121,7 @@ export async function sendUntilRefused(
   }
 }
 
-/** Tampering that is over after some calls leaves a call that succeeds. */
+/** Whether the call should succeed because the tampering ends after a limited number of calls. */
 function pass(tampers: readonly Tamper[]): boolean {
   return tampers.length > 0 && tampers.every(({ times }) => times !== undefined);
 }

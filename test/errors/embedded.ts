@@ -6,7 +6,7 @@ import type { Outcome } from "./judge.ts";
 import type { ErrorRow, Rpc, Setup } from "./row.ts";
 import { runRow, type World } from "./world.ts";
 
-/** What the embedded broker is by itself; the other setups are of a real broker's files and processes. */
+/** The setups that the embedded broker can emulate. The others depend on a real broker's files and processes. */
 const options: Partial<Record<Setup, BrokerOptions>> = {
   standalone: {},
   cluster: { brokers: 3, loadMs: 20 },
@@ -29,7 +29,7 @@ export interface EmbeddedOutcome extends Outcome {
 
 const defaultSetups: readonly Setup[] = ["standalone", "cluster"];
 
-/** Drives the embedded broker to answer as a row says, every way there is, and gives what came of it. */
+/** Makes the embedded broker return the row's response for every RPC and setup, and returns the outcomes. */
 export async function runEmbedded(row: ErrorRow): Promise<EmbeddedOutcome[]> {
   const outcomes: EmbeddedOutcome[] = [];
   const { provoke, setups = defaultSetups } = row;
@@ -45,9 +45,9 @@ export async function runEmbedded(row: ErrorRow): Promise<EmbeddedOutcome[]> {
   return outcomes;
 }
 
-/** The answer for as long as it is asked for, and where the client goes on after some, once and twice. */
+/** Injects the response permanently and, if the client should retry, also once and twice. */
 async function demanded(row: ErrorRow, rpc: Rpc): Promise<EmbeddedOutcome[]> {
-  // No fault ends a stream without a status: CANCELED stands in for that, and is something else when it stays so.
+  // Faults cannot end a stream without a status. CANCELED substitutes for that, but behaves differently if it persists.
   const once = row.error === undefined || row.status === Code.Canceled;
   const times = once ? [1] : row.recovery === "none" ? [forGood] : [forGood, 1, 2];
   const outcomes: EmbeddedOutcome[] = [];
@@ -82,7 +82,8 @@ async function withBroker<T>(setup: Setup, work: (world: World, broker: Embedded
     kept: { topic: "", subject: "" },
     admin: {
       unload: (topic) => broker.unloadTopic(topic),
-      remove: (topic) => Promise.reject(new Error(`the embedded broker deletes no topics, ${topic} neither`)),
+      remove: (topic) =>
+        Promise.reject(new Error(`cannot delete ${topic}: this setup does not support deleting topics`)),
     },
     read: async (topic) => embeddedArrivals(broker, topic),
   };

@@ -3,20 +3,20 @@ import type { Attempt, ErrorRow, Rpc } from "./row.ts";
 import { startStopwatch } from "./stopwatch.ts";
 import { statusName, type Wire } from "./wire.ts";
 
-/** What came of a row, for one RPC. */
+/** The result of running a row for one RPC. */
 export interface Outcome {
-  /** The broker's words, the names in them replaced by `…`. */
+  /** The broker's status message, with names replaced by `…`. */
   words: string;
-  /** What the caller got. */
+  /** What the caller observed. */
   result: string;
-  /** What is not as the row says; left out when all is. */
+  /** How the result differs from the row. Omitted if it matches. */
   differs?: string;
 }
 
-/** How many calls of the row may fail, and how many may be made to find the way: what recovery takes, and some to get there. */
+/** Limits on failed calls and on other calls such as lookups, per recovery kind, including a margin for setup. */
 const maxFailed = { none: 4, few: 14, time: 60 } as const;
 const maxFinding = { none: 20, few: 20, time: 90 } as const;
-/** How much longer than its time a call may take. */
+/** How far a call may exceed its timeout. */
 const slackMs = 2_000;
 
 function matches(template: string, words: string): boolean {
@@ -27,7 +27,7 @@ function matches(template: string, words: string): boolean {
   return new RegExp(`^${pattern}$`).test(words);
 }
 
-/** Waits for the call and compares everything about it with the row. */
+/** Waits for the call to settle and compares the result with the row. */
 export async function judged(
   row: ErrorRow,
   rpc: Rpc,
@@ -48,12 +48,12 @@ export async function judged(
   const finding = wire.calls().filter((call) => call.rpc !== "SendMessage" && call.rpc !== rpc).length;
   const { calls = 1 } = attempt;
   const complaints = [
-    seen.length === 0 ? `the answers were ${summary(wire, rpc, anonymous)}` : undefined,
+    seen.length === 0 ? `expected response not seen; received ${summary(wire, rpc, anonymous)}` : undefined,
     resultComplaint(row, rpc, attempt, error),
     arrived === undefined ? undefined : arrivalComplaint(row, error, arrived),
-    tookMs > limitMs + slackMs ? `it took ${tookMs} ms` : undefined,
+    tookMs > limitMs + slackMs ? `the call took ${tookMs} ms` : undefined,
     failed > maxFailed[row.recovery] * calls || finding > maxFinding[row.recovery] * calls
-      ? `${failed} calls failed, and ${finding} were made to find the way`
+      ? `too many calls: ${failed} failed calls and ${finding} lookups or other calls`
       : undefined,
   ].filter((complaint) => complaint !== undefined);
   return {
@@ -65,27 +65,27 @@ export async function judged(
 
 function resultComplaint(row: ErrorRow, rpc: Rpc, { passes }: Attempt, error: unknown): string | undefined {
   if (row.error === undefined || passes) {
-    return error === undefined ? undefined : `it rejected with ${describe(error)}`;
+    return error === undefined ? undefined : `expected success, received ${describe(error)}`;
   }
   if (!(error instanceof DanubeError)) {
-    return error === undefined ? "it succeeded" : `it rejected with ${String(error)}`;
+    return error === undefined ? "expected a rejection" : `expected a DanubeError, received ${String(error)}`;
   }
   const { code } = row.error;
-  // Only a send's error has one.
+  // Only send errors have an outcome.
   const outcome = error.outcome === undefined && rpc !== "SendMessage" ? undefined : row.error.outcome;
   const cause = error.cause instanceof DanubeError ? error.cause : undefined;
   const inTime = row.recovery !== "time" || error.code !== "TIMEOUT";
   const known = inTime ? error.code : cause?.code;
-  // The time may be over while the message is on its way once more.
+  // The timeout may expire while a retry is in flight.
   const sameOutcome = error.outcome === outcome || (!inTime && error.outcome === "unknown");
   if (known !== code || !sameOutcome || error.retryable !== (row.recovery !== "none")) {
     const wanted = [code, outcome, row.recovery === "none" ? "not retryable" : "retryable"].filter(Boolean).join(", ");
-    return `it rejected with ${describe(error)} and not with ${wanted}`;
+    return `expected ${wanted}; received ${describe(error)}`;
   }
   return undefined;
 }
 
-/** A message is there once when it was acknowledged; more often only when its fate had been unknown. */
+/** An acknowledged message must arrive exactly once, and a rejected one never, unless an outcome was unknown. */
 function arrivalComplaint({ error }: ErrorRow, rejection: unknown, arrived: number): string | undefined {
   const unknown = [error?.outcome, (rejection as Partial<DanubeError> | undefined)?.outcome].includes("unknown");
   const least = rejection === undefined ? 1 : 0;

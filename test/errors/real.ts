@@ -15,16 +15,16 @@ const asBroker: Interceptor = (next) => (request) => {
   return next(request);
 };
 
-/** What the environment says about brokers that somebody has started. */
+/** Describes already running brokers, as configured by environment variables. */
 export async function realWorld(setup: Setup, env: Record<string, string | undefined>): Promise<World> {
   const urls = listedIn(env["DANUBE_TEST_URL"] ?? "");
   if (urls.length === 0) {
-    throw new Error("DANUBE_TEST_URL must name the brokers");
+    throw new Error("DANUBE_TEST_URL must be set to the broker URLs");
   }
   const admin = async (args: string): Promise<string> => {
     const command = env["DANUBE_TEST_ADMIN"];
     if (command === undefined) {
-      throw new Error("DANUBE_TEST_ADMIN must name the danube-admin command");
+      throw new Error("DANUBE_TEST_ADMIN must be set to the danube-admin command");
     }
     return (await run(`${command} ${args}`)).stdout;
   };
@@ -36,7 +36,7 @@ export async function realWorld(setup: Setup, env: Record<string, string | undef
     );
     const found = /[\w-]+\.[\w-]+\.[\w-]+/.exec(text);
     if (!found) {
-      throw new Error(`danube-admin gave no token: ${text}`);
+      throw new Error(`no token found in the danube-admin output: ${text}`);
     }
     return found[0];
   };

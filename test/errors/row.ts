@@ -3,10 +3,10 @@ import type { ConnectOptions, Danube, DanubeErrorCode, SendOutcome } from "@danu
 import type { Arrivals } from "./arrivals.ts";
 import type { Tamper, Wire } from "./wire.ts";
 
-/** What a producer asks of brokers. */
+/** The RPCs that a producer calls. */
 const producerRpcs = ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage", "HealthCheck"] as const;
 
-/** What is asked of the registry. */
+/** The schema registry RPCs. */
 export const registryRpcs = [
   "RegisterSchema",
   "GetSchema",
@@ -21,72 +21,72 @@ export const registryRpcs = [
   "ListSubjects",
 ] as const;
 
-/** What a subscription asks of brokers. */
+/** The RPCs that a subscription calls. */
 const consumerRpcs = ["Subscribe", "ReceiveMessages", "Ack"] as const;
 
 export type Rpc = (typeof producerRpcs)[number] | (typeof registryRpcs)[number] | (typeof consumerRpcs)[number];
 export const allRpcs: readonly Rpc[] = [...producerRpcs, ...registryRpcs, ...consumerRpcs];
 
-/** How the brokers were started; scripts/error-rows.ts tells what each takes. */
+/** Broker configurations. See scripts/error-rows.ts for the environment variables that each one requires. */
 export const setups = {
   standalone: "--mode standalone",
-  cluster: "three brokers by the sample configuration",
+  cluster: "three brokers with the sample configuration",
   secure: "the secure sample configuration",
   "no-jwt": "the secure sample configuration without its jwt section",
   "no-auto-create": "auto_create_topics: false",
   policies:
     "max_producers_per_topic: 1, max_subscriptions_per_topic: 3, max_consumers_per_topic: 3, max_consumers_per_subscription: 2, max_message_size: 1000",
   "no-quorum":
-    "a cluster of three of which two were killed, the leader among them, with a reliable topic (DANUBE_TEST_TOPIC) that the third serves and a subject (DANUBE_TEST_SUBJECT)",
-  "no-wal": "--mode standalone, with a file in the place of the log's directory",
+    "a three-broker cluster with the leader and one follower killed, a reliable topic (DANUBE_TEST_TOPIC) on the remaining broker, and a subject (DANUBE_TEST_SUBJECT)",
+  "no-wal": "--mode standalone, with a file in place of the log directory",
 } as const;
 
 export type Setup = keyof typeof setups;
 
 /**
- * What the client does about an answer: nothing (the call fails at once), the same call a few times, or looking for the
- * way anew for as long as the call has time.
+ * How the client reacts to a response: fail immediately, retry the same call a few times, or repeat the lookup and
+ * retry until the timeout.
  */
 type Recovery = "none" | "few" | "time";
 
-/** Something that a broker answers, and what comes of it. */
+/** A broker response and the expected client behaviour. */
 export interface ErrorRow {
-  /** Stable, and in no other row. */
+  /** Stable, unique ID. */
   id: string;
-  /** The calls that are answered so. */
+  /** The RPCs that can return this response. */
   rpcs: readonly Rpc[];
-  /** When. */
+  /** The condition that causes the response. */
   when: string;
-  /** The gRPC status; 0 where it is an answer like any other, and 1 by the client's own runtime where none came. */
+  /** The gRPC status: 0 for a successful response, or 1 (set by the client's runtime) if no status was received. */
   status: Code | 0;
-  /** The broker's words; `…` stands for names and numbers. */
+  /** The broker's status message. `…` stands for names and numbers. */
   words: string;
   /**
-   * What the caller gets while it stays so; left out where it gets on. `outcome` goes with SendMessage. Nobody is told of a refused Ack: the
-   * message comes again.
+   * The error that the caller receives if the response persists; omitted if the call succeeds. `outcome` applies to
+   * SendMessage. A rejected Ack is not reported; the message is redelivered.
    */
   error?: { code: DanubeErrorCode; outcome?: SendOutcome };
   recovery: Recovery;
-  /** Where `provoke` finds what it needs. Default: standalone and cluster. */
+  /** The setups that `provoke` works in. Default: standalone and cluster. */
   setups?: readonly Setup[];
-  /** Makes a broker answer so, through the library's own calls; some change requests on their way. */
+  /** Triggers the response through the client's API, in some cases by modifying requests in flight. */
   provoke?: Provoke;
-  /** Why a real broker was not brought to it. Goes with rows without `provoke`. */
+  /** Why the response was not reproduced on a real broker. Required for rows without `provoke`. */
   unreal?: string;
-  /** The embedded broker does so on demand only: why it does not by itself. */
+  /** Why the embedded broker returns the response only through fault injection. */
   onDemand?: string;
 }
 
 export type Provoke = (context: RowContext, rpc: Rpc) => Promise<Attempt>;
 
-/** A call that is judged. */
+/** A call under test. */
 export interface Attempt {
   result: Promise<unknown>;
-  /** The trouble ends while the call has time: it must succeed. */
+  /** Whether the failure ends before the timeout, so that the call must succeed. */
   passes: boolean;
-  /** How many calls of the library the wire has carried. Default 1. */
+  /** Number of client operations that the recorded calls belong to. Default: 1. */
   calls?: number;
-  /** What was sent, and where it must arrive. */
+  /** The message that was sent, and where to check its arrival. */
   sent?: { text: string; arrivals: Arrivals };
 }
 
@@ -94,24 +94,24 @@ export interface RowContext {
   readonly urls: readonly string[];
   readonly broker: "embedded" | "real";
   readonly setup: Setup;
-  /** The judged client's calls, as they came and went. */
+  /** The recorded calls of the client under test. */
   readonly wire: Wire;
-  /** The judged client. `tampers` change its calls on their way. */
+  /** Creates a client under test. `tampers` modify its calls in flight. */
   connect(tampers?: readonly Tamper[], options?: Partial<ConnectOptions>): Danube;
-  /** Any other client. */
+  /** Creates a helper client, whose calls are not recorded. */
   other(): Danube;
-  /** Names that nobody else uses. */
+  /** Returns a unique name. */
   topic(label?: string): string;
   subject(label?: string): string;
   /** Reads `topic` from now on. The topic must exist. */
   read(topic: string): Promise<Arrivals>;
-  /** Tokens: of somebody who may do everything, and of somebody who may do nothing. */
+  /** A token with all permissions, and one with none. */
   readonly tokens: { all: string; nothing: string };
-  /** What was there before the setup's trouble began. */
+  /** A topic and a subject that were created before the setup's failure began. */
   readonly kept: { topic: string; subject: string };
-  /** What an operator does. */
+  /** Operator actions. */
   readonly admin: Admin;
-  /** Called when everything is there for the call that is judged: the embedded broker's faults begin here. */
+  /** Signals that the call under test is about to start. Fault injection begins at this point. */
   armed(): void;
 }
 

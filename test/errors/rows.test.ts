@@ -2,10 +2,10 @@ import { describe, expect, test } from "vitest";
 import { runEmbedded } from "./embedded.ts";
 import { errorRows } from "./rows.ts";
 
-// What brokers answer, one test for each row of `npm run error-rows -- table`, on the embedded broker. The same rows
-// are run against real brokers by scripts/error-rows.ts.
+// Runs each row of `npm run error-rows -- table` on the embedded broker. scripts/error-rows.ts runs the same rows on
+// real brokers.
 
-test("the rows can be told apart, and each says how it is brought about or why not", () => {
+test("every row has a unique ID, and either a trigger or a reason for having none", () => {
   expect(new Set(errorRows.map(({ id }) => id)).size).toBe(errorRows.length);
   for (const { id, provoke, unreal, onDemand, rpcs } of errorRows) {
     expect({ id, told: [unreal !== undefined, onDemand !== undefined || provoke !== undefined] }).toEqual({
@@ -16,8 +16,8 @@ test("the rows can be told apart, and each says how it is brought about or why n
   }
 });
 
-describe.concurrent("on the embedded broker", () => {
-  test.each(errorRows.map((row) => ({ row, name: `${row.id}: ${row.when}` })))(
+describe.concurrent("broker error handling", () => {
+  test.each(errorRows.map((row) => ({ row, name: `handles ${row.id}: ${row.when}` })))(
     "$name",
     { timeout: 60_000 },
     async ({ row }) => {

@@ -1,8 +1,8 @@
 const tickMs = 50;
 
 /**
- * Gives the milliseconds since it was started that this process had: while a busy machine holds it up, none of its calls can
- * end.
+ * Starts a stopwatch that excludes time in which the process was not running, because no call can complete then. The
+ * returned function stops it and returns the elapsed milliseconds.
  */
 export function startStopwatch(): () => number {
   let ticks = 0;

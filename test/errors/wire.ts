@@ -2,7 +2,7 @@ import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
 import type { Rpc } from "./row.ts";
 
-/** A call as it went over the wire. One that is answered with a stream is OK when that begins, and another one if it fails later. */
+/** A recorded call. A stream is recorded as OK when it opens, and recorded again if it later fails. */
 interface WireCall {
   rpc: string;
   /** 0 for OK. */
@@ -10,7 +10,7 @@ interface WireCall {
   words: string;
 }
 
-/** The calls of a client, by an interceptor. */
+/** A client's calls, as recorded by an interceptor. */
 export interface Wire {
   calls(rpc?: Rpc): WireCall[];
   /** Resolves with the first failure of `rpc` from now on. */
@@ -18,25 +18,25 @@ export interface Wire {
 }
 
 /**
- * Changes calls on their way, so that real brokers get what this library would not send, or it gets what they would not
- * answer at that moment.
+ * Modifies calls in flight, so that a real broker receives a request that the client would not send, or the client
+ * receives a response that the broker would not currently return.
  */
 export interface Tamper {
   rpc: Rpc;
-  /** How many calls. Default: all. */
+  /** Number of calls to modify. Default: all. */
   times?: number;
   request?: (message: object, header: Headers) => void;
   answer?: (message: object) => void;
-  /** Another method of the same service. */
+  /** Calls this method of the same service instead. */
   method?: string;
 }
 
-/** A {@link Tamper} of requests, of a type that the caller knows. */
+/** Creates a {@link Tamper} that modifies requests of type `T`. */
 export function changed<T extends object>(rpc: Rpc, request: (message: T, header: Headers) => void): Tamper {
   return { rpc, request: request as (message: object, header: Headers) => void };
 }
 
-/** The same, of answers. */
+/** Creates a {@link Tamper} that modifies responses of type `T`. */
 export function answered<T extends object>(rpc: Rpc, answer: (message: T) => void): Tamper {
   return { rpc, answer: answer as (message: object) => void };
 }
@@ -88,7 +88,7 @@ export function tapWire(): WireTap {
           note({ rpc, status: error.code, words: error.rawMessage });
         };
         const tamper = take(rpc);
-        // A call that is answered with a stream has one message, too. Its header leaves before anybody reads that.
+        // A server-streaming call also has one request. Read it now, because headers are sent before the body is read.
         const messages = request.stream ? await all(request.message) : [request.message];
         for (const message of messages) {
           tamper?.request?.(message, request.header);
@@ -121,7 +121,7 @@ async function all<T>(messages: AsyncIterable<T>): Promise<T[]> {
   return read;
 }
 
-/** The same messages; `onFailure` is told why they end, unless it was the client who ended them. */
+/** Passes `messages` through, and calls `onFailure` if the stream fails without being aborted by the client. */
 async function* watched<T>(
   messages: AsyncIterable<T>,
   signal: AbortSignal,
@@ -137,7 +137,7 @@ async function* watched<T>(
   }
 }
 
-/** The name of a status. */
+/** Returns the name of a gRPC status, such as NOT_FOUND. */
 export function statusName(status: Code | 0): string {
   return status === 0 ? "OK" : (Code[status] ?? String(status)).replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
 }

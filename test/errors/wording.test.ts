@@ -8,21 +8,21 @@ import { errorRows } from "./rows.ts";
 import { startStopwatch } from "./stopwatch.ts";
 import { filled, randomFrom, rewordings, spellings } from "./wordings.ts";
 
-// Whatever a broker says, in whatever words and with whatever code: every call ends in its time, with few calls to the
-// broker; no message is lost without its send being rejected; and what was acknowledged is there.
+// For any status code and message, every call must settle within its timeout and with a bounded number of RPCs. Every
+// acknowledged message must be stored, and no message may be lost without its send being rejected.
 
 const callMs = 300;
-/** A busy machine may be late. */
+/** Tolerance for a busy machine. */
 const lateMs = 3_000;
-/** For what is not judged. */
+/** Timeout for calls that are not under test. */
 const patientMs = 20_000;
-/** What fits into that time: with waits from 50 ms on five tries, each of which looks for the way anew. */
+/** With a backoff that starts at 50 ms, `callMs` allows five attempts, each with its own lookup. */
 const maxCalls = 24;
-/** Messages that wait for each other, and have the same time. */
+/** These messages are sent in order and share the same deadline. */
 const messages = ["first", "second", "third"];
 
 const texts = [...new Set(errorRows.map(({ words }) => filled(words)))];
-/** What brokers do say with this code, to this call; else anything that they say. */
+/** Returns the real broker messages for this RPC and code, or all known messages if there are none. */
 function textsOf(rpc: Rpc, code: Code): string[] {
   const own = errorRows.filter(({ rpcs, status }) => rpcs.includes(rpc) && status === code);
   return own.length > 0 ? own.map(({ words }) => filled(words)) : texts;
@@ -38,7 +38,7 @@ function isRegistry(rpc: Rpc): boolean {
 
 const forGood = 1_000_000;
 
-/** Some texts for each code and call, said for good and once; the same ones in every run. */
+/** Picks deterministic messages for an RPC and code, to be returned either permanently or once. */
 function saying(rpc: Rpc, code: Code): { text: string; times: number }[] {
   const random = randomFrom(allRpcs.indexOf(rpc) * 100 + code);
   const pick = <T>(list: readonly T[]) => list[Math.floor(random() * list.length)] as T;
@@ -50,8 +50,8 @@ function saying(rpc: Rpc, code: Code): { text: string; times: number }[] {
   ];
 }
 
-describe.concurrent.each(tested)("%s", (rpc) => {
-  test.each(codes.map((code) => ({ code, name: Code[code] })))("$name", async ({ code }) => {
+describe.concurrent.each(tested)("%s with reworded broker errors", (rpc) => {
+  test.each(codes.map((code) => ({ code, name: Code[code] })))("settles in time on status $name", async ({ code }) => {
     for (const { text, times } of saying(rpc, code)) {
       await using broker = await startBroker();
       await using danube = connect({
@@ -91,17 +91,17 @@ async function sendAll(broker: EmbeddedBroker, danube: Danube, told: Told): Prom
   );
 }
 
-/** What was acknowledged is there, once; what was rejected is not, unless nobody knows. */
+/** An acknowledged message must be stored once. A rejected one must not be stored, unless its outcome is unknown. */
 function fate(result: PromiseSettledResult<unknown>, text: string, there: string[]): string | undefined {
   const count = there.filter((one) => one === text).length;
   if (result.status === "fulfilled") {
-    return count === 1 ? undefined : `${text} was acknowledged, and is there ${count} times`;
+    return count === 1 ? undefined : `${text} was acknowledged but stored ${count} times`;
   }
   const error: unknown = result.reason;
   if (!(error instanceof DanubeError)) {
     return String(error);
   }
-  return count === 0 || error.outcome === "unknown" ? undefined : `${text} was ${error.outcome}, and is there`;
+  return count === 0 || error.outcome === "unknown" ? undefined : `${text} was stored despite outcome ${error.outcome}`;
 }
 
 async function callOnce(broker: EmbeddedBroker, danube: Danube, told: Told): Promise<string | undefined> {
@@ -125,7 +125,7 @@ async function callOnce(broker: EmbeddedBroker, danube: Danube, told: Told): Pro
   return complaint(tookMs, made) ?? (error === undefined || error instanceof DanubeError ? undefined : String(error));
 }
 
-/** The client is none the worse for it. A busy machine may need more than one try. */
+/** Verifies that the client still works. Retries, because an attempt may time out on a busy machine. */
 async function later(work: () => Promise<unknown>): Promise<void> {
   for (const endsAt = Date.now() + patientMs; ; ) {
     try {
@@ -145,7 +145,7 @@ function callsOf(broker: EmbeddedBroker): number {
 
 function complaint(tookMs: number, made: number): string | undefined {
   if (tookMs > callMs + lateMs) {
-    return `it took ${tookMs} ms`;
+    return `the call took ${tookMs} ms`;
   }
-  return made > maxCalls ? `${made} calls were made` : undefined;
+  return made > maxCalls ? `too many calls: ${made}` : undefined;
 }

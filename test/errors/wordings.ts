@@ -1,6 +1,6 @@
-// What brokers may say one day instead of what they say now.
+// Variations of broker error messages that future versions might return.
 
-/** Other spellings of the same: the table must see through these. */
+/** Returns variations in case and surrounding text, which the error table must still recognize. */
 export function spellings(words: string): string[] {
   return [
     words,
@@ -11,7 +11,7 @@ export function spellings(words: string): string[] {
   ];
 }
 
-/** Other words for it: what the table makes of these, it must come to an end. */
+/** Returns garbled variations. The error table may misclassify these, but the call must still settle. */
 export function rewordings(words: string): string[] {
   const all = words.split(/\s+/);
   return [
@@ -23,12 +23,12 @@ export function rewordings(words: string): string[] {
   ];
 }
 
-/** `…` as a broker would fill it. */
+/** Replaces each `…` placeholder with a sample value. */
 export function filled(words: string): string {
   return words.replaceAll("…", "something");
 }
 
-/** The same numbers from 0 to 1 for the same seed. */
+/** Returns a seeded generator of numbers in [0, 1). */
 export function randomFrom(seed: number): () => number {
   let state = seed;
   return () => {

@@ -10,30 +10,30 @@ export interface World {
   urls: readonly string[];
   broker: "embedded" | "real";
   setup: Setup;
-  /** What every client is given: certificates, the token of somebody who may do everything. */
+  /** Options for every client: certificates, and a token with all permissions. */
   options: Partial<ConnectOptions>;
   tokens: RowContext["tokens"];
   kept: RowContext["kept"];
   admin: Admin;
   read(topic: string, options: ConnectOptions): Promise<Arrivals>;
-  /** The trouble is over soon, and the call succeeds. */
+  /** Whether the failure is temporary, so that the call must succeed. */
   passes?: boolean;
 }
 
-/** What an attempt gets, and a call that goes on for as long as it has time. */
+/** The attempt timeout, and the overall timeout of calls that retry until their deadline. */
 const callMs = 4_000;
-/** What ends by itself has as long as a busy machine may take. */
+/** A timeout long enough for a busy machine, for calls that settle on their own. */
 const patientMs = 20_000;
 
-/** As DANUBE_TEST_TRANSPORT says, or by the client's own choice. */
+/** The transport selected by DANUBE_TEST_TRANSPORT, or `undefined` for the default. */
 const transport = (["node", "socket"] as const).find((name) => name === process.env["DANUBE_TEST_TRANSPORT"]);
 
-/** Waits that are short, so that a few tries fit into a test; those of "few" take about half a second. */
+/** Short delays, so that several retries fit into a test. Recovery "few" takes about half a second. */
 const backoff = { initialMs: 10, maxMs: 250 };
 
 /**
- * Runs a row for one RPC and judges it. `provoke` is the row's own, or another way to the same answer; `armed` is told
- * when the brokers should begin to give it.
+ * Runs a row for one RPC and checks the result. `provoke` is the row's trigger or a substitute for it. `armed` is
+ * called when the brokers should start returning the response.
  */
 export async function runRow(
   row: ErrorRow,
@@ -95,7 +95,7 @@ function randomId(): string {
   return `e${Array.from(crypto.getRandomValues(new Uint8Array(5)), (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
 }
 
-/** Names and ids of one run mean nothing later. */
+/** Replaces run-specific names, IDs and URLs with `…`. */
 function anonymous(words: string, id: string): string {
   return words
     .replaceAll(new RegExp(`(/default/)?${id}-[\\w-]*`, "g"), "…")

@@ -4,7 +4,7 @@ import { acknowledging } from "../calls.ts";
 import type { ErrorRow, Provoke } from "../row.ts";
 import { changed, once } from "../wire.ts";
 
-// Ack. Nobody is told of a failure: the message comes again.
+// Ack. Failures are not reported to the caller; the message is redelivered.
 
 type MessageIdPart = NonNullable<AckRequest["msgId"]>;
 
@@ -17,7 +17,7 @@ export const ackRows: ErrorRow[] = [
   {
     id: "ack-topic",
     rpcs: ["Ack"],
-    when: "the broker does not serve the topic any more; the message comes again",
+    when: "the broker no longer serves the topic; the message is redelivered",
     status: Code.Internal,
     words: "Error acknowledging message: Topic … not found in registry",
     recovery: "none",
@@ -26,7 +26,7 @@ export const ackRows: ErrorRow[] = [
   {
     id: "ack-subscription",
     rpcs: ["Ack"],
-    when: "the topic was loaded again, and nobody has subscribed since; the message comes again",
+    when: "the topic was reloaded and no consumer has subscribed since; the message is redelivered",
     status: Code.Internal,
     words: "Error acknowledging message: Subscription not found",
     recovery: "none",
@@ -35,17 +35,17 @@ export const ackRows: ErrorRow[] = [
   {
     id: "ack-closed",
     rpcs: ["Ack"],
-    when: "the topic is being unloaded; the message comes again",
+    when: "the topic is being unloaded; the message is redelivered",
     status: Code.Internal,
     words: "Error acknowledging message: Failed to send ack command",
     recovery: "none",
-    unreal: "the subscription ends microseconds before its topic",
-    onDemand: "it unloads topics in one step",
+    unreal: "the subscription closes only microseconds before its topic",
+    onDemand: "topics are unloaded atomically",
   },
   {
     id: "ack-late",
     rpcs: ["Ack"],
-    when: "the message is not open: it was acknowledged before, or is to be delivered again; the broker ignores it",
+    when: "the message is already acknowledged or awaiting redelivery; the broker ignores the Ack",
     status: 0,
     words: "",
     recovery: "none",
@@ -54,7 +54,7 @@ export const ackRows: ErrorRow[] = [
   {
     id: "ack-no-id",
     rpcs: ["Ack"],
-    when: "the request has no message id, and the broker's handler crashes (the client always sends one); the client acknowledges again",
+    when: "the request has no message ID (the client always sends one), which crashes the broker's handler; the client retries",
     status: Code.Canceled,
     words: "…",
     recovery: "few",

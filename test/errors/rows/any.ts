@@ -3,9 +3,9 @@ import { calling } from "../calls.ts";
 import { allRpcs, type ErrorRow, type Provoke, type RowContext, type Rpc } from "../row.ts";
 import { changed, type Tamper } from "../wire.ts";
 
-// What any call is answered: who asks, and whether both understand each other. The outcome is that of SendMessage.
+// Responses to any call: authentication, authorization and protocol mismatches. The outcome applies to SendMessage.
 
-/** Changes the call that is judged, and no other. */
+/** Modifies only the call under test. */
 function tampered(tamper: (rpc: Rpc, context: RowContext) => Tamper): Provoke {
   return (context, rpc) => calling(context, rpc, [tamper(rpc, context)]);
 }
@@ -13,13 +13,13 @@ function tampered(tamper: (rpc: Rpc, context: RowContext) => Tamper): Provoke {
 const header = (set: (headers: Headers, context: RowContext) => void): Provoke =>
   tampered((rpc, context) => changed(rpc, (_, headers) => set(headers, context)));
 
-/** A field that no message has, after those that it has: it goes along as it is. */
+/** Appends an unknown field, which is serialized unchanged. */
 const withField = (no: number, wireType: number, data: () => Uint8Array): Provoke =>
   tampered((rpc) =>
     changed<{ $unknown?: object[] }>(rpc, (message) => (message.$unknown = [{ no, wireType, data: data() }])),
   );
 
-/** A field's bytes with their length before them. */
+/** Returns the bytes of a length-delimited field, including the length prefix. */
 function lengthDelimited(length: number): Uint8Array {
   const prefix: number[] = [];
   for (let rest = length; rest > 0; rest >>>= 7) {
@@ -30,18 +30,18 @@ function lengthDelimited(length: number): Uint8Array {
   return data;
 }
 
-/** What brokers call each other with. */
+/** The header that identifies calls between brokers. */
 export const brokerHeader = "x-danube-internal-broker";
 
 const rejected = "rejected" as const;
-/** The embedded broker has tokens, and no roles. */
-const noRoles = "it has no roles";
+/** The embedded broker supports tokens but not roles. */
+const noRoles = "roles are not supported";
 
 export const anyRows: ErrorRow[] = [
   {
     id: "no-token",
     rpcs: allRpcs,
-    when: "the broker wants a token, and none was sent",
+    when: "the broker requires a token, but none was sent",
     status: Code.Unauthenticated,
     words: "Authentication credentials are missing",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
@@ -70,7 +70,7 @@ export const anyRows: ErrorRow[] = [
     recovery: "none",
     setups: ["secure"],
     provoke: header((headers) => headers.set("authorization", "Bearer caf\u00e9")),
-    onDemand: "tokens are compared as text",
+    onDemand: "tokens are compared as strings",
   },
   {
     id: "no-context",
@@ -86,15 +86,15 @@ export const anyRows: ErrorRow[] = [
   {
     id: "no-jwt",
     rpcs: allRpcs,
-    when: "a token was sent, and the broker has no `jwt` section",
+    when: "a token was sent, but the broker has no `jwt` section",
     status: Code.FailedPrecondition,
     words: "JWT support is not enabled",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
     setups: ["no-jwt"],
-    // Whoever calls itself a broker is let in all the same: by that, what the call needs is there before it.
+    // The broker accepts any caller that sends the broker header, which lets the test create its fixtures.
     provoke: header((headers) => headers.delete(brokerHeader)),
-    onDemand: "it needs no `jwt` section",
+    onDemand: "no `jwt` section is required",
   },
   {
     id: "not-allowed",
@@ -122,34 +122,34 @@ export const anyRows: ErrorRow[] = [
   {
     id: "too-large",
     rpcs: allRpcs,
-    when: "the request has more than 4 MiB",
+    when: "the request exceeds 4 MiB",
     status: Code.OutOfRange,
     words: "Error, decoded message length too large: found … bytes, the limit is: 4194304 bytes",
     error: { code: "MESSAGE_TOO_LARGE", outcome: rejected },
     recovery: "none",
     provoke: withField(1_000, 2, () => lengthDelimited(5_000_000)),
-    onDemand: "it limits messages only, and the client checks those before",
+    onDemand: "only message size is limited, and the client checks that first",
   },
   {
     id: "garbled",
     rpcs: allRpcs,
-    when: "the broker cannot decode the request (another version)",
+    when: "the broker cannot decode the request (version mismatch)",
     status: Code.Internal,
     words: "failed to decode Protobuf message: …",
     error: { code: "PROTOCOL", outcome: rejected },
     recovery: "none",
     provoke: withField(0, 0, () => new Uint8Array([0])),
-    onDemand: "it uses another gRPC library",
+    onDemand: "a different gRPC library is used",
   },
   {
     id: "unimplemented",
     rpcs: allRpcs,
-    when: "the broker does not have the call (another version)",
+    when: "the broker does not implement the RPC (version mismatch)",
     status: Code.Unimplemented,
     words: "…",
     error: { code: "UNSUPPORTED", outcome: rejected },
     recovery: "none",
     provoke: tampered((rpc) => ({ rpc, method: "NoSuchMethod" })),
-    onDemand: "it uses another gRPC library",
+    onDemand: "a different gRPC library is used",
   },
 ];

@@ -13,9 +13,9 @@ import type { Attempt, ErrorRow } from "../row.ts";
 import { answered, changed, once } from "../wire.ts";
 import { badName } from "./lookup.ts";
 
-// CreateProducer. `createProducer` has no outcome.
+// CreateProducer. Errors from `createProducer` have no outcome.
 
-/** The producer's own message shows that it was created where the topic is served. */
+/** Sends a message to verify that the producer was created on the topic's owner. */
 export function creating(result: Promise<{ send(payload: string): Promise<unknown> }>): Attempt {
   return { result: result.then(({ send }) => send("x")), passes: true };
 }
@@ -24,7 +24,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-name",
     rpcs: ["CreateProducer"],
-    when: "the name is invalid (`createProducer` throws a TypeError before)",
+    when: "the topic name is invalid (`createProducer` normally throws a TypeError first)",
     status: Code.InvalidArgument,
     words: badName,
     error: { code: "INVALID_TOPIC" },
@@ -59,7 +59,7 @@ export const createRows: ErrorRow[] = [
       const other = context.other();
       await other.createProducer({ topic });
       const owner = other.status().owners[0]?.url;
-      // The first broker that is asked calls itself the owner.
+      // Make the first queried broker claim ownership.
       const boast = answered<TopicLookupResponse>(
         "TopicLookup",
         (answer) => (answer.responseType = LookupType.Connect),
@@ -72,7 +72,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-pending",
     rpcs: ["CreateProducer"],
-    when: "the call has created the topic, in a cluster",
+    when: "the call created the topic in a cluster, and an owner is being assigned",
     status: Code.Unavailable,
     words: "The topic metadata was created, need to redo the lookup to find the correct broker",
     error: { code: "UNAVAILABLE" },
@@ -110,7 +110,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-beside-longer",
     rpcs: ["CreateProducer"],
-    when: "a plain topic is new, and another name begins with its name",
+    when: "the name of a new non-partitioned topic is a prefix of an existing topic's name",
     status: Code.AlreadyExists,
     words:
       "Cannot create topic '…': partitioned topics with this base name already exist (found … partitions). Delete the partitioned topics first.",
@@ -125,7 +125,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-beside-partitions",
     rpcs: ["CreateProducer"],
-    when: "a plain topic is asked for, and the topic is partitioned; the client uses the partitions",
+    when: "a non-partitioned topic is requested, but the topic is partitioned; the client uses the partitions",
     status: Code.AlreadyExists,
     words:
       "Cannot create topic '…': partitioned topics with this base name already exist (found 2 partitions). Delete the partitioned topics first.",
@@ -133,7 +133,7 @@ export const createRows: ErrorRow[] = [
     async provoke(context) {
       const topic = context.topic();
       await context.other().createProducer({ topic, partitions: 2 });
-      // The client asks for just this name twice before it creates: it is told that there is nothing, and then what there is.
+      // The client queries this exact name twice before creating the topic. Hide the partitions from both queries.
       let asked = 0;
       const count = changed<TopicLookupRequest>(
         "TopicPartitions",
@@ -148,7 +148,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-beside-plain",
     rpcs: ["CreateProducer"],
-    when: "a partition is asked for, and the topic is plain (`createProducer` checks this before)",
+    when: "a partition is requested, but the topic is not partitioned (`createProducer` normally detects this first)",
     status: Code.AlreadyExists,
     words:
       "Cannot create partitioned topic '…': a non-partitioned topic '…' already exists. Delete the non-partitioned topic first.",
@@ -164,7 +164,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-dispatch",
     rpcs: ["CreateProducer"],
-    when: "the topic has the other dispatch, and `dispatch` was given",
+    when: "the `dispatch` option does not match the topic's dispatch mode",
     status: Code.FailedPrecondition,
     words: "Producer requested dispatch strategy does not match topic strategy",
     error: { code: "DISPATCH_MISMATCH" },
@@ -178,7 +178,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-dispatch-adopted",
     rpcs: ["CreateProducer"],
-    when: "the topic has the other dispatch, and none was given; the client uses the topic's",
+    when: "the topic has a different dispatch mode and `dispatch` is not set; the client uses the topic's mode",
     status: Code.FailedPrecondition,
     words: "Producer requested dispatch strategy does not match topic strategy",
     recovery: "none",
@@ -191,7 +191,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-subject",
     rpcs: ["CreateProducer"],
-    when: "the topic belongs to another schema subject",
+    when: "the topic uses a different schema subject",
     status: Code.FailedPrecondition,
     words: "Topic '…' uses schema subject '…', cannot use '…'. Only admin can change topic schema.",
     error: { code: "SCHEMA_MISMATCH" },
@@ -206,7 +206,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-subject-missing",
     rpcs: ["CreateProducer"],
-    when: "the subject is not registered, or this broker does not know it yet",
+    when: "the subject is not registered, or has not reached this broker yet",
     status: Code.FailedPrecondition,
     words:
       "Failed to assign schema '…' to topic '…': Schema subject '…' not found in registry. Please register schema first.. Ensure schema is registered first.",
@@ -243,12 +243,12 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-exclusive",
     rpcs: ["CreateProducer"],
-    when: "another producer is exclusive",
+    when: "another producer has exclusive access",
     status: Code.PermissionDenied,
     words: "Not able to create the Producer: the topic … has an exclusive producer",
     error: { code: "EXCLUSIVE_PRODUCER" },
     recovery: "none",
-    unreal: "brokers up to 0.15.1 do not enforce it; the text is the embedded broker's",
-    onDemand: "by itself with `enforceExclusive`",
+    unreal: "Danube 0.15.1 and earlier do not enforce it; the message is the embedded broker's",
+    onDemand: "returned natively only with `enforceExclusive`",
   },
 ];

@@ -15,7 +15,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "lookup-name",
     rpcs: ["TopicLookup", "TopicPartitions"],
-    when: "the name is invalid (`createProducer` throws a TypeError before)",
+    when: "the topic name is invalid (`createProducer` normally throws a TypeError first)",
     status: Code.InvalidArgument,
     words: badName,
     error: { code: "INVALID_TOPIC" },
@@ -39,7 +39,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "lookup-no-owner",
     rpcs: ["TopicLookup"],
-    when: "the topic exists, and no broker serves it (non-reliable and unloaded)",
+    when: "the topic exists but has no owner (non-reliable and unloaded)",
     status: Code.NotFound,
     words: "Unable to find the requested topic: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -55,7 +55,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "partitions-unknown",
     rpcs: ["TopicPartitions"],
-    when: "the topic does not exist; the list is empty, which `schemas.topicConfig` reports",
+    when: "the topic does not exist; the list is empty, and `schemas.topicConfig` fails",
     status: 0,
     words: "",
     error: { code: "TOPIC_NOT_FOUND" },
@@ -68,7 +68,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "partitions-foreign",
     rpcs: ["TopicPartitions"],
-    when: "the topic does not exist, and other names begin with it; the list has those, and the client ignores them",
+    when: "the topic does not exist but is a prefix of other topics; the client ignores those in the list",
     status: 0,
     words: "",
     error: { code: "TOPIC_NOT_FOUND" },
@@ -81,7 +81,7 @@ export const lookupRows: ErrorRow[] = [
       const asking = context.connect([look]).schemas.topicConfig(topic);
       const result = asking.finally(() => {
         if (!listed.includes(`${topic}-longer`)) {
-          throw new Error(`the broker listed ${listed.join() || "nothing"}`);
+          throw new Error(`expected ${topic}-longer in the list, received ${listed.join() || "nothing"}`);
         }
       });
       return { result, passes: false };
@@ -90,7 +90,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "health-kind",
     rpcs: ["HealthCheck"],
-    when: "the client type is invalid (the client only asks for producers)",
+    when: "the client type is invalid (the client always sends a valid one)",
     status: Code.InvalidArgument,
     words: "Invalid client type",
     error: { code: "PROTOCOL" },
@@ -101,7 +101,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "health-unknown",
     rpcs: ["HealthCheck"],
-    when: "the producer does not exist; the status is CLOSE (`ready()` asks this)",
+    when: "the producer does not exist, so the status is CLOSE (`ready()` makes this call)",
     status: 0,
     words: "",
     recovery: "none",

@@ -4,13 +4,13 @@ import { calling } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
 import { changed } from "../wire.ts";
 
-// ReceiveMessages, a stream. What it is refused for comes before the first message.
+// ReceiveMessages, a server stream. Rejections occur before the first message.
 
 export const receiveRows: ErrorRow[] = [
   {
     id: "receive-asked",
     rpcs: ["ReceiveMessages"],
-    when: "the client asks for consumer 0, to see whether it may read at all",
+    when: "the client requests a stream for consumer 0 to check its permission to consume",
     status: Code.NotFound,
     words: "The consumer with the id 0 does not exist",
     recovery: "none",
@@ -19,7 +19,7 @@ export const receiveRows: ErrorRow[] = [
   {
     id: "receive-unknown",
     rpcs: ["ReceiveMessages"],
-    when: "the consumer is unknown: the broker was restarted, or the topic was moved or deleted; the client subscribes again",
+    when: "the consumer is unknown after a broker restart, topic move or topic deletion; the client resubscribes",
     status: Code.NotFound,
     words: "The consumer with the id 99 does not exist",
     error: { code: "UNAVAILABLE" },
@@ -32,7 +32,7 @@ export const receiveRows: ErrorRow[] = [
   {
     id: "receive-taken-over",
     rpcs: ["ReceiveMessages"],
-    when: "another consumer of the same name subscribes: the stream ends, and the client stands by",
+    when: "another consumer with the same name subscribes; the stream ends and the client goes on standby",
     status: 0,
     words: "",
     recovery: "none",
@@ -44,14 +44,14 @@ export const receiveRows: ErrorRow[] = [
       const options = { topic, subscription: "judged", type: "exclusive" } as const;
       await danube.subscribe(options);
       await context.other().subscribe(options);
-      // It watches the other consumer for some seconds before it stands by.
+      // The client monitors the other consumer for a few seconds before going on standby.
       return { result: promise, passes: true, calls: 2 };
     },
   },
   {
     id: "receive-unloaded",
     rpcs: ["ReceiveMessages"],
-    when: "the topic is unloaded: the stream ends, or no longer brings anything; the client subscribes at the next owner",
+    when: "the topic is unloaded and the stream ends or goes silent; the client resubscribes at the new owner",
     status: 0,
     words: "",
     recovery: "time",
@@ -66,7 +66,7 @@ export const receiveRows: ErrorRow[] = [
         }
         return undefined;
       };
-      // A subscription that has acknowledged nothing begins anew on the next owner.
+      // A subscription without any acknowledgement loses its position when the topic moves.
       await send("before");
       await subscription.run(() => {}, { limit: 1 });
       await subscription.flush();
@@ -74,7 +74,7 @@ export const receiveRows: ErrorRow[] = [
       await send("after");
       const result = next().then((text) => {
         if (text !== "after") {
-          throw new Error(`the next message was ${text}`);
+          throw new Error(`expected the message "after", received ${text}`);
         }
       });
       return { result, passes: true };

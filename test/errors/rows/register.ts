@@ -6,7 +6,7 @@ import type { ErrorRow, Provoke, Rpc } from "../row.ts";
 import { changed } from "../wire.ts";
 import { incompatible, json, passing, rejected } from "./shared.ts";
 
-// RegisterSchema. Whatever goes wrong while the registry works is INTERNAL "Failed to …: …".
+// RegisterSchema. Every failure inside the registry is INTERNAL "Failed to …: …".
 
 const registering = (options: RegisterOptions, before?: RegisterOptions): Provoke => {
   return async (context) => {
@@ -24,7 +24,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-incompatible",
     rpcs: register,
-    when: "the new version is not compatible with the newest one",
+    when: "the new version is incompatible with the latest version",
     status: Code.Internal,
     words: "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): …",
     ...incompatible,
@@ -36,7 +36,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-other-type",
     rpcs: register,
-    when: "the new version has another type",
+    when: "the new version has a different schema type",
     status: Code.Internal,
     words:
       "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): Schema types must match …",
@@ -46,7 +46,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-type",
     rpcs: ["RegisterSchema", "CheckCompatibility"],
-    when: "the type is unknown (`register` and `check` throw a TypeError before)",
+    when: "the schema type is unknown (`register` and `check` normally throw a TypeError first)",
     status: Code.Internal,
     words: "Failed to …: Unknown schema type: xml",
     ...rejected,
@@ -72,15 +72,15 @@ export const registerRows: ErrorRow[] = [
     recovery: "few",
     provoke: async (context, rpc) => ({
       ...(await registering({ type: "avro", definition: '{"type":"record","name":"a-b","fields":[]}' })(context, rpc)),
-      // What does not answer does not keep the client from asking the other seeds.
+      // After a call without a response, the client tries the other seeds.
       calls: context.urls.length,
     }),
-    onDemand: "it refuses such a name",
+    onDemand: "invalid names are rejected without a crash",
   },
   {
     id: "register-json",
     rpcs: register,
-    when: "the JSON Schema is not JSON",
+    when: "the JSON Schema is not valid JSON",
     status: Code.Internal,
     words: "Failed to register schema: Invalid JSON in schema: …",
     ...rejected,
@@ -89,7 +89,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-json-schema",
     rpcs: register,
-    when: "the definition is JSON, and not a JSON Schema",
+    when: "the definition is valid JSON but not a valid JSON Schema",
     status: Code.Internal,
     words: "Failed to register schema: Invalid JSON Schema: …",
     ...rejected,
@@ -98,7 +98,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-utf8",
     rpcs: register,
-    when: "the definition is not UTF-8 (`register` takes text)",
+    when: "the definition is not valid UTF-8 (`register` accepts only strings)",
     status: Code.Internal,
     words: "Failed to register schema: Invalid UTF-8 in … schema: …",
     ...rejected,
@@ -112,12 +112,12 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-unseen",
     rpcs: register,
-    when: "the version is written, and this broker has not received it after 2 s",
+    when: "the version was written, but has not reached this broker after 2 s",
     status: Code.Internal,
     words: "Failed to register schema: Timed out waiting for local schema metadata for subject '…' to reach version …",
     ...passing,
-    unreal: "it needs a very slow cluster",
-    onDemand: "its brokers share their metadata",
+    unreal: "requires a very slow cluster",
+    onDemand: "all brokers share one metadata store",
   },
   {
     id: "register-overtaken",
@@ -126,7 +126,7 @@ export const registerRows: ErrorRow[] = [
     status: Code.Internal,
     words: "Version not found after registration",
     ...passing,
-    unreal: "it did not happen in 1,280 registrations by eight clients at once",
-    onDemand: "it handles one call after the other",
+    unreal: "not observed in 1,280 registrations by eight concurrent clients",
+    onDemand: "calls are handled sequentially",
   },
 ];

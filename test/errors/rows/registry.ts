@@ -8,18 +8,19 @@ import type { ErrorRow } from "../row.ts";
 import { changed } from "../wire.ts";
 import { missing, passing, rejected } from "./shared.ts";
 
-// The registry, but for RegisterSchema and what is about topics. Whatever goes wrong while it works is INTERNAL "Failed to …: …".
+// Registry RPCs other than RegisterSchema and the topic RPCs. Every failure inside the registry is
+// INTERNAL "Failed to …: …".
 
 export const registryRows: ErrorRow[] = [
   {
     id: "registry-other",
     rpcs: ["RegisterSchema", "CheckCompatibility", "DeleteSchemaVersion", "SetCompatibilityMode"],
-    when: "any other reason",
+    when: "the registry fails for an unrecognized reason",
     status: Code.Internal,
     words: "Failed to …: Failed to deserialize schema metadata: …",
     ...passing,
-    unreal: "it needs metadata that another program has written",
-    onDemand: "no other program writes its metadata",
+    unreal: "requires metadata written by another program",
+    onDemand: "no other program writes the metadata",
   },
   {
     id: "registry-no-versions",
@@ -34,7 +35,7 @@ export const registryRows: ErrorRow[] = [
   {
     id: "registry-unwritten",
     rpcs: ["RegisterSchema", "DeleteSchemaVersion", "SetCompatibilityMode"],
-    when: "the metadata cannot be written, since the cluster has no leader",
+    when: "the metadata cannot be written because the cluster has no leader",
     status: Code.Internal,
     words: "Failed to …: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
@@ -44,12 +45,12 @@ export const registryRows: ErrorRow[] = [
       result: calls[rpc](context.connect(), { ...context.kept, schemaId: 0n }),
       passes: false,
     }),
-    onDemand: "its metadata can always be written",
+    onDemand: "metadata writes cannot fail",
   },
   {
     id: "get-unknown",
     rpcs: ["GetSchema"],
-    when: "the id is unknown",
+    when: "the schema ID is unknown",
     status: Code.NotFound,
     words: "Schema not found for ID: …",
     ...missing,
@@ -58,7 +59,7 @@ export const registryRows: ErrorRow[] = [
   {
     id: "get-version",
     rpcs: ["GetSchema"],
-    when: "the subject does not have the version",
+    when: "the version does not exist in the subject",
     status: Code.NotFound,
     words: "Schema not found for ID: …",
     ...missing,
@@ -89,12 +90,12 @@ export const registryRows: ErrorRow[] = [
   {
     id: "get-unwritable",
     rpcs: ["GetSchema", "GetLatestSchema"],
-    when: "the definition cannot be written as JSON",
+    when: "the definition cannot be serialized as JSON",
     status: Code.Internal,
     words: "Failed to serialize schema: …",
     ...passing,
-    unreal: "every definition can be written",
-    onDemand: "every definition can be written",
+    unreal: "every definition is serializable",
+    onDemand: "every definition is serializable",
   },
   {
     id: "versions-unknown",
@@ -112,8 +113,8 @@ export const registryRows: ErrorRow[] = [
     status: Code.Internal,
     words: "Failed to retrieve version list",
     ...passing,
-    unreal: "the broker takes the error for an empty list",
-    onDemand: "its metadata can always be read",
+    unreal: "the broker treats the error as an empty list",
+    onDemand: "metadata reads cannot fail",
   },
   {
     id: "check-unknown",
@@ -144,7 +145,7 @@ export const registryRows: ErrorRow[] = [
   {
     id: "check-mode",
     rpcs: ["CheckCompatibility"],
-    when: "the mode is unknown; the subject's own is used (`check` throws a TypeError before)",
+    when: "the compatibility mode is unknown, so the subject's mode applies (`check` normally throws a TypeError first)",
     status: 0,
     words: "",
     recovery: "none",
@@ -165,7 +166,7 @@ export const registryRows: ErrorRow[] = [
   {
     id: "delete-version",
     rpcs: ["DeleteSchemaVersion"],
-    when: "the subject does not have the version",
+    when: "the version does not exist in the subject",
     status: 0,
     words: "",
     recovery: "none",
@@ -178,7 +179,7 @@ export const registryRows: ErrorRow[] = [
   {
     id: "mode-unknown",
     rpcs: ["SetCompatibilityMode"],
-    when: "the mode is unknown (`setCompatibility` throws a TypeError before)",
+    when: "the compatibility mode is unknown (`setCompatibility` normally throws a TypeError first)",
     status: Code.InvalidArgument,
     words: "Invalid compatibility mode: sideways",
     error: { code: "UNSUPPORTED" },
@@ -207,7 +208,7 @@ export const registryRows: ErrorRow[] = [
     status: Code.Internal,
     words: "Failed to list subjects: …",
     ...passing,
-    unreal: "the broker takes the error for an empty list",
-    onDemand: "its metadata can always be read",
+    unreal: "the broker treats the error as an empty list",
+    onDemand: "metadata reads cannot fail",
   },
 ];

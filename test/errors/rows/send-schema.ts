@@ -5,7 +5,7 @@ import { sendUntilRefused } from "../calls.ts";
 import type { Attempt, ErrorRow, RowContext } from "../row.ts";
 import { changed, type Tamper } from "../wire.ts";
 
-// What brokers have against messages because of their schema: all of it is final, and the message was not taken.
+// Schema-related rejections of SendMessage. In every case, the broker did not accept the message.
 
 const refused = (words: string) => ({
   rpcs: ["SendMessage"] as const,
@@ -15,7 +15,7 @@ const refused = (words: string) => ({
   recovery: "none" as const,
 });
 
-/** Sends one message to a topic that enforces its subject; `configure` comes between the producer and the message. */
+/** Sends one message to a topic that enforces its schema. `configure` runs between createProducer and send. */
 async function enforced(
   context: RowContext,
   schema: Schema<string, unknown> | undefined,
@@ -29,7 +29,7 @@ async function enforced(
   return { result: send("the message"), passes: false, sent: { text: "the message", arrivals } };
 }
 
-/** A schema whose payloads are not what its type says. */
+/** Returns a schema that encodes payloads which are invalid for its type. */
 function misfit(subject: string, type: Schema<string>["type"], definition?: string): Schema<string, unknown> {
   const bytes = type === "json_schema" ? new TextEncoder().encode("7") : new Uint8Array([0xff, 0xfe]);
   return { subject, type, definition, encode: () => bytes };
@@ -61,7 +61,7 @@ export const sendSchemaRows: ErrorRow[] = [
     ...refused(
       "Schema subject mismatch for topic …: message schema_id=… belongs to subject '…', but topic requires '…'",
     ),
-    when: "the topic's policy is `enforce`, and the message has another subject",
+    when: "the topic's policy is `enforce`, and the message uses a different subject",
     async provoke(context) {
       const subject = context.subject("other");
       const { schemas } = context.other();
@@ -74,7 +74,7 @@ export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-unknown-schema",
     ...refused("Schema ID … not found in registry"),
-    when: "the schema id is unknown, or this broker does not know it yet; also with the policy `warn`",
+    when: "the schema ID is unknown or has not reached this broker yet, even with the policy `warn`",
     recovery: "few",
     async provoke(context) {
       const mark = changed<StreamMessage>("SendMessage", (message) => (message.schemaId = 2n ** 50n));
@@ -84,10 +84,10 @@ export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-no-subject",
     ...refused("Topic … requires schema but none is configured"),
-    when: "the topic's policy is `enforce`, and it has no subject",
+    when: "the topic's policy is `enforce`, but the topic has no subject",
     provoke: (context) =>
       enforced(context, undefined, (topic) =>
-        // It says that there is no subject, and enforces all the same.
+        // The broker reports that there is no subject, but applies the policy anyway.
         context
           .other()
           .schemas.validationPolicy(topic, { policy: "enforce" })
@@ -97,31 +97,31 @@ export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-not-text",
     ...refused("Payload validation failed: Invalid UTF-8 string: …"),
-    when: "payload validation: string",
+    when: "payload validation fails for a string schema",
     provoke: validated("string"),
   },
   {
     id: "send-not-number",
     ...refused("Payload validation failed: Invalid number: expected 4 or 8 bytes, got 2"),
-    when: "payload validation: number",
+    when: "payload validation fails for a number schema",
     provoke: validated("number"),
   },
   {
     id: "send-not-json",
     ...refused("Payload validation failed: JSON Schema validation failed: …"),
-    when: "payload validation: JSON Schema",
+    when: "payload validation fails for a JSON Schema",
     provoke: validated("json_schema", '{"type":"object"}'),
   },
   {
     id: "send-not-avro",
     ...refused("Payload validation failed: …"),
-    when: "payload validation: Avro, and the payload is no object container file",
+    when: "payload validation fails because the Avro payload is not an object container file",
     provoke: validated("avro", '"string"'),
   },
   {
     id: "send-version-gone",
     ...refused("Schema version not found: …/1 - Schema version 1 not found for subject: …"),
-    when: "payload validation: the message's version was deleted",
+    when: "payload validation fails because the message's schema version was deleted",
     async provoke(context) {
       const [topic, subject] = [context.topic(), context.subject()];
       const { schemas } = context.other();
@@ -134,8 +134,8 @@ export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-no-validator",
     ...refused("Failed to create validator: …"),
-    when: "payload validation: the validator does not accept the definition",
-    unreal: "the registry refuses such definitions",
-    onDemand: "the registry refuses such definitions",
+    when: "the payload validator rejects the schema definition",
+    unreal: "the registry rejects such definitions",
+    onDemand: "the registry rejects such definitions",
   },
 ];

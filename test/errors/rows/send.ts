@@ -4,17 +4,17 @@ import { sending, sendUntilRefused } from "../calls.ts";
 import type { ErrorRow, Provoke } from "../row.ts";
 import { changed, once } from "../wire.ts";
 
-// SendMessage, but for what is about schemas.
+// SendMessage, except for schema errors.
 
 type MessageIdPart = NonNullable<StreamMessage["msgId"]>;
 
-/** Sends one message whose first try goes out with another id. */
+/** Sends one message, with a modified message ID on the first attempt. */
 const mislabelled = (change: (id: MessageIdPart) => void): Provoke => {
   const tamper = changed<StreamMessage>("SendMessage", ({ msgId }) => msgId && change(msgId));
   return (context) => sending(context, [once(tamper)]);
 };
 
-/** No status comes: the stream ends. What is said of that is the runtime's. */
+/** The stream ends without a status. The error message depends on the runtime. */
 const crashed = {
   status: Code.Canceled,
   words: "…",
@@ -22,13 +22,13 @@ const crashed = {
   recovery: "time",
 } as const;
 
-const noBuffer = "it needs a write buffer (Valkey)";
+const noBuffer = "requires a write buffer (Valkey)";
 
 export const sendRows: ErrorRow[] = [
   {
     id: "send-unknown-producer",
     rpcs: ["SendMessage"],
-    when: "the producer is unknown: the broker was restarted, or the topic was moved or deleted",
+    when: "the producer is unknown after a broker restart, topic move or topic deletion",
     status: Code.NotFound,
     words: "The producer with id … does not exist",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -38,7 +38,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-deleted",
     rpcs: ["SendMessage"],
-    when: "the topic was deleted; the client creates it again",
+    when: "the topic was deleted; the client recreates it",
     status: Code.NotFound,
     words: "The producer with id … does not exist",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -50,12 +50,12 @@ export const sendRows: ErrorRow[] = [
       await context.admin.remove(topic);
       return { result: (await sendUntilRefused(context, send)).result, passes: true };
     },
-    onDemand: "it cannot delete topics",
+    onDemand: "this setup cannot delete topics",
   },
   {
     id: "send-gone",
     rpcs: ["SendMessage"],
-    when: "the topic was deleted, and a standalone broker still knows the producer; the client creates the topic again",
+    when: "the topic was deleted, but a standalone broker still has the producer; the client recreates the topic",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Topic … not found in registry",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -69,17 +69,17 @@ export const sendRows: ErrorRow[] = [
       await context.admin.remove(topic);
       const failed = context.wire.failed("SendMessage");
       const result = send("the message");
-      // Consumers read what comes after them: in the first wait somebody else creates the topic and reads.
+      // A reader receives only later messages, so recreate the topic and start reading during the first backoff.
       await failed;
       await context.other().createProducer({ topic, dispatch: "reliable", name: "other" });
       return { result, passes: true, sent: { text: "the message", arrivals: await context.read(topic) } };
     },
-    onDemand: "it cannot delete topics",
+    onDemand: "this setup cannot delete topics",
   },
   {
     id: "send-not-attached",
     rpcs: ["SendMessage"],
-    when: "the topic was deleted and created again, and the producer belongs to the old one",
+    when: "the topic was deleted and recreated, and the producer belongs to the old topic",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: the producer with id … is not attached to topic name: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -93,7 +93,7 @@ export const sendRows: ErrorRow[] = [
       const arrivals = await context.read(topic);
       return { result: send("the message"), passes: true, sent: { text: "the message", arrivals } };
     },
-    onDemand: "it cannot delete topics",
+    onDemand: "this setup cannot delete topics",
   },
   {
     id: "send-other-topic",
@@ -123,12 +123,12 @@ export const sendRows: ErrorRow[] = [
     recovery: "time",
     setups: ["cluster"],
     async provoke(context) {
-      // The broker refuses for a few milliseconds: somebody must be sending then.
+      // The broker drains for only a few milliseconds, so a send must be in flight at that moment.
       for (let turn = 0; ; turn++) {
         const topic = context.topic(`t${turn}`);
         const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
         const arrivals = await context.read(topic);
-        // A subscription that has acknowledged nothing begins anew on the next owner.
+        // A subscription without any acknowledgement loses its position when the topic moves.
         await send("before");
         await arrivals.count("before", true);
         const refused = sendUntilRefused(context, send);
@@ -160,13 +160,13 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-policy-late",
     rpcs: ["SendMessage"],
-    when: "the same, found by the broker's second check",
+    when: "the broker's second size check finds that the payload exceeds `max_message_size`",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Message size … exceeds maximum allowed … for topic …",
     error: { code: "MESSAGE_TOO_LARGE", outcome: "rejected" },
     recovery: "none",
-    unreal: "the first check refuses it",
-    onDemand: "the first check refuses it",
+    unreal: "the first check rejects the message",
+    onDemand: "the first check rejects the message",
   },
   {
     id: "send-no-log",
@@ -177,18 +177,18 @@ export const sendRows: ErrorRow[] = [
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "few",
     unreal: "such a topic is not loaded",
-    onDemand: "its log is in memory",
+    onDemand: "the log is in memory",
   },
   {
     id: "send-log-closed",
     rpcs: ["SendMessage"],
-    when: "the log's writer has ended; the message may be in the log",
+    when: "the log writer has stopped; the message may be in the log",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Other: wal writer channel closed",
     error: { code: "UNAVAILABLE", outcome: "unknown" },
     recovery: "few",
-    unreal: "the topic refuses messages microseconds before",
-    onDemand: "its log is in memory",
+    unreal: "the topic starts rejecting messages microseconds earlier",
+    onDemand: "the log is in memory",
   },
   {
     id: "send-log-encoding",
@@ -199,7 +199,7 @@ export const sendRows: ErrorRow[] = [
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
     recovery: "none",
     unreal: "every message can be encoded",
-    onDemand: "its log is in memory",
+    onDemand: "the log is in memory",
   },
   {
     id: "send-buffer",
@@ -210,23 +210,23 @@ export const sendRows: ErrorRow[] = [
     error: { code: "UNAVAILABLE", outcome: "unknown" },
     recovery: "few",
     unreal: noBuffer,
-    onDemand: "it has no write buffer",
+    onDemand: "there is no write buffer",
   },
   {
     id: "send-new-words",
     rpcs: ["SendMessage"],
-    when: "any other reason; if the broker no longer knows the producer (HealthCheck), the client looks up the topic and sends again",
+    when: "the error is unrecognized; if HealthCheck shows that the producer is lost, the client repeats the lookup and retries",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: …",
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
     recovery: "none",
-    unreal: "all answers of 0.15.1 are known",
-    onDemand: "all its answers are known",
+    unreal: "all responses of 0.15.1 are recognized",
+    onDemand: "all responses are recognized",
   },
   {
     id: "send-no-id",
     rpcs: ["SendMessage"],
-    when: "the message has no id, and the broker's handler crashes (the client always sends one)",
+    when: "the message has no ID (the client always sends one), which crashes the broker's handler",
     ...crashed,
     async provoke(context) {
       const drop = changed<{ msgId: unknown }>("SendMessage", (message) => (message.msgId = undefined));
@@ -236,7 +236,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-protobuf",
     rpcs: ["SendMessage"],
-    when: "payload validation: Protobuf; the broker's handler crashes",
+    when: "payload validation of a Protobuf message crashes the broker's handler",
     ...crashed,
     async provoke(context) {
       const [topic, subject] = [context.topic(), context.subject()];

@@ -1,7 +1,7 @@
 import type { RegisterOptions } from "@danube-messaging/client";
 import type { ErrorRow } from "../row.ts";
 
-// What several rows of the registry say.
+// Expectations shared by several registry rows.
 
 type Expected = Pick<ErrorRow, "error" | "recovery">;
 

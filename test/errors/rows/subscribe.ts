@@ -11,16 +11,16 @@ import type { ErrorRow, Provoke } from "../row.ts";
 import { answered, changed, once } from "../wire.ts";
 import { badName } from "./lookup.ts";
 
-// Subscribe. `subscribe` creates its topic by CreateProducer, and has no outcome.
+// Subscribe. `subscribe` creates topics via CreateProducer, and its errors have no outcome.
 
 const limited = { error: { code: "CONSUMER_LIMIT" }, recovery: "none" } as const;
 
-/** Subscribes with a request that the library would not send. */
+/** Subscribes with a request that the client would not normally send. */
 const subscribing = (change: (request: ConsumerRequest) => void): Provoke => {
   return (context, rpc) => calling(context, rpc, [changed<ConsumerRequest>(rpc, change)]);
 };
 
-/** Subscribes to a topic that has consumers. Each is the subscription's name and the consumer's; the last one is judged. */
+/** Subscribes once per [subscription, consumer] pair. The last subscription is the call under test. */
 const beside = (type: SubscribeOptions["type"], ...names: [subscription: string, name: string][]): Provoke => {
   return async (context) => {
     const topic = context.topic();
@@ -36,7 +36,7 @@ const beside = (type: SubscribeOptions["type"], ...names: [subscription: string,
 
 const racers = 8;
 
-/** Eight consumers subscribe to a new topic at once, each as `nameOf` says, until a broker's answer has `words` in it. */
+/** Has eight consumers subscribe to a new topic concurrently, until a response contains `words`. */
 function racing(words: string, nameOf: (racer: number) => string): Provoke {
   return async (context) => {
     const clients = Array.from({ length: racers }, () => context.connect());
@@ -50,7 +50,7 @@ function racing(words: string, nameOf: (racer: number) => string): Provoke {
       const failed = results.flatMap((one) => (one.status === "rejected" ? [one.reason as Error] : []));
       const found = failed.find(({ message }) => message.includes(words));
       if (found || round === 500) {
-        const result = Promise.reject(found ?? new Error("nobody was refused so"));
+        const result = Promise.reject(found ?? new Error("no consumer was rejected with the expected message"));
         return { result, passes: false, calls: round * racers };
       }
     }
@@ -61,7 +61,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-name",
     rpcs: ["Subscribe"],
-    when: "the name is invalid (`subscribe` throws a TypeError before)",
+    when: "the topic name is invalid (`subscribe` normally throws a TypeError first)",
     status: Code.InvalidArgument,
     words: badName,
     error: { code: "INVALID_TOPIC" },
@@ -82,7 +82,7 @@ export const subscribeRows: ErrorRow[] = [
       const other = context.other();
       await other.createProducer({ topic });
       const owner = other.status().owners[0]?.url;
-      // The first broker that is asked calls itself the owner.
+      // Make the first queried broker claim ownership.
       const boast = answered<TopicLookupResponse>(
         "TopicLookup",
         (answer) => (answer.responseType = LookupType.Connect),
@@ -95,7 +95,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-unknown",
     rpcs: ["Subscribe"],
-    when: "the topic was deleted after the client had found it",
+    when: "the topic was deleted after the lookup",
     status: Code.NotFound,
     words: "Unable to find the topic: …",
     error: { code: "TOPIC_NOT_FOUND" },
@@ -105,7 +105,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-exclusive",
     rpcs: ["Subscribe"],
-    when: "an exclusive subscription has a consumer of another name, connected or not",
+    when: "an exclusive subscription has a consumer with a different name, even a disconnected one",
     status: Code.PermissionDenied,
     words:
       "Not able to subscribe to the topic … due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers",
@@ -116,7 +116,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-limit",
     rpcs: ["Subscribe"],
-    when: "the namespace's `max_subscriptions_per_topic` is reached; new consumers of known subscriptions are refused, too",
+    when: "the namespace's `max_subscriptions_per_topic` is reached, which also blocks new consumers of existing subscriptions",
     status: Code.PermissionDenied,
     words: "Not allowed to create the subscription for the topic: …",
     ...limited,
@@ -126,18 +126,18 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-limit-race",
     rpcs: ["Subscribe"],
-    when: "the same limit is reached while the consumer is created",
+    when: "`max_subscriptions_per_topic` is reached while the consumer is being created",
     status: Code.PermissionDenied,
     words: "Not able to subscribe to the topic … due to Subscription limit reached for topic …. Current: …, Limit: …",
     ...limited,
     setups: ["policies"],
     provoke: racing("due to Subscription limit", (racer) => `subscription-${racer}`),
-    onDemand: "it handles one call after the other",
+    onDemand: "calls are handled sequentially",
   },
   {
     id: "subscribe-consumers",
     rpcs: ["Subscribe"],
-    when: "the namespace's `max_consumers_per_topic` is reached; consumers that have gone count",
+    when: "the namespace's `max_consumers_per_topic` is reached; disconnected consumers count",
     status: Code.ResourceExhausted,
     words: "Consumer limit per topic reached for …. Current: 3, Limit: 3",
     ...limited,
@@ -147,18 +147,18 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-consumers-race",
     rpcs: ["Subscribe"],
-    when: "the same limit is reached while the consumer is created",
+    when: "`max_consumers_per_topic` is reached while the consumer is being created",
     status: Code.PermissionDenied,
     words: "Not able to subscribe to the topic … due to Consumer limit per topic reached for …. Current: …, Limit: …",
     ...limited,
     setups: ["policies"],
     provoke: racing("due to Consumer limit per topic", (racer) => `subscription-${racer % 2}`),
-    onDemand: "it handles one call after the other",
+    onDemand: "calls are handled sequentially",
   },
   {
     id: "subscribe-sharers",
     rpcs: ["Subscribe"],
-    when: "the namespace's `max_consumers_per_subscription` is reached; consumers that have gone count",
+    when: "the namespace's `max_consumers_per_subscription` is reached; disconnected consumers count",
     status: Code.PermissionDenied,
     words:
       "Not able to subscribe to the topic … due to Consumer limit per subscription reached on topic … subscription one. Current: 2, Limit: 2",
@@ -169,7 +169,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-type",
     rpcs: ["Subscribe"],
-    when: "the type of a new subscription is unknown (another version)",
+    when: "the type of a new subscription is unknown (version mismatch)",
     status: Code.PermissionDenied,
     words: "Not able to subscribe to the topic … due to Should not get here",
     error: { code: "PROTOCOL" },
@@ -179,29 +179,29 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-unloaded",
     rpcs: ["Subscribe"],
-    when: "the topic is unloaded while the consumer is created",
+    when: "the topic is unloaded while the consumer is being created",
     status: Code.PermissionDenied,
     words: "Not able to subscribe to the topic … due to Topic … not found in registry",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     unreal: "the two steps are microseconds apart",
-    onDemand: "it has only one step",
+    onDemand: "the operation is atomic",
   },
   {
     id: "subscribe-closed",
     rpcs: ["Subscribe"],
-    when: "the same, and the subscription has ended before its topic",
+    when: "the subscription closes during a topic unload while the consumer is being created",
     status: Code.PermissionDenied,
     words: "Not able to subscribe to the topic … due to Failed to send add consumer command",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     unreal: "the two steps are microseconds apart",
-    onDemand: "it has only one step",
+    onDemand: "the operation is atomic",
   },
   {
     id: "subscribe-unwritten",
     rpcs: ["Subscribe"],
-    when: "a new subscription cannot be written to the metadata, since the cluster has no leader",
+    when: "a new subscription cannot be written to the metadata store because the cluster has no leader",
     status: Code.PermissionDenied,
     words: "Not able to subscribe to the topic … due to Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
@@ -211,6 +211,6 @@ export const subscribeRows: ErrorRow[] = [
       result: context.connect().subscribe({ topic: context.kept.topic, subscription: context.subject() }),
       passes: false,
     }),
-    onDemand: "its metadata can always be written",
+    onDemand: "metadata writes cannot fail",
   },
 ];

@@ -8,13 +8,13 @@ import { calling, calls } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
 import { changed, once } from "../wire.ts";
 
-// The calls that only the owner of a topic answers.
+// Registry RPCs that only the topic's owner serves.
 
 export const topicSchemaRows: ErrorRow[] = [
   {
     id: "topic-not-here",
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy", "GetTopicSchemaConfig"],
-    when: "another broker serves the topic; the client looks it up",
+    when: "another broker serves the topic; the client looks up the owner",
     status: Code.NotFound,
     words: "Topic '…' not found on this broker",
     error: { code: "UNAVAILABLE" },
@@ -27,7 +27,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "topic-policy",
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
-    when: "the policy is unknown (the client throws a TypeError before)",
+    when: "the validation policy is unknown (the client normally throws a TypeError first)",
     status: Code.InvalidArgument,
     words: "Invalid validation policy: 'perhaps'. Must be 'none', 'warn', or 'enforce'",
     error: { code: "UNSUPPORTED" },
@@ -40,7 +40,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "configure-subject",
     rpcs: ["ConfigureTopicSchema"],
-    when: "this broker does not know the subject yet (`configureTopic` checks before that it exists)",
+    when: "the subject has not reached this broker yet (`configureTopic` first checks that it exists)",
     status: Code.NotFound,
     words: "Schema subject '…' not found in registry: Schema metadata not found for subject: …",
     error: { code: "SCHEMA_NOT_FOUND" },
@@ -54,7 +54,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "configure-slash",
     rpcs: ["ConfigureTopicSchema"],
-    when: "the subject begins with a slash, and topics do not find it (the client refuses such subjects)",
+    when: "the subject starts with a slash, so topics cannot resolve it (the client rejects such subjects)",
     status: Code.Internal,
     words:
       "Failed to set schema subject '/…': Schema subject '/…' not found in registry. Please register schema first.",
@@ -74,7 +74,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "policy-no-subject",
     rpcs: ["UpdateTopicValidationPolicy"],
-    when: "the topic has no subject; it uses the new policy all the same, until it is loaded again",
+    when: "the topic has no subject; the new policy still applies until the topic is reloaded",
     status: Code.FailedPrecondition,
     words: "Topic '…' has no schema subject configured. Use ConfigureTopicSchema first.",
     error: { code: "SCHEMA_NOT_FOUND" },
@@ -88,7 +88,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "topic-schema-unwritten",
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
-    when: "the metadata cannot be written, since the cluster has no leader; the topic uses the settings all the same, until it is loaded again",
+    when: "the metadata cannot be written because the cluster has no leader; the settings still apply until the topic is reloaded",
     status: Code.Internal,
     words: "Failed to persist …: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
@@ -98,6 +98,6 @@ export const topicSchemaRows: ErrorRow[] = [
       result: calls[rpc](context.connect(), { ...context.kept, schemaId: 0n }),
       passes: false,
     }),
-    onDemand: "its metadata can always be written",
+    onDemand: "metadata writes cannot fail",
   },
 ];
