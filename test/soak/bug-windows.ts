@@ -1,24 +1,24 @@
 import type { BrokerFault } from "../../src/testing/types.ts";
 
-/** Something that was done to a topic or partition, and that a known bug turns into a loss or a change of order. */
+/** An action on a topic or partition that a known broker bug can turn into message loss or reordering. */
 export interface BugTrigger {
   readonly bug: BrokerFault | "stopped-broker-skips-messages";
-  /** `undefined`: every topic. */
+  /** `undefined` means every topic. */
   readonly topic: string | undefined;
-  /** By `Date.now()`. */
+  /** Milliseconds since the Unix epoch. */
   readonly at: number;
 }
 
-/** Messages of this age may still be waiting for a consumer that is in trouble. */
+/** Messages up to this age may still be in the backlog of a disrupted consumer. */
 const backlogMs = 10_000;
 
-/** The times in which broker bugs excuse what happens to one subscription: from just before a trigger until it has resumed. */
+/** The periods in which broker bugs excuse a subscription's losses: from just before a trigger until it resumes. */
 export class BugWindows {
   readonly #ofBrokers: readonly BugTrigger[];
   readonly #own: BugTrigger[] = [];
   readonly #resumedAt: number[] = [];
 
-  /** `ofBrokers` grows as more is done to the brokers. */
+  /** `ofBrokers` is a live list that grows as faults are injected. */
   constructor(ofBrokers: readonly BugTrigger[]) {
     this.#ofBrokers = ofBrokers;
   }
@@ -28,7 +28,7 @@ export class BugWindows {
     this.#own.push({ bug, topic, at: Date.now() });
   }
 
-  /** A bug of this topic has stopped the subscription after all, so that it had to be recreated. */
+  /** Records that a bug stalled the subscription on this topic, so that it had to be recreated. */
   renewed(topic: string): void {
     const triggers = [...this.#ofBrokers, ...this.#own.filter((trigger) => trigger.topic === topic)];
     const cause = triggers.findLast((trigger) => (trigger.topic ?? topic) === topic);
@@ -37,12 +37,12 @@ export class BugWindows {
     }
   }
 
-  /** Closes the windows that are open. */
+  /** Closes all open windows. */
   resumed(): void {
     this.#resumedAt.push(Date.now());
   }
 
-  /** The bug whose window includes that time. */
+  /** Returns the bug whose window includes `time`. */
   bugAt(topic: string, time: number): BugTrigger["bug"] | undefined {
     return [...this.#ofBrokers, ...this.#own].find((trigger) => {
       const end = this.#resumedAt.find((at) => at >= trigger.at) ?? Number.POSITIVE_INFINITY;

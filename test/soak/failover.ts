@@ -1,7 +1,7 @@
-// Runs the order pipeline through the death of a broker, and then through the restart of another one.
+// Runs the order pipeline while one broker is killed, and then while another is restarted.
 //
 //   node test/soak/failover.ts                    on embedded brokers with the bugs of Danube 0.15.1
-//   --without-admin    subscribes without `admin`: the pipeline must recover, or health() must say why not
+//   --without-admin    subscribes without `admin`; the pipeline must recover, or health() must report why not
 //   --log              prints warnings and repairs
 //
 // On a real cluster, with DANUBE_TEST_URL (every broker) and DANUBE_TEST_ADMIN_URL:
@@ -26,12 +26,12 @@ const { values } = parseArgs({
   },
 });
 
-/** With so many earlier messages in each topic, the stored cursors are far beyond a new log. */
+/** This many earlier messages put the stored cursors far past the end of a new log. */
 const earlierOrders = 3_200;
 /** Brokers store a cursor every 10 s. */
 const warmUpMs = 12_000;
 const recoveryMs = 90_000;
-/** So many orders in a row must complete, which takes every partition. */
+/** Number of consecutive orders that must complete, which exercises every partition. */
 const proofOrders = 100;
 const customers = 40;
 const orderEveryMs = 50;
@@ -65,21 +65,21 @@ function nextOrder(): Order {
   return { id, customer: `customer-${id % customers}`, isInvalid: id % 97 === 0 };
 }
 
-/** Without failures, every order completes once, in the order of its customer. */
+/** Verifies that, without failures, each customer's orders complete in order. */
 async function warmUp(): Promise<void> {
   const posted: Order[] = [];
   while (posted.length < earlierOrders || Date.now() - startedAt < warmUpMs) {
     const batch = Array.from({ length: customers }, nextOrder);
     posted.push(...batch);
     await Promise.all(batch.map(pipeline.post));
-    // Brokers lose what is more than 256 behind, and may hold the last messages back until the next one.
+    // Brokers lose messages if a consumer lags by more than 256, and may hold the last ones until the next publish.
     for (
       const limit = Date.now() + 30_000;
       posted.filter((order) => !isDone(order)).length > customers;
       await sleep(20)
     ) {
       if (Date.now() > limit) {
-        throw new Error(`the pipeline has stalled without a failure: ${pipeline.reasons().join("; ")}`);
+        throw new Error(`the pipeline stalled during warm-up: ${pipeline.reasons().join("; ")}`);
       }
     }
   }
@@ -90,10 +90,10 @@ async function warmUp(): Promise<void> {
     }
     latest.set(customer, id);
   }
-  log(`${completed.size} orders have completed, and ${deadLettered.size} are dead letters`);
+  log(`${completed.size} orders completed, ${deadLettered.size} dead-lettered`);
 }
 
-/** Posts orders at a steady rate. Returns when enough of them in a row had completed; `undefined` if that took too long. */
+/** Posts orders at a steady rate. Returns the time until enough complete in a row, or `undefined` on timeout. */
 async function recoveredAfter(since: number): Promise<number | undefined> {
   const posted: Order[] = [];
   while (Date.now() - since < recoveryMs) {
@@ -109,7 +109,7 @@ async function recoveredAfter(since: number): Promise<number | undefined> {
   return undefined;
 }
 
-/** The broker with the most of the pipeline's topics. The first one is spared: it has the admin API. */
+/** Returns the broker that owns the most pipeline topics, excluding the first one, which serves the admin API. */
 function busiestBroker(): number {
   const load = (i: number) => pipeline.topics.filter((topic) => owners.get(topic) === urls[i]).length;
   return [...urls.keys()].slice(1).sort((a, b) => load(b) - load(a))[0] as number;
@@ -122,7 +122,7 @@ async function disrupt(how: "kill" | "restart", i: number): Promise<void> {
   } else if (command) {
     await promisify(execFile)("sh", ["-c", command, how, String(i)]);
   } else {
-    throw new Error(`--${how} is missing`);
+    throw new Error(`--${how} is required for a real cluster`);
   }
 }
 

@@ -2,22 +2,22 @@ import type { Message } from "@danube-messaging/client";
 import type { BugWindows } from "./bug-windows.ts";
 import type { Accepted } from "./ledger.ts";
 
-/** What was done with a message, and when. */
+/** One attempt to handle a message. */
 interface Handling {
-  /** The subscription object that gave it, which is opened and closed as a process is started and ended. */
+  /** The subscription object that delivered the message. Opening and closing one simulates a process restart. */
   readonly consumer: Consumer;
   readonly begunAt: number;
   endedAt?: number;
   isHandled?: boolean;
 }
 
-/** A subscription object, as it is known here. */
+/** The ledger's record of a subscription object. */
 export interface Consumer {
   readonly name: string;
-  /** When it was closed, or began to be. */
+  /** When close() was called. */
   closedAt?: number;
   isKeyShared?: boolean;
-  /** It was given time to acknowledge what was handled. */
+  /** Whether close() was given enough time to acknowledge handled messages. */
   isClosedWell?: boolean;
 }
 
@@ -31,27 +31,28 @@ interface Logged {
   readonly handlings: Handling[];
 }
 
-/** What has to be handled in order: everything in a partition, what has the same key there, or nothing. */
+/** The scope of the ordering guarantee: a partition, a key within a partition, or none. */
 export type Strand = "partition" | "key" | undefined;
 
-/** What a subscription's messages came to. Everything but the counts must be empty. */
+/** The results of one subscription. `wrong` must be empty. */
 export interface HandledAccount {
-  /** Messages that the broker has accepted, each once. */
+  /** Number of distinct messages that the broker accepted. */
   accepted: number;
-  /** Of messages that say which they are, how many the broker has accepted again. */
+  /** Number of duplicates that the broker accepted of messages with a deduplication ID. */
   copies: number;
-  /** Messages that were lost inside the window of a broker bug, by the name of that bug. */
+  /** Number of messages lost inside the window of a broker bug, by bug name. */
   excused: Record<string, number>;
-  /** Messages that were handled more than once, once for each time too many. */
+  /** Number of times that a message was handled after its first success. */
   repeats: number;
-  /** Handlers that have failed, or were given up. */
+  /** Number of handler calls that failed or were aborted. */
   failures: number;
   wrong: string[];
 }
 
 /**
- * Follows the messages of one subscription from the broker's log to their handlers, whichever consumer they are given to. They are known by their
- * offsets: a message that was published twice is two. With `isMarked`, from a producer with `deduplicate`, it is one, and is handled once.
+ * Tracks the messages of one subscription from the broker's log to their handlers, across all consumers. Messages are
+ * identified by offset, so one that was published twice counts as two. With `isMarked` (the producer uses
+ * `deduplicate`), it counts as one and must be handled once.
  */
 export class HandledLedger {
   readonly #strand: Strand;
@@ -64,7 +65,7 @@ export class HandledLedger {
   #handled = 0;
   #failures = 0;
 
-  /** `bugs`: only for brokers that have any. */
+  /** Pass `bugs` only for brokers with known bugs. */
   constructor(strand: Strand, elapsed: () => number, isMarked = false, bugs?: BugWindows) {
     this.#bugs = bugs;
     this.#strand = strand;
@@ -72,12 +73,12 @@ export class HandledLedger {
     this.#isMarked = isMarked;
   }
 
-  /** Different messages that were handled. */
+  /** Number of distinct messages handled. */
   count(): number {
     return this.#handled;
   }
 
-  /** A handler begins with a message. Gives what is to be told when it ends: whether it has handled it. */
+  /** Records the start of a handler. Returns a function that records its end and whether it succeeded. */
   begin(consumer: Consumer, message: Message): (isHandled: boolean) => void {
     const topic = message.partition === undefined ? message.topic : `${message.topic}-part-${message.partition}`;
     const known = this.#of(topic, message);
@@ -85,9 +86,9 @@ export class HandledLedger {
     const handling: Handling = { consumer, begunAt: this.#elapsed() };
     known.handlings.push(handling);
     if (before.some(({ isHandled }) => isHandled)) {
-      this.#note(known, "came again to a consumer that had handled it");
+      this.#note(known, "was redelivered to a consumer that had already handled it");
     } else if (before.some(({ endedAt }) => endedAt === undefined)) {
-      this.#note(known, "came again to a consumer that was handling it");
+      this.#note(known, "was redelivered to a consumer that was still handling it");
     }
     return (isHandled) => {
       handling.endedAt = this.#elapsed();
@@ -117,11 +118,11 @@ export class HandledLedger {
     if (this.#isMarked) {
       return `${topic} #${text}`;
     }
-    // A log that is lost begins at 0 again.
+    // Offsets restart at 0 after a log is lost.
     return this.#bugs ? `${topic} ${offset} #${text}` : `${topic} ${offset}`;
   }
 
-  /** Those of these messages that were not handled. */
+  /** Returns the accepted messages that were not handled. */
   missing(accepted: readonly Accepted[]): Accepted[] {
     const handled = new Set(
       [...this.#messages.values()]
@@ -131,7 +132,7 @@ export class HandledLedger {
     return accepted.filter(({ text }) => !handled.has(text));
   }
 
-  /** The account of brokers with bugs: every acknowledged message was handled, unless a bug excuses its loss. */
+  /** For brokers with bugs: checks that every acknowledged message was handled, unless a bug excuses its loss. */
   accountOf(accepted: readonly Accepted[]): HandledAccount {
     const wrong = [...this.#wrong];
     const messages = [...this.#messages.values()];
@@ -144,7 +145,7 @@ export class HandledLedger {
         excused[bug] = (excused[bug] ?? 0) + 1;
       } else {
         wrong.push(
-          `#${text} (${topic}) was accepted, and not handled: ${message ? historyOf(message) : "it never came"}`,
+          `#${text} (${topic}) was accepted but not handled: ${message ? historyOf(message) : "never delivered"}`,
         );
       }
     }
@@ -165,7 +166,7 @@ export class HandledLedger {
     if (!newest || newest.offset <= message.offset || isOfNewLog) {
       this.#newest.set(strand, message);
     } else if (!this.#bugs?.bugAt(message.topic, Date.now())) {
-      this.#note(message, `was handled behind offset ${newest.offset}`);
+      this.#note(message, `was handled out of order, behind offset ${newest.offset}`);
     }
   }
 
@@ -174,8 +175,8 @@ export class HandledLedger {
   }
 
   /**
-   * Holds what was handled against the log. `calmFrom`: the offsets from which on nothing was in the way: such a message is handled once. Only that
-   * which a consumer handled last may come again when that is closed, one of each partition.
+   * Compares the handled messages with the log. `calmFrom` holds the first offset of the fault-free phase, in which
+   * each message must be handled once. The exception is a closing consumer's last message on each partition.
    */
   account(log: ReadonlyMap<string, readonly string[]>, calmFrom: ReadonlyMap<string, number>): HandledAccount {
     const wrong = [...this.#wrong];
@@ -196,15 +197,15 @@ export class HandledLedger {
         const message = this.#messages.get(name);
         const handlings = message?.handlings.filter(({ isHandled }) => isHandled) ?? [];
         if (!message || handlings.length === 0) {
-          const what = `#${text} (${topic}, offset ${offset}) was accepted, and not handled`;
-          wrong.push(`${what}: ${message ? historyOf(message) : "it never came"}`);
+          const what = `#${text} (${topic}, offset ${offset}) was accepted but not handled`;
+          wrong.push(`${what}: ${message ? historyOf(message) : "never delivered"}`);
           continue;
         }
         if (message.text !== text) {
           wrong.push(`${nameOf(message)} is #${text} in the log: ${historyOf(message)}`);
         }
         repeats += handlings.length - 1;
-        // Handlers of a subscription that is closed without waiting for them may end when the next one has the message.
+        // If close() does not wait for handlers, they may finish after the next consumer has received the message.
         const [first, second] = handlings;
         if (this.#isMarked && first && second && (first.endedAt ?? 0) < (first.consumer.closedAt ?? second.begunAt)) {
           wrong.push(`${nameOf(message)} was handled again: ${historyOf(message)}`);
@@ -214,12 +215,12 @@ export class HandledLedger {
         }
         for (const { consumer, endedAt = 0 } of handlings.slice(0, -1)) {
           if (consumer.isKeyShared && endedAt >= (consumer.closedAt ?? Number.POSITIVE_INFINITY)) {
-            // Acknowledged after the end of its stream: the next consumer may have it by then.
+            // Acknowledged after its stream ended, when the next consumer may already have received it.
             continue;
           }
           const last = `${consumer.name} ${topic}`;
           if (!consumer.isClosedWell || left.has(last)) {
-            wrong.push(`${nameOf(message)} was handled ${handlings.length} times for no reason: ${historyOf(message)}`);
+            wrong.push(`${nameOf(message)} was unexpectedly handled ${handlings.length} times: ${historyOf(message)}`);
           }
           left.add(last);
         }
@@ -233,12 +234,12 @@ function nameOf({ text, topic, offset, key }: Logged): string {
   return `#${text} (${topic}, offset ${offset}${key === undefined ? "" : `, ${key}`})`;
 }
 
-/** What happened to it, with the milliseconds of the round's log. */
+/** Describes each attempt to handle the message. Times are milliseconds, as in the round's log. */
 function historyOf({ handlings }: Logged): string {
   return handlings
     .map(({ consumer: { name, closedAt }, begunAt, endedAt, isHandled }) => {
       const end = endedAt === undefined ? "being handled" : `${isHandled ? "handled" : "failed"} at ${endedAt}`;
-      return `${name} got it at ${begunAt}, ${end}${closedAt === undefined ? "" : `, closed at ${closedAt}`}`;
+      return `${name} received it at ${begunAt}, ${end}${closedAt === undefined ? "" : `, closed at ${closedAt}`}`;
     })
     .join("; ");
 }

@@ -4,16 +4,16 @@ import type { BugWindows } from "./bug-windows.ts";
 import type { HandledAccount, HandledLedger } from "./handled.ts";
 import type { Publisher } from "./publisher.ts";
 
-/** What a subscription's messages are held against. */
+/** The source of truth that a subscription's handled messages are compared with. */
 export interface HeldAgainst {
-  /** Waits until everything is handled and acknowledged, unless `isOver`. Gives what is wrong after `limitMs`. */
+  /** Waits until all messages are handled and acknowledged, or `isOver`. Returns the problems left after `limitMs`. */
   settled(limitMs: number, isOver: () => boolean): Promise<string[]>;
-  /** From now on nothing explains messages that are handled twice. */
+  /** Starts the fault-free phase, in which handling a message twice is an error. */
   calm(): void;
   account(): HandledAccount;
 }
 
-/** The log of embedded brokers, which have every message by its offset and know what was acknowledged. */
+/** Compares with the embedded broker's log, which records every offset and acknowledgement. */
 export function logOf(
   broker: EmbeddedBroker,
   { topic, topics, isMarked }: { topic: string; topics: readonly string[]; isMarked: boolean },
@@ -51,22 +51,22 @@ export function logOf(
 const nudgeMs = 250;
 
 /**
- * What brokers with bugs have acknowledged to the producer. `nudge` publishes one more message: without it, the last ones may
- * not come.
+ * Compares with the sends that were acknowledged, for brokers with bugs. `nudge` publishes another message, without
+ * which the last ones may not be delivered.
  */
 export function acceptedBy(
   { topics, accepted, nudge }: Pick<Publisher, "topics" | "accepted" | "nudge">,
   ledger: HandledLedger,
   bugs: BugWindows,
 ): HeldAgainst {
-  /** Those of the topics from which nothing was handled that was sent after `since`. */
+  /** Returns the topics on which no message sent after `since` has been handled. */
   function notResumed(since: number): string[] {
     const later = accepted().filter(({ sentAt }) => sentAt > since);
     const missing = new Set(ledger.missing(later));
     return topics.filter((topic) => !later.some((one) => one.topic === topic && !missing.has(one)));
   }
 
-  /** Later messages are nudges, also those of other subscriptions, which may be on their way. */
+  /** Messages after this time are nudges, possibly from other subscriptions, and may still be in flight. */
   let until = 0;
   const due = () => accepted().filter(({ at }) => at <= until);
   const owed = () => ledger.missing(due()).filter(({ topic, at }) => !bugs.bugAt(topic, at));

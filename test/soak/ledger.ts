@@ -5,19 +5,19 @@ export interface Accepted {
   readonly text: string;
   /** The topic, or the partition. */
   readonly topic: string;
-  /** When it was handed to `send`, and acknowledged, by `Date.now()`. */
+  /** When the message was sent (`sentAt`) and acknowledged (`at`), in milliseconds since the Unix epoch. */
   readonly sentAt: number;
   readonly at: number;
 }
 
-/** A message that was handed to `send`. */
+/** A message passed to `send`. */
 interface Sent {
   readonly n: number;
   readonly key: string | undefined;
   state: "pending" | "acknowledged" | DanubeError;
 }
 
-/** A message as it arrived. */
+/** A received message. */
 export interface Received {
   /** The topic, or the partition. */
   topic: string;
@@ -25,25 +25,25 @@ export interface Received {
   text: string;
 }
 
-/** What a topic's messages came to. Everything but `duplicates` and the counts must be empty. */
+/** The results of one topic. `lost` and `wrong` must be empty. */
 export interface Account {
   sent: number;
   acknowledged: number;
   failed: Record<"not-sent" | "unknown" | "rejected", number>;
-  /** Messages that were received twice, once for each time too many. */
+  /** Number of extra copies received. */
   duplicates: number;
-  /** Sends that were made again after an unknown outcome: so many duplicates can be explained. */
+  /** Number of retries after an unknown outcome, which is the upper bound for duplicates. */
   resent: number;
-  /** Acknowledged, and not received. */
+  /** Messages that were acknowledged but not received. */
   lost: number[];
-  /** Of these, how many the broker has in its log: it has not delivered them. */
+  /** Number of lost messages that are in the broker's log but were not delivered. */
   undelivered: number;
   wrong: string[];
 }
 
 /**
- * Numbered messages of one topic, from `send` to the consumer: what the client says of each is held against what was received. The
- * payload is the number.
+ * Tracks the numbered messages of one topic, and compares each send result with what the consumer received. Each
+ * payload is the message's number.
  */
 export class Ledger {
   readonly #accepted: Accepted[] = [];
@@ -63,7 +63,7 @@ export class Ledger {
     return String(this.#sent.length);
   }
 
-  /** Follows the message that was just sent. Never rejects. */
+  /** Tracks the message that was just sent. Never rejects. */
   async follow(sending: Promise<MessageId>, key?: string): Promise<void> {
     const message: Sent = { n: this.#sent.length, key, state: "pending" };
     this.#sent.push(message);
@@ -80,14 +80,14 @@ export class Ledger {
     this.#pending--;
   }
 
-  /** An `onEvent` for events of this topic and its partitions. */
+  /** Records an event for this topic or one of its partitions. */
   note(event: DanubeEvent): void {
     if (event.type === "retrying" && event.error.outcome === "unknown") {
       this.#resent++;
     }
   }
 
-  /** Messages that are not settled. */
+  /** Number of unsettled sends. */
   pending(): number {
     return this.#pending;
   }
@@ -96,12 +96,12 @@ export class Ledger {
     return this.#sent.length;
   }
 
-  /** The payloads of those that were acknowledged. */
+  /** The acknowledged messages. */
   accepted(): readonly Accepted[] {
     return this.#accepted;
   }
 
-  /** `received`: by the consumers, in the order of arrival. */
+  /** `received` lists the consumed messages in order of arrival. */
   account(received: readonly Received[]): Account {
     const times = new Map<number, number>();
     const wrong: string[] = [];
@@ -112,7 +112,7 @@ export class Ledger {
     for (const { text } of received) {
       const n = Number(text);
       if (this.#sent[n] === undefined || String(n) !== text) {
-        wrong.push(`${JSON.stringify(text)} was received, and never sent`);
+        wrong.push(`${JSON.stringify(text)} was received but never sent`);
       }
       times.set(n, (times.get(n) ?? 0) + 1);
     }
@@ -131,15 +131,15 @@ export class Ledger {
       } else {
         failed[state.outcome]++;
         if (state.outcome !== "unknown" && count > 0) {
-          wrong.push(`#${n} is ${state.outcome} (${state.code}), and was received`);
+          wrong.push(`#${n} was received despite outcome ${state.outcome} (${state.code})`);
         }
       }
       if (this.#resend === "never" && count > 1) {
-        wrong.push(`#${n} was received ${count} times, and nothing is sent again`);
+        wrong.push(`#${n} was received ${count} times despite resend: "never"`);
       }
     }
     if (duplicates > this.#resent) {
-      wrong.push(`${duplicates} duplicates, and ${this.#resent} sends of unknown outcome were made again`);
+      wrong.push(`${duplicates} duplicates, but only ${this.#resent} retries after an unknown outcome`);
     }
     wrong.push(...this.#disorder(received));
     return {
@@ -154,7 +154,7 @@ export class Ledger {
     };
   }
 
-  /** Messages that were given up may surface later; all others arrive for the first time in the order of the calls. */
+  /** Checks that acknowledged messages first arrive in send order. Failed sends may arrive late. */
   #disorder(received: readonly Received[]): string[] {
     const newest = new Map<string, number>();
     const seen = new Set<number>();
@@ -165,11 +165,11 @@ export class Ledger {
         continue;
       }
       seen.add(message.n);
-      // Messages without a key are in order as those of one key are.
+      // Messages without a key are ordered as if they shared one key.
       const strand = this.#order === "key" ? `${topic} ${message.key ?? ""}` : topic;
       const before = newest.get(strand) ?? -1;
       if (message.n < before) {
-        wrong.push(`#${message.n} arrived behind #${before}`);
+        wrong.push(`#${message.n} arrived out of order, after #${before}`);
       }
       newest.set(strand, Math.max(before, message.n));
     }

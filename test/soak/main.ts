@@ -1,23 +1,24 @@
-// Publishes numbered messages while everything goes wrong, and accounts for each of them, from `send` to its acknowledgement by every subscription. On
-// any runtime:
+// Publishes numbered messages while injecting random faults, and tracks each message from `send` until every
+// subscription acknowledges it. Runs on any runtime:
 //
 //   node test/soak/main.ts --seconds 1800
 //   bun test/soak/main.ts --seed 7 --transport socket
 //   deno run -A test/soak/main.ts
 //
-//   --seconds N        how long (30); the round that is under way is finished
-//   --seed N           the first round's; the others count on. Default: any. A round that fails tells its own
-//   --transport NAME   node or socket (the client's own choice)
-//   --generation V     the version of the embedded brokers (0.15)
-//   --bugs             gives them the bugs of Danube 0.15.1
-//   --log              tells what was done, which is otherwise told of a round that fails
+//   --seconds N        duration (default: 30); the current round always completes
+//   --seed N           seed of the first round, incremented per round (default: random); a failed round prints its seed
+//   --transport NAME   node or socket (default: the client's default)
+//   --generation V     Danube version that the embedded brokers emulate (default: 0.15)
+//   --bugs             emulate the bugs of Danube 0.15.1
+//   --log              print the log of every round, not only of failed ones
 //
-// Without more, against three embedded brokers in this process. Where brokers have bugs, a loss or a change of order is excused only
-// inside the window of one (bug-windows.ts). Against a real cluster on this machine:
+// By default, runs against three embedded brokers in this process. On brokers with bugs, loss or reordering is excused
+// only inside the window of a known bug (bug-windows.ts). To run against a real cluster on this machine:
 //
-//   DANUBE_TEST_URL=http://127.0.0.1:7761,…  every broker
-//   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051  the administration: topics are unloaded, and subscriptions repaired. The brokers share their storage
-//   --pids N,N,N       the brokers' processes, in the order of DANUBE_TEST_URL: each is stopped for a time now and then
+//   DANUBE_TEST_URL=http://127.0.0.1:7761,…       all broker URLs
+//   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051  admin API, used to unload topics and repair subscriptions; the
+//                                                 brokers must share their storage
+//   --pids N,N,N       broker process IDs, in the order of DANUBE_TEST_URL; each is occasionally suspended
 
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -57,7 +58,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 
 const pids = values.pids?.split(",").map(Number);
 const world = await createWorld();
-// Where a broker can die, only the subscriptions that `admin` repairs can resume: those with a single consumer.
+// If a broker with bugs can be killed, only subscriptions that `admin` repairs can resume: those with one consumer.
 const soakedWays = world.triggers && world.kill ? ways.filter(({ consumers }) => consumers === 1) : ways;
 let listener = (_: DanubeEvent) => {};
 const danube = connect({
@@ -80,7 +81,7 @@ const sums = {
   resent: 0,
   lost: 0,
   undelivered: 0,
-  // Of messages, once for each subscription.
+  // These count each message once per subscription.
   toHandle: 0,
   copies: 0,
   excused: 0,
@@ -112,7 +113,7 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     sums.lost += lost.length - undelivered;
     sums.undelivered += undelivered;
     const missing = undelivered === lost.length ? [] : lost;
-    for (const what of [...missing.map((n) => `#${n} was acknowledged, and not received`), ...wrong]) {
+    for (const what of [...missing.map((n) => `#${n} was acknowledged but not received`), ...wrong]) {
       findings.push(`seed ${seed}, ${manner}: ${what}`);
     }
   }
@@ -136,16 +137,16 @@ const { counters, producers } = danube.status();
 await danube.close();
 if (producers.length > 0 || counters.messagesAcknowledged !== BigInt(atBrokers)) {
   findings.push(
-    `the client counts ${counters.messagesAcknowledged} acknowledged instead of ${atBrokers}, and has ${producers.length} producers`,
+    `expected ${atBrokers} acknowledged messages and no producers in status(), found ${counters.messagesAcknowledged} and ${producers.length}`,
   );
 }
-// What a slow way still holds is passed on before its end is told.
+// A throttled relay forwards its buffered data before it closes the connection.
 for (const { url, connections } of world.relays) {
   for (let waits = 0; connections() > 0 && waits < 100; waits++) {
     await sleep(100);
   }
   if (connections() > 0) {
-    findings.push(`closed, and ${connections()} connections to ${url} are open`);
+    findings.push(`${connections()} connections to ${url} are still open after close()`);
   }
 }
 await world.close();

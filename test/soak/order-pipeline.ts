@@ -14,16 +14,16 @@ export interface Order {
   readonly isInvalid: boolean;
 }
 
-/** An HTTP API, a keyed topic, two workers that ask a pricing service, and dead letters. Each part has its own client. */
+/** An HTTP API, a keyed topic, two workers that call a pricing service, and dead letters, each with its own client. */
 export interface OrderPipeline {
-  /** Resolves with whether the API has accepted the order. */
+  /** Resolves to `true` if the API accepted the order. */
   post(order: Order): Promise<boolean>;
   /** The orders that were priced, in the order of their first completion. */
   readonly completed: Map<number, Order>;
   readonly deadLettered: Set<number>;
-  /** The topics and partitions that every order needs one of. */
+  /** The topics and partitions that orders pass through. */
   readonly topics: readonly string[];
-  /** What `health()` of its clients reports. */
+  /** The `health()` reasons of all clients. */
   reasons(): string[];
   close(): Promise<void>;
 }
@@ -31,7 +31,7 @@ export interface OrderPipeline {
 export interface PipelineOptions {
   urls: readonly string[];
   admin: Admin | undefined;
-  /** Makes the names of its topics unique. */
+  /** Suffix that makes the topic names unique. */
   name: string;
   onEvent(part: string, event: DanubeEvent): void;
 }
@@ -72,7 +72,7 @@ export async function startPipeline({ urls, admin, name, onEvent }: PipelineOpti
   const quotes = await client("pricing").subscribe({ topic: pricing, subscription: "pricing", create, admin });
   const price = ({ json, reply }: Message) =>
     (json() as Order).isInvalid ? Promise.reject(new Error("no such product")) : reply("9.99");
-  // health() reports a run that fails.
+  // A failed run is reported by health().
   quotes.run(price, { concurrency: 8, order: "none", retries: 0, handlerTimeoutMs: 5_000 }).catch(() => {});
 
   const letters = await client("audit").subscribe({ topic: failed, subscription: "dead-letters", create, admin });
@@ -94,7 +94,7 @@ export async function startPipeline({ urls, admin, name, onEvent }: PipelineOpti
       const order = json() as Order;
       completed.set(order.id, order);
     };
-    // An outage of the pricing service is no reason to give up on an order.
+    // Keep retrying through an outage of the pricing service.
     const retries = (error: unknown) => (error as { code?: string }).code !== "HANDLER_FAILED" && 200;
     subscription.run(bill, { concurrency: 8, retries }).catch(() => {});
   }

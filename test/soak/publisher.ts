@@ -4,11 +4,11 @@ import type { Random } from "../unit/support/random.ts";
 import { type Accepted, type Account, Ledger } from "./ledger.ts";
 import type { Watch, World } from "./world.ts";
 
-/** A way to publish, and how its sends may fail while brokers have troubles. */
+/** A producer configuration, and the errors that its sends may return during faults. */
 export interface Manner {
   readonly name: string;
   readonly options: Omit<ProducerOptions, "topic">;
-  /** Now and then a message is given up. */
+  /** Whether to abort a send occasionally. */
   readonly aborts?: boolean;
   mayFail(error: DanubeError): boolean;
 }
@@ -16,10 +16,10 @@ export interface Manner {
 const patient = { sendTimeoutMs: 90_000, mayFail: () => false };
 const { sendTimeoutMs, mayFail } = patient;
 
-/** After that every message is acknowledged or given up. */
+/** Every send must have settled after this time. */
 const settledMs = sendTimeoutMs + 10_000;
 
-/** Every order and both dispatches, and what is allowed to fail. */
+/** Reliable producers that cover every ordering mode. */
 export const manners: readonly Manner[] = [
   { name: "ordered", options: { dispatch: "reliable", sendTimeoutMs }, mayFail },
   { name: "keyed", options: { dispatch: "reliable", order: "key", partitions: 3, sendTimeoutMs }, mayFail },
@@ -39,25 +39,25 @@ export const manners: readonly Manner[] = [
   },
 ];
 
-/** How many messages say something about a producer. A slow machine may not come to them while there are troubles. */
+/** Minimum number of messages for a meaningful result. A slow machine may not send this many during the faults. */
 const fewest = 20;
 
-/** A producer that publishes numbered messages, and the account of them. */
+/** A producer that publishes numbered messages and tracks their results. */
 export interface Publisher {
   readonly topic: string;
   /** The topic, or its partitions. */
   readonly topics: readonly string[];
   note(event: DanubeEvent): void;
-  /** Begins to receive. */
+  /** Starts receiving the topic's messages. */
   watch(): Promise<void>;
-  /** Publishes until `over`, and {@link fewest} messages at the least; with pauses while `isFull` says so of the number that was sent. */
+  /** Publishes at least {@link fewest} messages, until `over` aborts. Pauses while `isFull` returns true. */
   run(over: AbortSignal, isFull: (sent: number) => boolean): Promise<void>;
   sent(): number;
   accepted(): readonly Accepted[];
   /** Publishes one more message. */
   nudge(): void;
   flush(): Promise<void>;
-  /** Everything settled and, as far as it comes within `limitMs`, received. */
+  /** Waits for all sends to settle, and up to `limitMs` for their messages to be received. Returns the results. */
   account(limitMs: number): Promise<Account>;
   close(): Promise<void>;
 }
@@ -132,7 +132,7 @@ export async function startPublisher(
       const limit = Date.now() + limitMs;
       const received = () => watching?.received() ?? [];
       const account = () => ledger.account(received());
-      // What was acknowledged may still be on its way to the consumer.
+      // Acknowledged messages may still be in flight to the consumer.
       for (let waits = 1; account().lost.length > 0 && Date.now() < limit; waits++) {
         await sleep(100);
         if (world.stalls && waits % 20 === 0) {
@@ -142,7 +142,7 @@ export async function startPublisher(
       if (world.stalls) {
         await producer.flush();
       }
-      // Before the log is counted, which takes further messages.
+      // Take the snapshot first, because counting the log publishes more messages.
       const [result, came] = [account(), received().length];
       if (result.lost.length > 0) {
         const logged = (await watching?.logged?.(() => void send()).catch(() => 0)) ?? 0;

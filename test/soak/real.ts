@@ -9,13 +9,13 @@ import { isBlockedTopic, relaysTo, type Watch, type World } from "./world.ts";
 export interface RealOptions {
   /** Every broker of the cluster, at the address that it advertises. */
   urls: readonly string[];
-  /** Without it no topic is unloaded, and no subscription repaired. */
+  /** Required to unload topics and repair subscriptions. */
   adminUrl: string | undefined;
-  /** The brokers' processes, in the order of `urls`: they are stopped (SIGSTOP) for a time. */
+  /** Broker process IDs, in the order of `urls`. Each is occasionally suspended with SIGSTOP. */
   pids?: readonly number[] | undefined;
 }
 
-/** A cluster of real brokers on this machine, with relays in front. Its consumers go to the brokers directly. */
+/** A cluster of real brokers on this machine, behind relays. The verifying readers bypass the relays. */
 export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<World> {
   const way = await relaysTo(urls);
   const admin = adminUrl === undefined ? undefined : connectAdmin({ url: adminUrl });
@@ -32,11 +32,11 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
       process.kill(pids[i] as number, "SIGCONT");
     },
   };
-  // Of a consumer that comes again while its broker is stopped, the broker skips what it was sent meanwhile.
+  // If a consumer reconnects while its broker is suspended, the broker skips the messages sent in the meantime.
   const awake = () => [...stopped.values()].every((until) => until < Date.now());
   // Topics that have moved, and whose consumers have received nothing since.
   const away = new Map<string, number>();
-  // Whatever ends this process: none of the brokers stays stopped.
+  // Never leave a broker suspended when this process exits.
   process.on("exit", () => {
     for (const i of pids?.keys() ?? []) {
       stopping?.resume(i);
@@ -46,26 +46,26 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
     ...way,
     ...stopping,
     triggers,
-    // A new subscription reads from a buffer of 256 messages, and the broker drops what that has no room for. A process that
-    // goes on after it was stopped takes all attempts of a message at once.
+    // A new subscription reads from a 256-message buffer, and the broker drops the overflow. A resumed process
+    // accepts all pending attempts of a message in one burst.
     maxAhead: 50,
     repair: admin && { admin, sharedStorage: true },
-    // Its dispatcher sleeps until somebody publishes.
+    // The broker's dispatcher sleeps until the next publish.
     stalls: true,
     unloadsAlone: true,
-    // A Subscribe may block its topic for good, also without any trouble: the broker answers no other one then, nor SendMessage.
+    // Even without faults, a Subscribe can deadlock its topic, which then ignores Subscribe and SendMessage.
     isTheirs: isBlockedTopic,
     async unload(topic) {
-      // A subscription that moves without its consumer forgets where it was.
+      // A subscription loses its cursor if the topic moves while it has no consumer.
       if (away.has(topic)) {
-        throw new Error("its consumer has not come again since it moved");
+        throw new Error("the consumer has not reconnected since the last move");
       }
       away.set(topic, Date.now());
       if (admin) {
         triggers.push({ bug: "resumed-subscription-stops", topic, at: Date.now() });
         await admin.topics.unload(topic);
       }
-      // Until its consumers are back.
+      // Wait for the consumers to reconnect.
       await sleep(2_000);
     },
     async watch(topics) {
@@ -90,17 +90,17 @@ export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<
   };
 }
 
-/** Each Subscribe may be the one that blocks a topic. */
+/** Resubscribe only after a long silence, because any Subscribe can deadlock the topic. */
 const silenceMs = 10_000;
 
-/** Reads a reliable topic wherever it goes: a subscription goes on behind what it has acknowledged. */
+/** Reads a reliable topic across moves. The subscription resumes after its last acknowledged message. */
 async function watchTopic(
   urls: readonly string[],
   topic: string,
   { awake, back }: { awake(): boolean; back(openedAt: number): void },
 ): Promise<Watch> {
   const received: Received[] = [];
-  // What was not acknowledged comes again; a message that was published twice has two offsets.
+  // Skips redeliveries. A message that was published twice has two offsets, so it still counts twice.
   const offsets = new Set<bigint>();
   let closed = false;
   const open = () =>
@@ -115,7 +115,7 @@ async function watchTopic(
           openedAt = Date.now();
           reader = await open();
         }
-        // A topic that has moved may leave its streams open, with nothing in them.
+        // After a move, the old stream may stay open without delivering messages.
         for (const { text, offset } of await reader.take(1, silenceMs)) {
           back(openedAt);
           if (!offsets.has(offset)) {
@@ -142,7 +142,7 @@ async function watchTopic(
   };
 }
 
-/** By subscriptions of their own, which get the next message only. */
+/** Counts logged messages from the offset of the next message, read through a new subscription per topic. */
 async function countLogged(urls: readonly string[], topics: readonly string[], publish: () => void): Promise<number> {
   const subscription = `count-${Date.now()}`;
   const readers = await Promise.all(
@@ -153,7 +153,7 @@ async function countLogged(urls: readonly string[], topics: readonly string[], p
     const first = Promise.all(readers.map((reader) => reader.take(1, 20_000))).finally(() => {
       waiting = false;
     });
-    // Which partition a message goes to is decided by its key.
+    // Keys are random, so keep publishing until every partition has received a message.
     const publishing = (async () => {
       for (; waiting; await sleep(200)) {
         publish();

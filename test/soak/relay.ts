@@ -1,23 +1,23 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { listenAgain, listenAnywhere } from "../../src/testing/ports.ts";
 
-/** The way to one broker, which can be made a bad one. Whoever is behind it: the embedded broker or a real one. */
+/** A TCP relay that injects network faults in front of an embedded or real broker. */
 export interface Relay {
-  /** For clients. */
+  /** The URL that clients connect to. */
   readonly url: string;
-  /** Nothing passes either way and nothing is closed, as with a process that was stopped (SIGSTOP) or a cable that was pulled. */
+  /** Holds all traffic but keeps connections open, like a suspended process (SIGSTOP) or an unplugged cable. */
   freeze(on: boolean): void;
-  /** What there is goes nowhere any more, and nobody is told, as with NATs and load balancers; new connections pass. */
+  /** Silently drops the traffic of existing connections, like a NAT or load balancer. New connections work. */
   forget(): void;
-  /** Connections are refused, and there are none. */
+  /** Closes existing connections and refuses new ones. */
   refuse(on: boolean): Promise<void>;
-  /** Ends all connections, now. */
+  /** Closes all connections immediately. */
   cut(): void;
-  /** Ends the next connection that carries so many more bytes that way, in the middle of them. */
+  /** Cuts a connection mid-chunk once `bytes` more bytes have passed in the given direction. */
   cutWithin(way: Way, bytes: number): void;
-  /** So many bytes a second at most, each way, on each connection; `undefined`: as fast as it goes. */
+  /** Limits the bandwidth per connection and direction. `undefined` removes the limit. */
   slow(bytesPerSecond: number | undefined): void;
-  /** Connections that are open. */
+  /** Number of open connections. */
   connections(): number;
   close(): Promise<void>;
 }
@@ -28,7 +28,7 @@ type Way = "request" | "response";
 interface State {
   frozen: boolean;
   bytesPerSecond: number | undefined;
-  /** Bytes that still pass that way, until the connection ends. */
+  /** Number of bytes that may still pass in each direction before a connection is cut. */
   readonly left: Map<Way, number>;
 }
 
@@ -101,7 +101,7 @@ export async function startRelay(broker: string): Promise<Relay> {
   };
 }
 
-/** What goes one way. Chunks are passed on by hand, because what is piped cannot be held up in the middle. */
+/** One direction of a connection. Forwards chunks manually, because `pipe()` cannot stop in the middle of a chunk. */
 class Pipe {
   onEnd = (): void => {};
   readonly #way: Way;
@@ -110,7 +110,7 @@ class Pipe {
   readonly #state: State;
   readonly #waiting: Buffer[] = [];
   #busy: ReturnType<typeof setTimeout> | undefined = undefined;
-  /** The side that it comes from is gone, which is told when all has passed that came from it. */
+  /** Whether the source has closed. The close is propagated after all buffered data. */
   #over = false;
   #ended = false;
   #forgotten = false;
@@ -122,7 +122,7 @@ class Pipe {
     this.#state = state;
     from.setNoDelay(true);
     from.on("error", () => {});
-    // Half-closed connections are none of HTTP/2's.
+    // HTTP/2 does not use half-closed TCP connections.
     for (const event of ["end", "close"]) {
       from.on(event, () => {
         this.#over = true;
@@ -154,7 +154,7 @@ class Pipe {
     if (this.#over && !this.#state.frozen && this.#waiting.length === 0) {
       this.onEnd();
     } else if (!this.#ended) {
-      // What is not passed on is not read either: the other side feels it.
+      // Stop reading while data is held, so that the sender sees backpressure.
       const held = this.#waiting.length > 0 || this.#state.frozen;
       held ? this.#from.pause() : this.#from.resume();
     }

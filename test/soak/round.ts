@@ -10,15 +10,15 @@ import { type Subscriber, startSubscriber } from "./subscriber.ts";
 import type { Way } from "./ways-to-read.ts";
 import type { World } from "./world.ts";
 
-/** What a round came to. */
+/** The results of a round. */
 export interface Round {
-  /** By the name of the manner. */
+  /** Keyed by the name of the producer configuration. */
   readonly accounts: Readonly<Record<string, Account>>;
-  /** By the name of the manner that published, and of the subscription. */
+  /** Keyed by the names of the producer configuration and the subscription. */
   readonly handled: Readonly<Record<string, HandledAccount>>;
-  /** Messages that brokers have acknowledged, also those that came to be sent after the accounts. */
+  /** Number of acknowledged messages, including those sent after `accounts` was computed. */
   readonly acknowledged: number;
-  /** What was done, with its milliseconds. */
+  /** The round's actions, with timestamps in milliseconds. */
   readonly log: readonly string[];
 }
 
@@ -26,30 +26,30 @@ export interface RoundOptions {
   danube: Danube;
   world: World;
   random: Random;
-  /** Begins the names of its topics. */
+  /** Prefix of the topic names. */
   name: string;
   manners: readonly Manner[];
-  /** The subscriptions that there are, each of one of the topics. Default: none. */
+  /** The subscriptions to create, each on one of the topics. Default: none. */
   ways?: readonly Way[];
-  /** How long everything may take to settle and to be received after the troubles, in milliseconds. */
+  /** Time allowed after the faults for all messages to settle and be received, in milliseconds. */
   settleMs: number;
-  /** Tells the listener what the client tells. */
+  /** Registers a listener for the client's events. */
   listen(listener: (event: DanubeEvent) => void): void;
 }
 
-/** Makes troubles while `topics` (and partitions) are published to; all is well again when it resolves. */
+/** Injects faults while `topics` (including partitions) are published to. Resolves when all faults have ended. */
 export type Troubles = (topics: readonly string[], note: (line: string) => void) => Promise<void>;
 
-/** Publishers wait for subscriptions that have so many messages before them. */
+/** Publishers pause while a subscription lags by more than this many messages. */
 const maxBehind = 300;
-/** Brokers with bugs lose what is more than 256 behind. What they have lost before does not count. */
+/** Brokers with bugs lose messages beyond a lag of 256. Messages that are already lost do not count as lag. */
 const maxBehindWithBugs = 100;
-/** How long it is published when all is well again. */
+/** Duration of the fault-free publishing phase. */
 const calmMs = 1_500;
 
 /**
- * Fresh topics, a producer of each manner, subscriptions, troubles, and the account of every message. After the troubles, and when everything has come, it
- * goes on for a while: nothing explains messages then that are handled twice.
+ * Runs one round: creates topics, a producer per configuration and subscriptions, injects faults, and accounts for
+ * every message. Once all messages are handled, a fault-free phase follows, in which duplicates are errors.
  */
 export async function runRound(options: RoundOptions, troubles: Troubles): Promise<Round> {
   const { name, manners, settleMs, listen } = options;
@@ -89,7 +89,7 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
     );
   }
 
-  /** Publishes until `over`, no faster than it is handled. */
+  /** Publishes until `over` aborts, no faster than messages are handled. */
   const publish = (over: AbortSignal) =>
     all((publisher) => {
       const own = [...subscribers.values()].filter(({ topic }) => topic === publisher.topic);
@@ -105,7 +105,7 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
       return;
     }
     await ofAll((subscriber) => subscriber.calm());
-    note("everything is handled, and it goes on");
+    note("all messages handled; starting the fault-free phase");
     await publish(AbortSignal.timeout(calmMs));
     await ofAll((subscriber) => subscriber.stay());
   }
@@ -128,7 +128,7 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
     } finally {
       over.abort();
     }
-    note("all is well again");
+    note("all faults ended");
     await running;
     if (subscribers.size > 0) {
       await goOn();
@@ -137,11 +137,11 @@ export async function runRound(options: RoundOptions, troubles: Troubles): Promi
     await Promise.all(
       [...publishers].map(async ([manner, publisher]) => {
         accounts[manner] = await publisher.account(settleMs);
-        note(`the account of ${manner} is made`);
+        note(`computed the results of ${manner}`);
       }),
     );
     await ofAll((subscriber) => subscriber.settled(settleMs));
-    note("everything is handled");
+    note("all messages handled");
     await ofAll((subscriber) => subscriber.close());
     const handled = Object.fromEntries([...subscribers].map(([what, subscriber]) => [what, subscriber.account()]));
     await all((publisher) => publisher.flush());

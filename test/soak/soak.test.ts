@@ -11,11 +11,14 @@ const { title, args } = {
     args: [...random, "--seconds", "30", "--generation", generation],
   },
   bugs: {
-    title: "loses messages only to named broker bugs, and resumes every subscription",
-    // Seeded, because some coincidences of failures block such a broker beyond any client's repair.
+    title: "loses messages only to known broker bugs, and resumes every subscription",
+    // Seeded, because some combinations of failures block such a broker in ways that no client can repair.
     args: [...random, "--bugs", "--seconds", "1", "--seed", "519211451"],
   },
-  failover: { title: "completes orders after a kill and a restart of a broker", args: ["test/soak/failover.ts"] },
+  failover: {
+    title: "completes orders after a broker is killed and another is restarted",
+    args: ["test/soak/failover.ts"],
+  },
 }[scenario ?? "faultless"];
 
 test(title, async () => {

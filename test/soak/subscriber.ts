@@ -13,33 +13,33 @@ export interface SubscriberOptions {
   topic: string;
   heldAgainst(ledger: HandledLedger, bugs: BugWindows | undefined): HeldAgainst;
   world: World;
-  /** Whether its producer has `deduplicate`. */
+  /** Whether the topic's producer uses `deduplicate`. */
   isMarked: boolean;
-  /** Since the round began, in milliseconds. */
+  /** Milliseconds since the round began. */
   elapsed(): number;
   note(line: string): void;
 }
 
-/** One subscription, whose consumers come and go, and the account of what they have handled. */
+/** A subscription whose consumers are repeatedly replaced, with a record of the messages that they handled. */
 export interface Subscriber {
   readonly topic: string;
   note(event: DanubeEvent): void;
-  /** How many messages were handled, each counted once. */
+  /** Number of distinct messages handled. */
   handled(): number;
-  /** Resolves with `true` when everything is handled and acknowledged, and with `false` after `limitMs`, or when something was wrong before. */
+  /** Resolves to `true` when all messages are handled and acknowledged, or `false` after `limitMs` or any problem. */
   settled(limitMs: number): Promise<boolean>;
-  /** From now on nothing is in the way: consumers still come and go, each when the one before has ended well. */
+  /** Starts the fault-free phase. Consumers are still replaced, but only after a graceful close. */
   calm(): void;
-  /** No consumer goes any more. */
+  /** Stops replacing consumers. */
   stay(): void;
   account(): HandledAccount;
   close(): Promise<void>;
 }
 
-/** How long a loop, or `run`, may go on after the end of its subscription: the longest that a message takes, and more. */
+/** How long a loop or `run` may continue after close(). Exceeds the longest handler duration. */
 const endMs = 5_000;
 
-/** Resolves when the subscription exists: it gets all that is published from then on. */
+/** Resolves when the subscription exists, so that it receives every message published afterwards. */
 export async function startSubscriber(options: SubscriberOptions, way: Way): Promise<Subscriber> {
   const { danube, world, topic, isMarked, elapsed, note } = options;
   const bugs = world.triggers && new BugWindows(world.triggers);
@@ -50,7 +50,7 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
   let stage: "troubled" | "calm" | "staying" = "troubled";
   let opened = 0;
 
-  /** Subscribes, also after it was given up. */
+  /** Subscribes, occasionally aborting the call and retrying. */
   async function subscribe(random: Random): Promise<Subscription> {
     for (;;) {
       const isGivenUp = stage === "troubled" && opened >= way.consumers && random.below(5) === 0;
@@ -72,7 +72,7 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
     }
   }
 
-  /** A consumer that reads until it is closed. Gives a function that does so. */
+  /** Starts a consumer and returns a function that closes it. */
   async function consume(random: Random): Promise<() => Promise<void>> {
     const subscription = await subscribe(random);
     const isKeyShared = way.options.type === "key-shared";
@@ -98,19 +98,19 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
       }
     });
     return async () => {
-      // At the end they have all the time that they need.
+      // After the faults, use the default timeout so that handlers can finish.
       const timeoutMs = stage === "troubled" ? random.pick([0, 300, undefined]) : undefined;
       consumer.isClosedWell = timeoutMs === undefined;
       consumer.closedAt = elapsed();
       if (isKeyShared) {
         bugs?.trigger("key-shared-loses-messages");
       }
-      note(`${topic}: ${consumer.name} is closed within ${timeoutMs ?? "its"} ms`);
+      note(`${topic}: closing ${consumer.name} with timeoutMs ${timeoutMs ?? "unset"}`);
       await subscription.close({ timeoutMs });
       const ended = new AbortController();
       const late = sleep(endMs, ended.signal).then(() => {
         if (!ended.signal.aborted) {
-          wrong.push(`${consumer.name} is closed, and goes on reading`);
+          wrong.push(`${consumer.name} kept reading after close()`);
         }
       });
       await Promise.race([reading, late]);
@@ -118,7 +118,7 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
     };
   }
 
-  /** One consumer after the other. */
+  /** Repeatedly replaces the consumer with a new one. */
   async function succeed(close: () => Promise<void>, random: Random): Promise<void> {
     let end = close;
     while (!ending.signal.aborted) {
@@ -127,7 +127,7 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
         continue;
       }
       if (stage === "troubled" && random.below(3) === 0) {
-        // As in a rolling update, the next one is there before this one goes.
+        // As in a rolling update, start the next consumer before closing this one.
         const next = await consume(random);
         await end();
         end = next;
@@ -144,7 +144,7 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
   const first = await Promise.all(randoms.map(consume));
   const lives = first.map((close, i) =>
     succeed(close, randoms[i] as Random).catch((error) => {
-      wrong.push(`consumers came to an end: ${String(error)}`);
+      wrong.push(`failed to replace a consumer: ${String(error)}`);
     }),
   );
 
@@ -155,7 +155,7 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
         note(event.message);
       }
       if (event.type === "subscription-repaired" && event.subscription === way.name) {
-        note(`${event.topic}: ${way.name} is repaired (${event.how})`);
+        note(`${event.topic}: ${way.name} was repaired (${event.how})`);
         if (event.how === "renewed") {
           bugs?.renewed(event.topic);
         } else {
@@ -169,9 +169,9 @@ export async function startSubscriber(options: SubscriberOptions, way: Way): Pro
       if (wrong.length === 0) {
         wrong.push(...(await truth.settled(limitMs, () => wrong.length > 0)));
       }
-      note(`${topic}: ${wrong.length > 0 ? "not " : ""}everything is handled by ${way.name}`);
+      note(`${topic}: ${wrong.length > 0 ? "not " : ""}all messages handled by ${way.name}`);
       if (wrong.length > 0) {
-        // What the client takes for true is the first thing to ask for.
+        // Log the client's view of the subscription, for diagnosis.
         const own = danube.status().subscriptions.filter((one) => one.topic === topic && one.subscription === way.name);
         note(`${topic}: ${JSON.stringify(own)}`);
       }

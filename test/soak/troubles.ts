@@ -4,33 +4,33 @@ import type { Relay } from "./relay.ts";
 import type { Troubles } from "./round.ts";
 import type { World } from "./world.ts";
 
-/** Something that is done to brokers or to the ways to them, and undone. */
+/** A temporary fault in brokers or in the network path to them. */
 interface Trouble {
   readonly name: string;
-  /** The brokers that it is about: nothing else may be done to them meanwhile. */
+  /** The affected brokers, which no other fault may target at the same time. */
   readonly brokers: readonly number[];
-  /** Resolves when all is well again. */
+  /** Resolves when the fault has ended. */
   run(): Promise<void>;
 }
 
-/** What troubles need to know of the round that they are for. */
+/** The state of the round that a fault is chosen for. */
 interface Scene {
   readonly world: World;
-  /** Topics (and partitions) that are published to, and that a broker gives to another one. */
+  /** The topics and partitions being published to, which can be moved between brokers. */
   readonly topics: readonly string[];
-  /** The brokers that nothing is done to at the moment. */
+  /** The brokers without an active fault. */
   readonly free: readonly number[];
   readonly random: Random;
 }
 
 type Draw = (scene: Scene) => Trouble | undefined;
 
-/** How long a fault waits for what it is to happen to. */
+/** How long a fault waits for matching traffic. */
 const waitMs = 3_000;
 
 const some = (random: Random, from: number, to: number) => from + random.below(to - from);
 
-/** Something that is done to one broker, or to the way to it. */
+/** Creates a fault that targets one broker or its relay. */
 function toOne(make: (i: number, scene: Scene) => Omit<Trouble, "brokers">): Draw {
   return (scene) => {
     const i = scene.random.pick(scene.free);
@@ -38,7 +38,7 @@ function toOne(make: (i: number, scene: Scene) => Omit<Trouble, "brokers">): Dra
   };
 }
 
-/** The way to a broker goes bad for a time. */
+/** Creates a temporary network fault in one relay. */
 function toRelay(name: string, begin: (relay: Relay) => unknown, end: (relay: Relay) => unknown): Draw {
   return toOne((i, { world, random }) => {
     const relay = world.relays[i] as Relay;
@@ -56,7 +56,7 @@ function toRelay(name: string, begin: (relay: Relay) => unknown, end: (relay: Re
 
 const always: readonly Draw[] = [
   toRelay(
-    "freeze the way to",
+    "freeze the connections to",
     (relay) => relay.freeze(true),
     (relay) => relay.freeze(false),
   ),
@@ -66,7 +66,7 @@ const always: readonly Draw[] = [
     (relay) => relay.refuse(false),
   ),
   toRelay(
-    "slow down the way to",
+    "throttle the connections to",
     (relay) => relay.slow(20_000),
     (relay) => relay.slow(undefined),
   ),
@@ -92,7 +92,7 @@ const always: readonly Draw[] = [
   },
 ];
 
-/** A process that hangs, where brokers are processes. */
+/** Suspends a broker process. Only for real brokers. */
 const hangs: readonly Draw[] = [
   toOne((i, { world, random }) => {
     const ms = some(random, 200, 4_000);
@@ -107,7 +107,7 @@ const hangs: readonly Draw[] = [
   }),
 ];
 
-/** The death of brokers, where somebody starts them again. */
+/** Kills brokers. Only for brokers that can be restarted. */
 const deaths: readonly Draw[] = [
   toOne((i, { world, random }) => {
     const ms = random.pick([0, some(random, 100, 700), some(random, 900, 2_500)]);
@@ -128,13 +128,13 @@ async function killFor(world: World, which: readonly number[], ms: number): Prom
   await Promise.all(which.map((i) => world.restart?.(i)));
 }
 
-// biome-ignore format: the more often a call is made, the more often it fails
+// biome-ignore format: frequent calls are repeated so that they fail more often
 const callsThatFail = [
   "SendMessage", "SendMessage", "SendMessage", "CreateProducer", "TopicLookup",
   "Ack", "Ack", "Subscribe", "ReceiveMessages", "HealthCheck",
 ] as const;
 
-/** Answers that go wrong, where brokers can be told to. */
+/** Injects RPC faults. Only for embedded brokers. */
 const onDemand: readonly Draw[] = [
   ({ world, random }) => {
     const rpc = random.pick(callsThatFail);
@@ -158,7 +158,7 @@ const onDemand: readonly Draw[] = [
   },
 ];
 
-/** The next thing to go wrong; `undefined` where it cannot just now. */
+/** Picks the next fault. Returns `undefined` if it cannot be applied right now. */
 function drawTrouble(scene: Scene): Trouble | undefined {
   const { world, random } = scene;
   const possible = [
@@ -170,7 +170,7 @@ function drawTrouble(scene: Scene): Trouble | undefined {
   return random.pick(possible)(scene);
 }
 
-/** Random troubles for so many milliseconds, several at once, one at a time to each broker. */
+/** Injects random faults for `ms` milliseconds. Faults can overlap, but each broker has at most one at a time. */
 export function randomTroubles(world: World, random: Random, ms: number): Troubles {
   return async (topics, note) => {
     const end = Date.now() + ms;

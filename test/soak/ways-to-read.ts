@@ -2,22 +2,22 @@ import type { Message, RunOptions, SubscribeOptions, Subscription } from "@danub
 import type { Random } from "../unit/support/random.ts";
 import type { Strand } from "./handled.ts";
 
-/** Handles messages, one after the other, and gives whether it has: if not, they have to come again. */
+/** Handles messages and resolves to whether it succeeded. If not, the messages must be redelivered. */
 type Work = (messages: readonly Message[], signal?: AbortSignal) => Promise<boolean>;
 
-/** A kind of subscription, and how its messages are read. */
+/** A subscription type and a way to consume it. */
 export interface Way {
   readonly name: string;
   readonly options: Pick<SubscribeOptions, "type" | "ack">;
-  /** How many consumers there are at once. */
+  /** Number of concurrent consumers. */
   readonly consumers: number;
-  /** What is handled in order, whatever happens to the consumers. */
+  /** The ordering guarantee that must hold across consumer changes. */
   readonly strand: Strand;
   /** Resolves when the subscription is stopped. */
   read(subscription: Subscription, work: Work, random: Random): Promise<void>;
 }
 
-/** A loop that is left now and then, and begun again. */
+/** Consumes with a loop that occasionally exits and restarts. */
 async function loop(subscription: Subscription, work: Work, random: Random): Promise<void> {
   for (let isLeft = true; isLeft; ) {
     isLeft = false;
@@ -50,7 +50,7 @@ async function batches(subscription: Subscription, work: Work, random: Random): 
   }
 }
 
-/** Acknowledges messages when the loop has long gone on. */
+/** Acknowledges each message asynchronously, after the loop has moved on. */
 async function late(subscription: Subscription, work: Work): Promise<void> {
   const open = new Set<Promise<void>>();
   for await (const message of subscription) {
@@ -66,7 +66,7 @@ function handlers(options: RunOptions): Way["read"] {
     await subscription.run(
       async (message, { signal }) => {
         if (!(await work([message], signal))) {
-          throw new Error("on purpose");
+          throw new Error("simulated handler failure");
         }
       },
       { ...options, retries: () => random.below(50) },
@@ -109,7 +109,7 @@ export const ways: readonly Way[] = [
   },
 ];
 
-/** Takes no time at all, mostly; and now and then a long one. */
+/** Picks a handler duration: usually zero, occasionally up to a second. */
 export function workMs(random: Random): number {
   const one = random.below(1_000);
   return one < 3 ? 1_000 : one < 50 ? random.below(100) : one < 300 ? random.below(10) : 0;

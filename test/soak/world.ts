@@ -5,54 +5,54 @@ import type { BugTrigger } from "./bug-windows.ts";
 import type { Received } from "./ledger.ts";
 import { type Relay, startRelay } from "./relay.ts";
 
-/** Brokers, the ways to them, and what can be done to both. */
+/** A cluster, its relays, and the faults that can be injected into both. */
 export interface World {
-  /** The ways to the brokers, in their order. */
+  /** One relay per broker, in broker order. */
   readonly relays: readonly Relay[];
-  /** Where clients connect, over the relays. */
+  /** The relay URLs that clients connect to. */
   readonly urls: string[];
-  /** For `connect()`: an advertised address, over its relay. */
+  /** Maps an advertised address to its relay. Pass it to `connect()`. */
   mapBrokerUrl(url: string): string;
-  /** Ends a broker as `kill -9` does; left out where there is nobody to start it again. */
+  /** Kills a broker, like `kill -9`. Omitted if brokers cannot be restarted. */
   kill?(i: number): Promise<void>;
   restart?(i: number): Promise<void>;
-  /** Stops a broker's process with everything that it is doing (SIGSTOP), and lets it go on. */
+  /** Suspends a broker's process with SIGSTOP, until `resume`. */
   stop?(i: number): void;
   resume?(i: number): void;
-  /** Gives a reliable topic (or partition) to another broker. */
+  /** Moves a reliable topic or partition to another broker. */
   unload(topic: string): Promise<void>;
-  /** Whether nothing else may be wrong while a topic is given to another broker: this one would not let it go, and nobody serve it. */
+  /** Whether a move must not overlap other faults, because the topic could be left without an owner. */
   readonly unloadsAlone?: boolean;
-  /** So many messages of a topic may be ahead of its consumer; beyond it this broker loses them. Default: any number. */
+  /** Maximum consumer lag, in messages, before the broker loses messages. Default: unlimited. */
   readonly maxAhead?: number | undefined;
-  /** Whether a consumer may get the last messages only with the next one. */
+  /** Whether the broker may hold the last messages until the next publish. */
   readonly stalls?: boolean | undefined;
-  /** Whether a call failed by what these brokers do to a topic by themselves, and the error says so. */
+  /** Whether the error shows that a known broker bug caused the failure. */
   isTheirs?(error: DanubeError): boolean;
-  /** What was done so far that triggers a known bug; left out where brokers have none. */
+  /** The actions so far that trigger a known bug. Omitted for brokers without bugs. */
   readonly triggers?: readonly BugTrigger[];
-  /** What subscriptions are repaired with, where brokers break them. */
+  /** Subscribe options that enable repairs, for brokers that break subscriptions. */
   readonly repair?: Pick<SubscribeOptions, "admin" | "sharedStorage"> | undefined;
-  /** What goes wrong at the brokers on demand; left out where they cannot be told to. */
+  /** The embedded broker, for RPC fault injection. Omitted for real brokers. */
   readonly embedded?: EmbeddedBroker | undefined;
-  /** Begins to receive what is published to these topics. They exist. */
+  /** Starts receiving messages from these topics, which must exist. */
   watch(topics: readonly string[]): Promise<Watch>;
   close(): Promise<void>;
 }
 
 /** A consumer of some topics. */
 export interface Watch {
-  /** What came so far. */
+  /** The messages received so far. */
   received(): Received[];
   /**
-   * How many messages the brokers have in their logs, by the offsets that the next ones get, which `publish` sends. Not before it is
-   * asked for, since consumers of its own have to look.
+   * Counts the messages in the brokers' logs, from the offsets of new messages that `publish` sends. Computed on
+   * demand, because it requires extra consumers.
    */
   logged?(publish: () => void): Promise<number>;
   close(): Promise<void>;
 }
 
-/** The relays to brokers, and the addresses that lead over them. */
+/** Starts a relay for each broker, and maps broker addresses to the relays. */
 export async function relaysTo(urls: readonly string[]): Promise<Pick<World, "relays" | "urls" | "mapBrokerUrl">> {
   const relays = await Promise.all(urls.map((url) => startRelay(url)));
   const byBroker = new Map(urls.map((url, i) => [url, (relays[i] as Relay).url]));
@@ -63,7 +63,7 @@ export async function relaysTo(urls: readonly string[]): Promise<Pick<World, "re
   };
 }
 
-/** Three embedded brokers in this process. What they accepted counts as received. */
+/** Three embedded brokers in this process. Every message that they accept counts as received. */
 export async function embeddedWorld(options: BrokerOptions = {}): Promise<World> {
   const broker = await startBroker({ brokers: 3, failoverMs: 800, loadMs: 20, ...options });
   const way = await relaysTo(broker.urls);
@@ -84,9 +84,9 @@ export async function embeddedWorld(options: BrokerOptions = {}): Promise<World>
   };
 }
 
-/** What is told of calls to a topic that is blocked, or that its broker never finishes unloading. */
+/** Matches the errors for a topic that is blocked, or that its broker never finishes unloading. */
 const blocked =
-  /no broker serves|the broker gave the call up|did not answer in time|the broker has not answered|others are before it|is draining or closed/;
+  /no broker (currently )?serves|the call timed out on the broker|did not respond in time|no response from the broker|queued behind earlier messages|is draining or closed/;
 
 export const isBlockedTopic = ({ code, message }: DanubeError): boolean => code === "TIMEOUT" && blocked.test(message);
 
