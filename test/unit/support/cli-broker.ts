@@ -9,7 +9,7 @@ afterAll(() => broker.close());
 
 let topics = 0;
 
-/** Creates a topic whose name is not a prefix of another one's. */
+/** Creates a topic whose name is not a prefix of any other topic's name. */
 export async function newTopic(): Promise<string> {
   const topic = `/default/cli-${++topics}-end`;
   await broker.createTopic(topic);

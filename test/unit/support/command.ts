@@ -1,7 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-// The built command, as users have it. There are hundreds of starts, and each of the sources takes twice as long.
+// Runs the built CLI. The tests start it hundreds of times, and starting from source takes twice as long.
 const main = fileURLToPath(new URL("../../../dist/src/cli/main.js", import.meta.url));
 
 export interface Ended {
@@ -16,12 +16,12 @@ export interface Running {
   readonly ended: Promise<Ended>;
 }
 
-/** Starts the command as a user's shell does. The caller ends its input. */
+/** Starts the CLI as a child process. The caller must close its standard input. */
 export function start(args: readonly string[], environment: Record<string, string> = {}, cwd?: string): Running {
   return startProgram(process.execPath, [main, ...args], environment, cwd);
 }
 
-/** Runs a line of bash, in which `danube` is the command. */
+/** Runs a bash command line in which `danube` invokes the CLI. */
 export function shell(line: string, environment: Record<string, string> = {}): Promise<Ended> {
   const { child, ended } = startProgram("bash", ["-c", `danube() { "$NODE" "$MAIN" "$@"; }\n${line}`], {
     NODE: process.execPath,
@@ -38,13 +38,13 @@ function startProgram(
   environment: Record<string, string>,
   cwd?: string,
 ): Running {
-  // What runs the tests is no setting of the command: npx, say, by which it would believe to be called itself.
+  // Drop the test runner's variables. Otherwise the CLI could conclude, for example, that npx started it.
   const { NODE_OPTIONS: _, npm_lifecycle_event: __, ...inherited } = process.env;
   const child = spawn(program, args, { cwd, env: { ...inherited, ...environment } });
   const output = { stdout: "", stderr: "" };
   child.stdout.setEncoding("utf8").on("data", (text: string) => (output.stdout += text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => (output.stderr += text));
-  // A command that ends before it has read everything is no trouble of the test's.
+  // The CLI may exit before it has read all input.
   child.stdin.on("error", () => {});
   const ended = new Promise<Ended>((resolve, reject) => {
     child.once("error", reject);
@@ -53,7 +53,7 @@ function startProgram(
   return { child, ended };
 }
 
-/** Runs the command to its end. */
+/** Runs the CLI until it exits. */
 export function run(
   args: readonly string[],
   input: string | Uint8Array = "",

@@ -5,7 +5,7 @@ import type { ConnectOptions } from "../../../src/client/options.ts";
 import { adapted } from "../../../src/transport/connect/translate.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 
-/** As `connect`, with a transport of the user's made at once: where time is the test's own, nothing can be loaded meanwhile. */
+/** Like `connect`, but creates a custom transport synchronously, because modules cannot load under virtual time. */
 export function connectAtOnce(options: ConnectOptions): Danube {
   return connectWith(options, fullBuild({ ...nodeTransports, adapt: adapted }));
 }

@@ -1,7 +1,7 @@
 import { vi } from "vitest";
 
-// The client goes by the clock and the timers that there were when it was loaded. In unit tests these are the globals of the moment,
-// which the tests replace.
+// The client captures the clock and timers when it loads. In unit tests it uses the current globals instead, so that
+// tests can fake them.
 vi.mock("../../../src/lib/time.ts", () => ({
   real: (name: keyof typeof globalThis) => globalThis[name],
   now: () => performance.now(),

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { onTestFinished } from "vitest";
 
-/** A folder with these files until the end of the test. Objects are written as JSON. */
+/** Creates a temporary folder with these files, deleted when the test ends. Objects are written as JSON. */
 export function folderWith(files: Record<string, string | object>): string {
   const folder = mkdtempSync(join(tmpdir(), "danube-files-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -2,12 +2,12 @@ import { createContext, runInContext } from "node:vm";
 
 const realm = createContext({});
 
-/** What an expression gives in a realm of its own, where every class is another one, as in jest, jsdom and frames. */
+/** Evaluates an expression in a separate realm with its own built-in classes, as in Jest, jsdom and iframes. */
 export function foreign<T>(expression: string): T {
   return runInContext(`(${expression})`, realm) as T;
 }
 
-/** A signal as polyfills make them (abort-controller): an event target of its own, without a reason. */
+/** Creates a signal like that of the abort-controller polyfill: a custom event target without a `reason`. */
 export function polyfilledSignal(): { signal: AbortSignal; abort(): void } {
   const listeners = new Set<EventListenerOrEventListenerObject>();
   const signal = {

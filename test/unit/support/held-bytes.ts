@@ -2,11 +2,11 @@ import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** What the program holds on to, in bytes: the heap and what belongs to it outside, after the garbage is gone. */
+/** Returns the retained heap and external memory after garbage collection, in bytes. */
 export async function heldBytes(): Promise<number> {
   collect ??= findCollect();
-  // Twice, a turn of the event loop apart: weak references are kept until the end of the turn that looked at them,
-  // and finalizers run after it.
+  // Collect twice, one event loop turn apart: a dereferenced WeakRef stays alive until the end of the turn, and
+  // finalizers run after it.
   for (let i = 0; i < 2; i++) {
     await new Promise((resolve) => setImmediate(resolve));
     collect();
@@ -17,7 +17,7 @@ export async function heldBytes(): Promise<number> {
 
 let collect: (() => void) | undefined;
 
-/** Collects all garbage. Node can be told so while it runs, and so needs no flags on its command line. */
+/** Returns a function that forces a full collection. Node can enable this at runtime, without a command-line flag. */
 function findCollect(): () => void {
   const here = globalThis as { gc?: () => void; Bun?: { gc(full: boolean): void } };
   if (here.Bun) {

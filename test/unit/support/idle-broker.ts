@@ -1,9 +1,9 @@
 import process from "node:process";
 import { type Rpc, startBroker } from "../../../src/entries/testing.ts";
 
-// The embedded broker in a process of its own, so that what it holds is not taken for the client's. See `idleSubscriptions`.
+// Runs the embedded broker in a separate process, to exclude its memory from measurements. See `idleSubscriptions`.
 
-/** What this process is asked for. It answers each with a message: the broker's URL, or how often the RPC was called. */
+/** A request from the parent process. The reply is the broker's URL, or the number of calls to the RPC. */
 export type Question = { topics: string[] } | { callsOf: Rpc };
 
 const broker = await startBroker();
@@ -16,5 +16,5 @@ process.on("message", async (question: Question) => {
     process.send?.(broker.calls(question.callsOf));
   }
 });
-// The tests have gone.
+// Exit with the parent process.
 process.on("disconnect", () => process.exit());

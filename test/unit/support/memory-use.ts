@@ -6,11 +6,11 @@ import { heldBytes } from "./held-bytes.ts";
 import type { Question } from "./idle-broker.ts";
 import { memoryBroker, type SimulatedBrokers } from "./simulated-brokers.ts";
 
-// The two measurements of memory, for the tests and, at greater length, for bench/.
+// Memory measurements, shared by the tests and by the longer runs in bench/.
 
 const payload = new Uint8Array(1024);
 
-/** Sends so many messages in ten tenths. Gives the bytes held after each. */
+/** Sends `messages` messages in ten equal parts. Returns the retained bytes after each part. */
 export async function heldByTenths(messages: number): Promise<number[]> {
   const broker = memoryBroker();
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
@@ -32,7 +32,7 @@ export async function heldByTenths(messages: number): Promise<number[]> {
   return held;
 }
 
-/** Receives so many messages by a loop, which acknowledges each, in ten tenths. Gives the bytes held after each. */
+/** Consumes and acknowledges `messages` messages in a loop. Returns the retained bytes after each tenth. */
 export async function heldByTenthsReceived(messages: number): Promise<number[]> {
   const broker = memoryBroker();
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
@@ -57,7 +57,7 @@ export async function heldByTenthsReceived(messages: number): Promise<number[]> 
   return held;
 }
 
-/** How much the last tenth holds, beside the second: the first is warming up. */
+/** Returns the ratio of the last sample to the second. The first sample is warm-up. */
 export function growth(held: readonly number[]): number {
   return (held.at(-1) as number) / (held[1] as number);
 }
@@ -65,15 +65,15 @@ export function growth(held: readonly number[]): number {
 export interface Idle {
   danube: Danube;
   broker: SimulatedBrokers;
-  /** What each holds now. */
+  /** Measures the retained bytes per producer. */
   bytesEach(): Promise<number>;
 }
 
-/** Creates so many producers on so many topics, lets each send so many messages, and leaves them alone. */
+/** Creates `count` producers on `topics` topics, sends `messages` messages with each, and leaves them idle. */
 export async function idleProducers(count: number, topics: number, messages = 0): Promise<Idle> {
   const broker = memoryBroker();
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
-  // By what programs take out of them: a producer that nobody has any more is let go.
+  // Keep only `send`, as applications do. An unreferenced producer would be garbage collected.
   const kept: Producer["send"][] = [];
   const start = async (topic: string, name: string) => {
     const producer = await danube.createProducer({ topic, name });
@@ -82,10 +82,10 @@ export async function idleProducers(count: number, topics: number, messages = 0)
       await producer.send(payload);
     }
   };
-  // The first has what all share, and what is compiled on the way.
+  // Warm up, so that shared state and compiled code are part of the baseline.
   await start("/default/first", "first");
   const before = await heldBytes();
-  // In groups: what is under way at once is not what is measured.
+  // Create them in batches, to keep the cost of concurrent calls out of the measurement.
   for (let i = 0; i < count; i += 100) {
     const group = Array.from({ length: Math.min(100, count - i) }, (_, j) => i + j);
     await Promise.all(group.map((n) => start(`/default/topic-${n % topics}`, `producer-${n}`)));
@@ -93,7 +93,7 @@ export async function idleProducers(count: number, topics: number, messages = 0)
   return { danube, broker, bytesEach: async () => ((await heldBytes()) - before) / (kept.length - 1) };
 }
 
-/** Creates so many producers, each on a topic of its own, and closes them at once. Gives what each has left behind. */
+/** Creates and immediately closes `count` producers, one per topic. Returns the retained bytes per producer. */
 export async function leftByClosedProducers(count: number): Promise<number> {
   const danube = connect({ brokers: "http://memory:1", transport: memoryBroker().transport });
   const createAndClose = async (topic: string) => (await danube.createProducer({ topic, name: "p" })).close();
@@ -109,16 +109,16 @@ export async function leftByClosedProducers(count: number): Promise<number> {
 
 export interface IdleSubscriptions {
   danube: Danube;
-  /** What each holds now. */
+  /** Measures the retained bytes per subscription. */
   bytesEach(): Promise<number>;
-  /** How often the brokers were called. */
+  /** Number of calls to `rpc` that the broker has received. */
   calls(rpc: Rpc): Promise<number>;
   end(): Promise<void>;
 }
 
 /**
- * Opens so many subscriptions on as many topics, to which no messages come, over sockets: a stream in memory would hold more than the client
- * does. `isRead`: each has a loop that waits.
+ * Opens `count` idle subscriptions, one per topic. Uses real sockets, because an in-memory stream would retain more
+ * memory than the client. With `isRead`, each subscription has a waiting loop.
  */
 export async function idleSubscriptions(count: number, isRead = false): Promise<IdleSubscriptions> {
   const child = fork(new URL("./idle-broker.ts", import.meta.url), { execArgv: [] });
@@ -136,7 +136,7 @@ export async function idleSubscriptions(count: number, isRead = false): Promise<
       void subscription[Symbol.asyncIterator]().next();
     }
   };
-  // The first has what all share, and what is compiled on the way.
+  // Warm up, so that shared state and compiled code are part of the baseline.
   await start(topics.pop() as string);
   const before = await heldBytes();
   while (topics.length > 0) {

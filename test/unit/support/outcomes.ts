@@ -1,4 +1,4 @@
-/** What `promise` rejects with; throws when it resolves. */
+/** Returns the rejection reason of `promise`. Throws if it resolves. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   let value: unknown;
   try {
@@ -6,27 +6,27 @@ export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   } catch (reason) {
     return reason;
   }
-  throw new Error(`expected a rejection, and it resolved with ${String(value)}`);
+  throw new Error(`expected a rejection, but the promise resolved with ${String(value)}`);
 }
 
-/** What `work` throws; throws when it does not. */
+/** Returns the value that `work` throws. Throws if it returns normally. */
 export function thrown(work: () => unknown): unknown {
   try {
     work();
   } catch (reason) {
     return reason;
   }
-  throw new Error("expected an exception, and there was none");
+  throw new Error("expected the function to throw");
 }
 
-/** Lets everything run that waits for nothing but promises; no timer is among it, faked or not. */
+/** Flushes pending microtasks, without running real or fake timers. */
 export async function settled(): Promise<void> {
   for (let i = 0; i < 50; i++) {
     await Promise.resolve();
   }
 }
 
-/** Whether `promise` has settled, and how. */
+/** Tracks the state and result of `promise`. */
 export function watch<T>(promise: Promise<T>): { state: "pending" | "resolved" | "rejected"; value: unknown } {
   const watched: { state: "pending" | "resolved" | "rejected"; value: unknown } = {
     state: "pending",

@@ -2,7 +2,7 @@ import process from "node:process";
 import * as fc from "fast-check";
 import { type Random, randomFrom, seeded } from "./random.ts";
 
-/** The same values in every run. `SEED=7 RUNS=10` tries other ones, and ten times as many. */
+/** Deterministic by default. `SEED=7 RUNS=10` uses a different seed and ten times as many runs. */
 function parameters(runs: number): { seed: number; numRuns: number } {
   const { SEED = "1", RUNS = "1" } = process.env;
   return { seed: Number(SEED), numRuns: runs * Number(RUNS) };

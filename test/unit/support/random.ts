@@ -1,8 +1,8 @@
-/** A source of random numbers that gives the same ones in every run, so that a failure can be had again. */
+/** A seeded random number generator, which makes failures reproducible. */
 export interface Random {
-  /** From 0 to below 1. */
+  /** Returns a number in [0, 1). */
   next(): number;
-  /** A whole number from 0 to below `limit`. */
+  /** Returns an integer in [0, limit). */
   below(limit: number): number;
   pick<T>(choices: readonly T[]): T;
 }

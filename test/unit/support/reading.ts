@@ -3,13 +3,13 @@ import type { CallFailure } from "../../../src/transport/call-failure.ts";
 import { prefixed } from "../../../src/transport/grpc/messages.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
 
-/** A stream, and what its listener was told so far. */
+/** A stream and the listener events recorded so far. */
 export interface Reading {
   /** `open`, the length of each message without its prefix, and `end` or the kind of the failure. */
   readonly told: (string | number)[];
   failure: CallFailure | undefined;
   readonly stream: MessageStream;
-  /** Until it has ended. */
+  /** Resolves when the stream ends or fails. */
   readonly over: Promise<void>;
 }
 
@@ -17,7 +17,7 @@ export interface ReadingOptions {
   consumerId?: bigint;
   header?: Headers;
   timeoutMs?: number;
-  /** Default: the reader is done with each message at once. */
+  /** Default: marks each message as consumed immediately. */
   onMessage?(message: Uint8Array, stream: MessageStream): void;
 }
 
@@ -58,7 +58,7 @@ export function read(transport: StreamingTransport, options: ReadingOptions = {}
   return Object.assign(reading, { stream });
 }
 
-/** A message of so many bytes, behind its prefix. */
+/** Returns a message of `length` zero bytes, with its gRPC prefix. */
 export function messageOf(length: number): Uint8Array {
   const bytes = new Uint8Array(5 + length);
   new DataView(bytes.buffer).setUint32(1, length);

@@ -3,14 +3,14 @@ import { connect, type Danube, type Producer } from "../../../src/entries/main.t
 import { heldBytes } from "./held-bytes.ts";
 import { type SimulatedBrokers, simulatedBrokers } from "./simulated-brokers.ts";
 
-// Clients of a small cluster and of a large one, for the tests and, at greater length, for bench/.
+// Clients of a small and a large cluster, shared by the tests and by the longer runs in bench/.
 
 export interface Scale {
   brokers: number;
   topics: number;
 }
 
-/** As many topics to a broker in both. */
+/** Both scales have the same number of topics per broker. */
 export const small: Scale = { brokers: 10, topics: 100 };
 export const large: Scale = { brokers: 1_000, topics: 10_000 };
 
@@ -18,9 +18,9 @@ export const large: Scale = { brokers: 1_000, topics: 10_000 };
 interface SimulatedCluster extends SimulatedBrokers {
   readonly seeds: readonly string[];
   readonly topics: readonly string[];
-  /** The URLs of the brokers that live, in order. */
+  /** The URLs of the live brokers, sorted. */
   alive(): string[];
-  /** Gives a topic to the next broker that lives. */
+  /** Moves a topic to the next live broker. */
   move(topic: string): void;
   /** Moves the topics of dead brokers. */
   failOver(): void;
@@ -29,9 +29,9 @@ interface SimulatedCluster extends SimulatedBrokers {
 
 function simulatedCluster(count: number, topicCount: number): SimulatedCluster {
   const urls = Array.from({ length: count }, (_, i) => `http://broker-${i}:6650`);
-  // All are of one length, so that none begins as another does.
+  // Equal lengths ensure that no name is a prefix of another.
   const topics = Array.from({ length: topicCount }, (_, i) => `/default/topic-${String(i).padStart(6, "0")}`);
-  // Long enough for a broker to die meanwhile.
+  // Calls take one microtask, which is long enough for a broker to die mid-call.
   const brokers = simulatedBrokers({
     urls,
     isPatient: true,
@@ -79,10 +79,10 @@ export async function scaledClient(
   return { danube, cluster, producers };
 }
 
-/** Messages that are under way at once, however many topics there are: what these cost is not what is compared. */
+/** Number of messages in flight. Independent of the topic count, so that it does not affect the comparison. */
 const atOnce = 100;
 
-/** Sends so many messages, one producer after the other, from the first one on. */
+/** Sends `messages` messages round-robin, starting with the first producer. */
 async function sendInTurn(producers: readonly Producer[], messages: number): Promise<void> {
   for (let i = 0; i < messages; i += atOnce) {
     const from = i % producers.length;
@@ -92,7 +92,7 @@ async function sendInTurn(producers: readonly Producer[], messages: number): Pro
 
 const payload = new Uint8Array(1024);
 
-/** The CPU time of so many sends, in microseconds for each. */
+/** Sends `messages` messages and returns the CPU time per send, in microseconds. */
 export async function cpuMicros(producers: readonly Producer[], messages: number): Promise<number> {
   const before = process.cpuUsage();
   await sendInTurn(producers, messages);
@@ -102,14 +102,14 @@ export async function cpuMicros(producers: readonly Producer[], messages: number
 
 export interface ScaledClients {
   clients: readonly ScaledClient[];
-  /** Of all clients. */
+  /** The producers of all clients. */
   producers: readonly Producer[];
-  /** What they hold for each of their topics now, in bytes. */
+  /** Measures the retained bytes per topic. */
   bytesPerTopic(): Promise<number>;
   close(): Promise<void>;
 }
 
-/** So many clients alike, each on a cluster of its own. */
+/** Creates `count` identical clients, each with its own cluster. */
 export async function scaledClients(count: number, scale: Scale): Promise<ScaledClients> {
   const clusters = Array.from({ length: count }, () => simulatedCluster(scale.brokers, scale.topics));
   const before = await heldBytes();

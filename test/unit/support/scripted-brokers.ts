@@ -9,7 +9,7 @@ import { prefixed } from "../../../src/transport/grpc/messages.ts";
 import type { BrokerTransportOptions } from "../../../src/transport/transport-options.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
 
-// One of the two stand-ins for brokers beside the embedded one: the test answers each call itself.
+// Fake transports for which the test scripts every response. See simulated-brokers.ts for a stateful fake.
 
 /** A call as it arrives at a broker. */
 export interface ArrivedCall {
@@ -18,13 +18,13 @@ export interface ArrivedCall {
   readonly request: unknown;
   readonly header: Headers;
   readonly timeoutMs: number;
-  /** Aborted when the client gives the call up. */
+  /** Aborted when the client cancels the call. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Transports without a network. `answer` gives the message of the answer, or throws what the call fails with. Time-outs are the
- * test's own.
+ * Creates in-memory transports. `answer` returns the response message or throws the call's failure. Timeouts are not
+ * enforced.
  */
 export function answeringTransports(answer: (call: ArrivedCall) => unknown): CreateTransport {
   return (url) => ({
@@ -49,25 +49,25 @@ export function answeringTransports(answer: (call: ArrivedCall) => unknown): Cre
   });
 }
 
-/** Messages have an encoder of their own, and the client does not read them. */
+/** Decodes a request. SendMessage needs the generated schema, because the client has only an encoder for it. */
 function decoded({ name, input }: RpcMethod, bytes: Uint8Array): unknown {
   return name === "SendMessage" ? fromBinary(StreamMessageSchema, bytes) : input.decode(bytes);
 }
 
-/** A client's calls to brokers that exist only here. `answer` as {@link answeringTransports} has it. */
+/** Creates a broker client backed by `answer`. See {@link answeringTransports}. */
 export function brokerClient(answer: (call: ArrivedCall) => unknown, token?: TokenSource): BrokerClient {
   return createBrokerClient({
     createTransport: answeringTransports(answer),
     transportOptions: { interceptors: [] },
     credentials: createCredentials(token && tokensOf(token), { allowInsecure: true }),
-    // What becomes of connections is not looked at, and none is let go.
+    // Connection events are ignored, and idle connections are never closed.
     events: createEventLog(() => {}),
     sweeper: { add() {}, close() {} },
     silentMs: 10_000,
   });
 }
 
-/** A call that waits for the test to answer it. */
+/** A pending call that the test must settle. */
 export interface FakeCall extends ArrivedCall {
   answer(message?: Record<string, unknown>): void;
   fail(reason: unknown): void;
@@ -79,7 +79,7 @@ export interface FakeTransports {
   readonly calls: FakeCall[];
 }
 
-/** Transports without a network; every call is settled by hand. */
+/** Creates in-memory transports whose calls the test settles manually. */
 export function fakeTransports(): FakeTransports {
   const made: FakeTransports["made"] = [];
   const calls: FakeCall[] = [];

@@ -17,24 +17,24 @@ import * as Code from "../../../src/wire/code.ts";
 import type { Generation } from "../../../src/wire/generation.ts";
 import { type ArrivedCall, answeringTransports, brokerClient } from "./scripted-brokers.ts";
 
-/** A call as it arrives: its request, and where. */
+/** Handles a call, given its request and the broker URL. */
 // biome-ignore lint/suspicious/noExplicitAny: requests of every method come through here
 export type Handler = (request: any, url: string) => unknown;
 
 export interface ScriptedCluster {
   readonly cluster: Cluster;
   readonly events: DanubeEvent[];
-  /** By method (`sendMessage`, …); may be changed at any time. */
+  /** Keyed by method name, such as `sendMessage`. May be changed at any time. */
   readonly handlers: Record<string, Handler>;
-  /** Where the lookup says the topic is. */
+  /** The result of topic lookups. */
   readonly place: { url: string; assigned: boolean; failure: CallFailure | undefined };
-  /** The calls made, in order, but for what is asked once a minute: whether the broker has ExtendVisibility. */
+  /** All calls in order, except the once-a-minute probe for ExtendVisibility support. */
   readonly calls: { method: string; request: Record<string, unknown>; target: Target; timeoutMs: number }[];
   /** The number of calls of a method. */
   count(method: string): number;
 }
 
-/** What is between a producer and its brokers, without the network and the lookups. */
+/** Creates a fake cluster layer for producers, without a network or real lookups. */
 export function scriptedCluster(handlers: Record<string, Handler> = {}): ScriptedCluster {
   const events: DanubeEvent[] = [];
   const log = createEventLog((event) => events.push(event));
@@ -103,7 +103,7 @@ function scriptOf(handlers: Record<string, Handler>) {
   };
 }
 
-/** A whole client, whose calls the handlers answer. */
+/** Creates a complete client whose calls are served by `handlers`. */
 export function scriptedClient(
   handlers: Record<string, Handler> = {},
 ): Omit<ScriptedCluster, "cluster"> & { danube: Danube } {

@@ -8,10 +8,10 @@ import type { ConnectTransport } from "../../../src/transport/connect/over-conne
 import * as Code from "../../../src/wire/code.ts";
 import { simulatedConsumers } from "./simulated-consumers.ts";
 
-// One of the two stand-ins for brokers beside the embedded one: a cluster without sockets or timers of its own, for tests that own the clock or
-// measure the heap. It serves topics as Danube does, and holds nothing for a producer or a message. Each test brings its network.
+// A simulated cluster without sockets or its own timers, for tests that control the clock or measure the heap. It
+// serves topics like Danube, but keeps no state per producer or message. Each test supplies its own network model.
 
-/** What SendMessage carries. */
+/** The fields of a SendMessage request. */
 export interface SentMessage {
   msgId: { producerId: bigint; topicName: string; topicOffset: bigint };
   producerName: string;
@@ -29,7 +29,7 @@ interface Request extends Partial<SentMessage> {
   id?: bigint;
 }
 
-/** A call, or an open stream, that the client waits for. */
+/** A pending call or an open stream. */
 export interface Call {
   readonly url: string;
   readonly method: string;
@@ -40,15 +40,15 @@ export interface Call {
 
 export interface SimulationOptions {
   urls: readonly string[];
-  /** Brings a call to its broker. `arrive` has the broker act, and gives a function that brings the answer back. */
+  /** Carries a call to its broker. `arrive` runs the handler and returns a function that delivers the response. */
   travel(call: Call, arrive: () => () => void): void;
-  /** Brings a message of a stream to its client. */
+  /** Carries a stream message to its client. */
   deliver?(url: string, arrive: () => void): void;
-  /** Lookups lead to the broker that is asked, whatever the topic. */
+  /** Every broker claims to own every topic. */
   hasAllTopics?: boolean;
-  /** Transports as a user's interceptor can make them: they take no notice of signals, time-outs, nor of their own end. */
+  /** Transports ignore abort signals, timeouts and close(), as they can with a custom interceptor. */
   deaf?: boolean | undefined;
-  /** Calls have no timers. */
+  /** Disables call timeouts. */
   isPatient?: boolean;
   windowSize?: number;
   payloadBytes?: number;
@@ -58,20 +58,20 @@ export interface SimulationOptions {
 export interface SimulatedBrokers {
   readonly urls: readonly string[];
   readonly transport: (url: string) => ConnectTransport;
-  /** By topic. Both may be changed at any time. */
+  /** The owner of each topic. `owners` and `down` may be changed at any time. */
   readonly owners: Map<string, string>;
   readonly down: Set<string>;
   readonly underWay: ReadonlySet<Call>;
-  /** Calls so far: of a method, or of all of them. */
+  /** Number of calls to `method` so far, or to all methods if omitted. */
   calls(method?: string): number;
-  /** Calls of SendMessage that were given up before they were made. */
+  /** Number of SendMessage calls that were already aborted when they were made. */
   wasted(): number;
-  /** The URLs of the transports that are not closed, in order. */
+  /** The URLs of the open transports, sorted. */
   open(): string[];
   topicsOf(url: string): string[];
-  /** The owner of the topic knows its producers no more. */
+  /** Makes the topic's owner forget its producers. */
   unload(topic: string): void;
-  /** Ends a broker, with its producers and every call on it. Its topics stay assigned to it. */
+  /** Kills a broker, dropping its producers and failing its calls. Its topics stay assigned to it. */
   kill(url: string): void;
 }
 
@@ -98,7 +98,7 @@ export function simulatedBrokers(options: SimulationOptions): SimulatedBrokers {
   const add = (map: Map<string, number>, key: string) => void map.set(key, (map.get(key) ?? 0) + 1);
   let wasted = 0;
   const ownerOf = (topic: string, asked: string) => (hasAllTopics ? asked : owners.get(topic));
-  /** The lower half of the id of a producer: it changes when the broker loses the topic's producers. */
+  /** The lower 32 bits of a producer ID. They change when the broker loses the topic's producers. */
   const markOf = (url: string, topic: string) => hash(`${url} ${topic} ${losses.get(url)} ${losses.get(url + topic)}`);
   const idOf = (url: string, topic: string, name: string) => (hash(name) << 32n) | markOf(url, topic);
 
@@ -146,17 +146,17 @@ export function simulatedBrokers(options: SimulationOptions): SimulatedBrokers {
     },
     RegisterSchema: () => ({ ...schema, isNewVersion: true }),
     Authenticate: () => ({ token: "t" }),
-    // Of the registry, or of a topic at brokers that have none.
+    // Serves both the registry RPC and the per-topic RPC of brokers without a registry.
     GetSchema: () => ({ ...schema, schema: { name: "s", typeSchema: 1 } }),
     GetLatestSchema: () => schema,
     CheckCompatibility: () => ({ isCompatible: true }),
     GetTopicSchemaConfig: () => ({ schemaSubject: "s", validationPolicy: "warn" }),
   };
 
-  /** The call is under way until the function is called that this gives. */
+  /** Marks the call as in flight until the returned function is called. */
   function begin(call: Call, signal: AbortSignal | undefined, timeoutMs?: number): () => void {
     const aborted = () => call.fail(new CallFailure("aborted", "the call was aborted"));
-    const late = () => call.fail(new CallFailure("deadline", "no answer in time"));
+    const late = () => call.fail(new CallFailure("deadline", "the call timed out"));
     const timer = deaf || isPatient || timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
     underWay.add(call);
     if (!deaf) {
@@ -196,7 +196,7 @@ export function simulatedBrokers(options: SimulationOptions): SimulatedBrokers {
         add(counts, method.name);
         if (signal?.aborted || !transports.has(over)) {
           wasted += signal?.aborted && method.name === "SendMessage" ? 1 : 0;
-          return call.fail(new CallFailure(signal?.aborted ? "aborted" : "lost", "the call is over before it began"));
+          return call.fail(new CallFailure(signal?.aborted ? "aborted" : "lost", "the call ended before it was sent"));
         }
         travel(call, () => {
           try {
@@ -260,12 +260,15 @@ export function simulatedBrokers(options: SimulationOptions): SimulatedBrokers {
     kill(url) {
       down.add(url);
       add(losses, url);
-      lose((call) => call.url === url, "the broker ended");
+      lose((call) => call.url === url, "the broker was killed");
     },
   };
 }
 
-/** One broker that has every topic, and messages of 1 KiB without end. By default it answers in the next turn of the event loop, as a connection would. */
+/**
+ * Simulates one broker that owns every topic and has an endless supply of 1 KiB messages. By default, it responds in
+ * the next event loop turn, like a real connection.
+ */
 export function memoryBroker(delay: (method: string) => Promise<void> = nextTurn()): SimulatedBrokers {
   const travel: SimulationOptions["travel"] = ({ method }, arrive) => void delay(method).then(() => arrive()());
   const urls = ["http://memory:1"];

@@ -11,7 +11,7 @@ import { CallFailure } from "../../../src/transport/call-failure.ts";
 /** A stream to a consumer. */
 interface SimulatedStream {
   readonly messages: AsyncIterable<StreamMessage>;
-  /** Ends it: with a failure, or as it should. */
+  /** Ends the stream, with `failure` if one is given. */
   end(failure?: CallFailure): void;
 }
 
@@ -33,15 +33,15 @@ interface Request {
 }
 
 export interface SimulatedConsumers {
-  /** By their methods. */
+  /** RPC handlers, keyed by method name. */
   readonly answers: Record<string, (at: string, request: Request) => Record<string, unknown>>;
-  /** The stream that ReceiveMessages has opened. `ended`: its client has gone. */
+  /** Returns the stream that ReceiveMessages opened. Call `ended` when its client disconnects. */
   stream(consumerId: bigint): SimulatedStream & { ended(): void };
 }
 
 /**
- * The consumers of brokers without a network. Every topic has messages without end, of which `windowSize` are open at a time; each is sent again on every stream
- * until it is acknowledged. `pass` does something that is to arrive, if it does.
+ * Simulates the consumer service in memory. Every topic has an endless supply of messages, with `windowSize` of them
+ * unacknowledged at a time. Each new stream redelivers those. `pass` carries a delivery, and may delay or drop it.
  */
 export function simulatedConsumers(
   windowSize: number,
@@ -101,7 +101,7 @@ export function simulatedConsumers(
     answers: {
       Subscribe(at, { topicName: topic = "", consumerName: name = "" }) {
         if (topic === "") {
-          // The client asks so whether there are key-shared subscriptions.
+          // The client sends this request to probe for key-shared support.
           throw new CallFailure("status", "failed to decode Protobuf message", { status: Code.Internal });
         }
         const known = [...consumers].find(([, one]) => one.at === at && one.topic === topic && one.name === name);

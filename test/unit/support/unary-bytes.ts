@@ -2,10 +2,10 @@ import type { BrokerTransport, UnaryRequest } from "../../../src/transport/broke
 import { messageType } from "../../../src/wire/message.ts";
 import { type RpcMethod, rpcMethod } from "../../../src/wire/rpc.ts";
 
-/** A call of no service, whose messages nobody reads. */
+/** A dummy RPC whose messages are never decoded. */
 export const anyRpc: RpcMethod = rpcMethod("a.B", "C", messageType<unknown>({}), messageType<unknown>({}));
 
-/** A call as a promise: of the message of the answer, without its prefix. */
+/** Makes a unary call and resolves to the response message, without its gRPC prefix. */
 export function unaryBytes(transport: BrokerTransport, call: UnaryRequest): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     transport.unary(call, { onAnswer: (answer) => resolve(answer.subarray(5)), onFailure: reject });

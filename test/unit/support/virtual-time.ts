@@ -6,24 +6,24 @@ import { loadConsumer } from "../../../src/consumer/load-consumer.ts";
 await loadConsumer();
 
 export interface VirtualTime {
-  /** Lets so many milliseconds pass. Everything that waits for nothing but promises runs between two timers. */
+  /** Advances the clock by `ms`, flushing microtasks between timers. */
   advance(ms: number): Promise<void>;
   /**
-   * Lets time pass until `promise` has settled, at most so many milliseconds; throws when it has not. `onTimer` is called at the
-   * beginning and after each timer, before what waits for promises goes on.
+   * Advances the clock until `promise` settles, and throws if it takes longer than `limitMs`. `onTimer` is called at
+   * the start and after each timer, before microtasks are flushed.
    */
   until<T>(promise: Promise<T>, limitMs: number, onTimer?: () => void): Promise<T>;
-  /** Lets everything run that waits for nothing but promises. */
+  /** Flushes pending microtasks. */
   settle(): Promise<void>;
-  /** A timer of the test's own, which {@link VirtualTime.timers} does not count. */
+  /** Sets a timer that {@link VirtualTime.timers} does not count. */
   later(work: () => void, ms: number): void;
-  /** Timers that are set. */
+  /** Number of pending timers. */
   timers(): number;
 }
 
 /**
- * Timers and dates on a clock of their own. What vitest does for it, `advanceTimersByTimeAsync`, waits a real millisecond
- * for every timer; this takes microseconds. `setImmediate` stays real. End it with `vi.useRealTimers()`.
+ * Runs timers and dates on a virtual clock. Vitest's `advanceTimersByTimeAsync` waits a real millisecond per timer;
+ * this takes microseconds. `setImmediate` stays real. Restore the clock with `vi.useRealTimers()`.
  */
 export function virtualTime(): VirtualTime {
   vi.useFakeTimers({

@@ -6,7 +6,10 @@ import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../s
 type More = Partial<Exclude<Parameters<typeof connect>[0], string>>;
 type World = { broker: EmbeddedBroker; admin: Admin; client(more?: More): Danube; danube: Danube };
 
-/** Embedded brokers of 0.19 with their clients, which end with the test. `client` makes one more, as another process would. Concurrent tests pass their own `onTestFinished`. */
+/**
+ * Starts embedded brokers (Danube 0.19 by default) and clients, which are closed when the test ends. `client` creates
+ * an additional client, to simulate another process. Concurrent tests must pass their own `onTestFinished`.
+ */
 export async function world(
   options: BrokerOptions = {},
   onFinished: typeof onTestFinished = onTestFinished,
@@ -28,7 +31,7 @@ export async function world(
 
 export const warningsOf = (danube: Danube): string[] => danube.status().warnings.map(({ code }) => code);
 
-/** The texts of the next messages: fewer, if they do not come in time. */
+/** Returns the text of the next `limit` messages, or of fewer if `forMs` expires first. */
 export async function texts(subscription: Subscription, limit: number, forMs = 10_000): Promise<string[]> {
   const got: string[] = [];
   await subscription.run(({ text }) => got.push(text()), { limit, forMs });
