@@ -10,7 +10,7 @@ import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
 import { fakePartition, readingTrial } from "./messages.ts";
 
-// What people are warned of who are new to subscriptions, and what they are not.
+// Warnings for common subscription mistakes, and the cases that must not trigger them.
 
 const topic = "/default/t";
 
@@ -26,10 +26,10 @@ async function start(options: BrokerOptions = {}) {
   return { broker, danube, warnings };
 }
 
-describe("a topic that is there, and that `create` wants reliable", () => {
+describe("subscribe() that requests a reliable topic when the topic exists", () => {
   const subscribed: SubscribeOptions = { topic, subscription: "s", create: { dispatch: "reliable" } };
 
-  test.each(generations.slice(2))("is not: a warning, on %s", async (generation) => {
+  test.each(generations.slice(2))("warns if the topic is non-reliable on %s", async (generation) => {
     const { danube, warnings } = await start({ generation });
     await danube.createProducer({ topic });
     await danube.subscribe(subscribed);
@@ -38,7 +38,7 @@ describe("a topic that is there, and that `create` wants reliable", () => {
       .toEqual([expect.stringMatching(/^TOPIC_NOT_RELIABLE: .*danube topics delete \/default\/t\)/)]);
   });
 
-  test.each(generations)("is: nothing is told, and there is room for its producer, on %s", async (generation) => {
+  test.each(generations)("neither warns nor occupies a producer slot if it is reliable on %s", async (generation) => {
     const { broker, danube, warnings } = await start({ generation, maxProducersPerTopic: 1 });
     await broker.createTopic(topic);
     const { subscription } = await danube.subscribe(subscribed);
@@ -49,7 +49,7 @@ describe("a topic that is there, and that `create` wants reliable", () => {
   });
 });
 
-describe("run() with more handlers than it uses", () => {
+describe("run() with unused concurrency", () => {
   async function told(
     options: RunOptions,
     { partitions, key }: { partitions?: number; key?: (i: number) => string } = {},
@@ -64,26 +64,26 @@ describe("run() with more handlers than it uses", () => {
     return warnings;
   }
 
-  test("says that messages have no key, once, and what to do", async () => {
+  test("warns once that messages have no key and suggests a fix", async () => {
     const warnings = await told({ concurrency: 8 });
     expect(warnings).toEqual([
-      expect.stringMatching(/^CONCURRENCY_UNUSED: .* handles 1 at once.*\{ concurrency: 8, order: "none" \}/),
+      expect.stringMatching(/^CONCURRENCY_UNUSED: .* limited to 1 instead of 8.*\{ concurrency: 8, order: "none" \}/),
     ]);
   });
 
   test.each<[string, RunOptions, Parameters<typeof told>[1]]>([
     ["messages have keys", { concurrency: 8 }, { key: String }],
-    ["messages have one key", { concurrency: 8 }, { key: () => "k" }],
+    ["all messages have the same key", { concurrency: 8 }, { key: () => "k" }],
     ["each partition has a handler", { concurrency: 4 }, { partitions: 4 }],
-    ["their order was asked for", { concurrency: 8, order: "key" }, {}],
-    ["no order was", { concurrency: 8, order: "none" }, {}],
-    ["there is one handler", {}, {}],
-  ])("says nothing where %s", async (_, options, more) => {
+    ['order is explicitly "key"', { concurrency: 8, order: "key" }, {}],
+    ['order is "none"', { concurrency: 8, order: "none" }, {}],
+    ["concurrency is 1", {}, {}],
+  ])("does not warn if %s", async (_, options, more) => {
     expect(await told(options, more)).toEqual([]);
   });
 });
 
-test("MESSAGE_SET_ASIDE names the option that helps, unless it is used", async () => {
+test("MESSAGE_SET_ASIDE suggests deadLetter unless it is already set", async () => {
   const { broker, danube, warnings } = await start();
   await broker.createTopic(topic);
   const fail = () => {
@@ -96,15 +96,15 @@ test("MESSAGE_SET_ASIDE names the option that helps, unless it is used", async (
   }
   const aside = warnings.filter((one) => one.startsWith("MESSAGE_SET_ASIDE"));
   expect(aside).toEqual([
-    expect.stringContaining("subscribe({ deadLetter:"),
+    expect.stringContaining('set "deadLetter" in subscribe()'),
     expect.not.stringContaining("deadLetter"),
   ]);
 });
 
-describe("in time", () => {
+describe("timed warnings", () => {
   afterEach(() => void vi.useRealTimers());
 
-  test("DEAD_LETTERED: the first one, then how many there are once a minute, and the rest at the end", async () => {
+  test("DEAD_LETTERED reports the first message, then a count every minute and on close", async () => {
     vi.useFakeTimers();
     const told: string[] = [];
     const log = createEventLog((event) => event.type === "warning" && told.push(event.message));
@@ -113,7 +113,7 @@ describe("in time", () => {
     const producers = { create: async () => ({ producer: await made() }) } as never;
     const letters = createDeadLetters({ subscribe: made, producers }, log, options);
     if (!letters) {
-      throw new Error("there are none");
+      throw new Error("expected a dead-letter handler");
     }
     const send = async (count: number) => {
       for (let i = 0; i < count; i++) {
@@ -127,29 +127,29 @@ describe("in time", () => {
     };
     await send(3);
     const how = 'subscribe({ topic: "/default/dead", subscription: "dead-letters" })';
-    expect(told.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was sent to \/default\/dead; /)]);
+    expect(told.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was dead-lettered to \/default\/dead; /)]);
     expect(log.warnings()[0]?.message).toContain(how);
     for (let minute = 1; minute <= 150; minute++) {
       await vi.advanceTimersByTimeAsync(60_000);
-      expect(told.splice(0)).toEqual([expect.stringContaining(`, ${2 * minute + 1} in all`)]);
+      expect(told.splice(0)).toEqual([expect.stringContaining(`(${2 * minute + 1} in total)`)]);
       await send(2);
     }
     await vi.advanceTimersByTimeAsync(600_000);
-    expect(told.splice(0)).toEqual([expect.stringMatching(/^2 more .* 303 in all$/)]);
+    expect(told.splice(0)).toEqual([expect.stringMatching(/^2 more .* \(303 in total\)$/)]);
     expect(vi.getTimerCount()).toBe(0);
     await send(1);
     await letters.close?.();
-    expect(told.splice(0)).toEqual([expect.stringMatching(/^1 more .* 304 in all$/)]);
+    expect(told.splice(0)).toEqual([expect.stringMatching(/^1 more .* \(304 in total\)$/)]);
     expect(vi.getTimerCount()).toBe(0);
     expect(log.warnings()).toHaveLength(1);
   });
 
   test.each([
-    ["never acknowledges", Number.POSITIVE_INFINITY, 10, 1],
-    ["forgets some, while the newest is held back for them", Number.POSITIVE_INFINITY, 9, 1],
-    ["forgets a few", Number.POSITIVE_INFINITY, 8, 0],
-    ["acknowledges late", 19_000, 10, 0],
-  ])("ACK_MISSING, once, for a program that %s", async (_, ackAfterMs, count, warnings) => {
+    ["warns once if no message is acknowledged", Number.POSITIVE_INFINITY, 10, 1],
+    ["warns once if missing acks nearly fill the window", Number.POSITIVE_INFINITY, 9, 1],
+    ["does not warn about a few missing acks", Number.POSITIVE_INFINITY, 8, 0],
+    ["does not warn about late acks", 19_000, 10, 0],
+  ])("ACK_MISSING: %s", async (_, ackAfterMs, count, warnings) => {
     vi.useFakeTimers();
     const { dispatcher, partition, events } = readingTrial({ isManual: true });
     const monitor = createStallMonitor(dispatcher.host.events);

@@ -4,13 +4,13 @@ import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { run } from "../support/command.ts";
 
-// From Danube 0.17 on, brokers write the dead letters of each partition to a topic of its own.
+// Danube 0.17 or later writes the dead letters of each partition to a separate topic.
 
 test.concurrent.each([
   ["0.17", 3],
   ["0.19", 1],
 ] as const)(
-  "Danube %s, %i brokers: dead letters of partitions can be read, looked at and deleted",
+  "Danube %s, %i brokers: reads, describes and deletes per-partition dead-letter topics",
   { timeout: 60_000 },
   async (generation, brokers) => {
     await using broker = await startBroker({ generation, brokers, redeliveryMs: 50 });
@@ -37,7 +37,7 @@ test.concurrent.each([
     expect((await admin.topics.describe("/default/jobs")).partitions).toHaveLength(2);
     await Promise.all([letters.close(), jobs.close({ timeoutMs: 0 })]);
 
-    // It says what goes, and deletes nothing without a yes.
+    // Without --yes, the CLI lists what it would delete and deletes nothing.
     const deletion = ["topics", "delete", "/default/jobs"];
     expect((await run(deletion, "", environment)).stderr).toContain(`and the dead letters in ${topic}`);
     expect(broker.topics()).toHaveLength(3);

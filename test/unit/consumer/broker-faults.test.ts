@@ -5,13 +5,14 @@ import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { eventually } from "../testing/consumers/world.ts";
 
-// What the client does about the faults of Danube 0.15.1. Where it can only warn, see MESSAGES_MISSED in warnings.test.ts.
+// Workarounds for the bugs of Danube 0.15.1. For bugs that only cause a warning, see MESSAGES_MISSED in
+// warnings.test.ts.
 
 const topic = "/default/orders";
 
 interface World {
   broker: EmbeddedBroker;
-  /** Subscribes as another process would: by a client of its own. */
+  /** Subscribes with a separate client, as another process would. */
   subscribe(options?: Partial<SubscribeOptions>): Promise<{ danube: Danube; subscription: Subscription }>;
   publish(...texts: string[]): Promise<void>;
   owner(): number;
@@ -43,7 +44,7 @@ async function faultyBrokers(): Promise<World> {
   };
 }
 
-/** The next `count` messages, acknowledged. */
+/** Receives and acknowledges the next `count` messages. */
 async function take(subscription: Subscription, count: number): Promise<string[]> {
   const texts: string[] = [];
   await subscription.run(({ text }) => texts.push(text()), { limit: count, forMs: 30_000 });
@@ -52,29 +53,29 @@ async function take(subscription: Subscription, count: number): Promise<string[]
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-test.concurrent("unread-stream-blocks-topic: a program that does not take its messages blocks no producer", async () => {
+test.concurrent("unread-stream-blocks-topic: an unconsumed subscription does not block producers", async () => {
   await using world = await faultyBrokers();
   const { subscription } = await world.subscribe();
-  // More than a stream takes that nobody reads.
+  // More data than an unread stream can buffer.
   const texts = numbered(60).map((text, i) => (i < 10 ? text.padStart(500_000) : text));
   await world.publish(...texts);
   expect(await take(subscription, 60)).toEqual(texts);
-  // After 25 s the stream is opened again, which would free the topic, too.
+  // The timeout is below 25 s, when the stream is reopened, which would also unblock the topic.
 }, 20_000);
 
-/** Has a consumer subscribe, and refuses its stream until the function is called that this gives. */
+/** Starts subscribing, and fails ReceiveMessages until the returned function is called. */
 async function refuseStream({ broker }: World, subscribing: () => void): Promise<() => void> {
   broker.fault({ rpc: "Subscribe", delayMs: 500 });
   subscribing();
   await eventually(() => broker.calls("Subscribe"), 1);
-  // The call before only asks for the rights.
+  // The earlier call is only a permission check.
   const calls = broker.calls("ReceiveMessages");
   const end = broker.fault({ rpc: "ReceiveMessages", code: 14, message: "away", times: 1_000 });
   await eventually(() => broker.calls("ReceiveMessages") > calls, true);
   return end;
 }
 
-test.concurrent("unread-stream-blocks-topic: a stream that is refused at first is opened also when the topic is blocked", async () => {
+test.concurrent("unread-stream-blocks-topic: retries a rejected stream even while the topic is blocked", async () => {
   await using world = await faultyBrokers();
   const { broker, publish } = world;
   let subscribing = Promise.resolve<Subscription | undefined>(undefined);
@@ -89,7 +90,7 @@ test.concurrent("unread-stream-blocks-topic: a stream that is refused at first i
   expect(await take(subscription, 60)).toEqual(numbered(60));
 });
 
-test.concurrent("unread-stream-blocks-topic: who gives up subscribing blocks no producer", async () => {
+test.concurrent("unread-stream-blocks-topic: an aborted subscribe() does not block producers", async () => {
   await using world = await faultyBrokers();
   const giveUp = new AbortController();
   let subscribing = Promise.resolve<unknown>(undefined);
@@ -103,7 +104,7 @@ test.concurrent("unread-stream-blocks-topic: who gives up subscribing blocks no 
   expect(world.broker.messages(topic)).toHaveLength(60);
 });
 
-test.concurrent("sixth-delivery-stops-subscription: a message can be refused more often", async () => {
+test.concurrent("sixth-delivery-stops-subscription: a message can be nacked more than five times", async () => {
   await using world = await faultyBrokers();
   const { subscription } = await world.subscribe();
   await world.publish("refused", "next");
@@ -117,7 +118,7 @@ test.concurrent("sixth-delivery-stops-subscription: a message can be refused mor
   expect(attempts).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 1]);
 });
 
-test.concurrent("sixth-delivery-stops-subscription: a message may take more than 30 s, also if it was delivered often", async () => {
+test.concurrent("sixth-delivery-stops-subscription: a handler can exceed 30 s even after five deliveries", async () => {
   await using world = await faultyBrokers();
   const { publish, subscribe } = world;
   await publish();
@@ -146,7 +147,7 @@ test.concurrent("sixth-delivery-stops-subscription: a message may take more than
   expect([...texts, ...(await take(subscription, 1))]).toEqual(["slow", "next", "last"]);
 }, 120_000);
 
-test.concurrent("redelivery-waits-for-publish: what a process leaves behind comes again without a further message", async () => {
+test.concurrent("redelivery-waits-for-publish: redelivers unacknowledged messages without a new publish", async () => {
   await using world = await faultyBrokers();
   const first = await world.subscribe();
   await world.publish("older", "newest");
@@ -165,7 +166,7 @@ test.concurrent("redelivery-waits-for-publish: what a process leaves behind come
   expect((await take(second.subscription, 1))[0]).toBe("older");
 });
 
-test.concurrent("resumed-subscription-stops, moved-stream-stays-open: a subscription follows its topic, and catches up", async () => {
+test.concurrent("resumed-subscription-stops, moved-stream-stays-open: follows a moved topic and catches up", async () => {
   await using world = await faultyBrokers();
   const { broker, owner, publish } = world;
   const { subscription } = await world.subscribe();
@@ -185,7 +186,7 @@ test.concurrent("resumed-subscription-stops, moved-stream-stays-open: a subscrip
   expect(texts).toEqual(numbered(5));
 });
 
-test.concurrent("killed-broker-loses-log: new messages are no copies of old ones with the same offsets", async () => {
+test.concurrent("killed-broker-loses-log: does not treat new messages with reused offsets as duplicates", async () => {
   await using world = await faultyBrokers();
   const { broker, owner, publish } = world;
   const { subscription } = await world.subscribe();
@@ -198,7 +199,7 @@ test.concurrent("killed-broker-loses-log: new messages are no copies of old ones
   expect([...before, ...(await take(subscription, 3))]).toEqual(numbered(6));
 });
 
-test.concurrent("standby-never-takes-over: another process takes over from one that dies", async () => {
+test.concurrent("standby-never-takes-over: a standby takes over when the active consumer disconnects", async () => {
   await using world = await faultyBrokers();
   const standby = await world.subscribe();
   const active = await world.subscribe();

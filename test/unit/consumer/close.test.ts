@@ -20,9 +20,9 @@ async function open(more: object = {}) {
   return { topic, danube, subscription };
 }
 
-// `for await` in a function that is not awaited: enterWith() of the first next() marks the caller, too, so that its close() counts as one
-// from inside the loop.
-test("close() waits for the message of a loop that the same function has started", async () => {
+// The loop runs in a function that is not awaited. If the first next() marked the caller with enterWith(), the caller's
+// close() would be mistaken for a call from inside the loop.
+test("close() waits for the in-flight message of a loop started by the same function", async () => {
   const { topic, danube, subscription } = await open();
   await broker.publish(topic, "work");
   let begin = () => {};
@@ -44,8 +44,8 @@ test("close() waits for the message of a loop that the same function has started
   await broker.acknowledged(topic, "s", 1_000);
 });
 
-// The consumer has an id and no stream: the topic takes 37 messages, and no more, for ever.
-test("a client that is closed while it subscribes does not block the topic", async () => {
+// A consumer with an ID but no stream blocks the topic permanently after 37 messages.
+test("closing the client during subscribe() does not block the topic", async () => {
   const { topic, danube } = await open();
   const before = broker.calls("Subscribe");
   const end = broker.fault({ rpc: "Subscribe", delayMs: 200 });
@@ -64,7 +64,7 @@ test("a client that is closed while it subscribes does not block the topic", asy
 
 test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([
   [
-    "a batch that awaits close()",
+    "a batch loop",
     async ({ subscription }) => {
       for await (const [first] of subscription.batches()) {
         first?.text();
@@ -73,7 +73,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
     },
   ],
   [
-    "two handlers that await close()",
+    "two concurrent handlers",
     ({ subscription }) =>
       subscription.run(
         async () => {
@@ -84,7 +84,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
       ),
   ],
   [
-    "a handler that awaits close() when the program does so already",
+    "a handler while another close() is pending",
     ({ subscription }) => {
       const run = subscription.run(async () => {
         void Promise.resolve();
@@ -95,7 +95,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
     },
   ],
   [
-    "a loop that has not looked at its message",
+    "a loop that has not accessed its message",
     async ({ subscription }) => {
       for await (const _ of subscription) {
         await subscription.close();
@@ -103,7 +103,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
     },
   ],
   [
-    "a loop that has read another topic",
+    "a loop that has read another subscription",
     async ({ subscription, danube, topic }) => {
       const other = await danube.subscribe({ topic, subscription: "other", type: "exclusive" });
       for await (const _ of subscription) {
@@ -116,7 +116,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
     },
   ],
   [
-    "a handler of another subscription, in a handler",
+    "a nested handler of another subscription",
     async ({ subscription, danube, topic }) => {
       const other = await danube.subscribe({ topic, subscription: "other", type: "exclusive" });
       await subscription.run(async () => {
@@ -126,21 +126,21 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
     },
   ],
 ])(
-  "%s does not wait for itself",
+  "close() does not deadlock when awaited in %s",
   async (_, use) => {
     const given = await open();
     await broker.publish(given.topic, "0");
     await broker.publish(given.topic, "1");
     const from = performance.now();
     await use(given);
-    // 20 s where it hangs.
+    // A deadlock would last 20 s.
     expect(performance.now() - from).toBeLessThan(10_000);
     await given.danube.close();
   },
   30_000,
 );
 
-test.each(["auto", "manual"])("ack() of the message at which a loop was left counts (%s)", async (ack) => {
+test.each(["auto", "manual"])("honors ack() of the last message after the loop exits (%s)", async (ack) => {
   const { topic, danube, subscription } = await open({ ack });
   await broker.publish(topic, "0");
   let kept: Message | undefined;
@@ -157,8 +157,9 @@ test.each(["auto", "manual"])("ack() of the message at which a loop was left cou
   await danube.close({ timeoutMs: 0 });
 });
 
-// The first message throws as it should, which forgets that the writer's schema is missing; the next one is then decoded by the reader's own.
-test("no message is decoded by the wrong schema while the registry is away", async () => {
+// After the first message fails because the writer schema is unavailable, the second must not fall back to the reader
+// schema.
+test("never decodes with the wrong schema while the registry is unavailable", async () => {
   const field = (name: string) => ({ name, type: "string" });
   const record = (...names: string[]) => ({ type: "record", name: "P", fields: names.map(field) });
   const schemaOf = (...names: string[]) =>
@@ -177,7 +178,7 @@ test("no message is decoded by the wrong schema while the registry is away", asy
     limit: 2,
     retries: 0,
   });
-  // Either may be refused, but none may be wrong: "Turing" is no first name.
+  // Either message may be rejected, but neither may be decoded with its fields swapped.
   expect(read.filter((first) => first !== "Ada" && first !== "Alan")).toEqual([]);
   await danube.close({ timeoutMs: 0 });
   await other.close();

@@ -35,7 +35,7 @@ const poison = () => {
   throw new Error("poison");
 };
 
-test("a message that could not be handled waits in another topic for whoever reads that later", async () => {
+test("publishes a failed message to the dead-letter topic and retains it for later readers", async () => {
   const { broker, danube, events } = await start();
   const subscription = await danube.subscribe({ topic, subscription: "billing", deadLetter: dead });
   const { send } = await danube.createProducer({ topic });
@@ -71,11 +71,11 @@ test("a message that could not be handled waits in another topic for whoever rea
 });
 
 test.each([
-  // The words of V8's error have a part of the payload, which ends within the emoji.
-  ["its text cannot be read", "🎉 hello", (message: Message) => void message.json()],
-  ["its reason is cut", "x", () => Promise.reject(new Error(`${"x".repeat(992)}🎉🎉`))],
-  ["it is refused with half of a character", "x", (message: Message) => message.nack({ reason: "\ud83c" })],
-])("a message becomes a dead letter where %s", async (_, text, handler) => {
+  // V8's error message quotes part of the payload and truncates it in the middle of the emoji.
+  ["the parse error splits a surrogate pair", "🎉 hello", (message: Message) => void message.json()],
+  ["the failure reason is truncated inside an emoji", "x", () => Promise.reject(new Error(`${"x".repeat(992)}🎉🎉`))],
+  ["the nack() reason is a lone surrogate", "x", (message: Message) => message.nack({ reason: "\ud83c" })],
+])("dead-letters a message even if %s", async (_, text, handler) => {
   const { broker, danube, events } = await start();
   const subscription = await danube.subscribe({ topic, subscription: "chat", deadLetter: dead });
   await broker.publish(topic, text);
@@ -84,7 +84,7 @@ test.each([
   expect(codesOf(events)).toEqual(["DEAD_LETTERED"]);
 });
 
-test("a dead letter has the partition that it comes from, and other messages are none", async () => {
+test("sets deadLetter with the source partition, and only on dead letters", async () => {
   const { broker, danube } = await start();
   await broker.createTopic("/default/parts", { dispatch: "reliable", partitions: 2 });
   const subscription = await danube.subscribe({ topic: "/default/parts", subscription: "s", deadLetter: dead });
@@ -98,7 +98,7 @@ test("a dead letter has the partition that it comes from, and other messages are
   expect(other?.deadLetter).toBeUndefined();
 });
 
-test("the dead letter is read with the schema of the message", async () => {
+test("decodes a dead letter with the schema of the original message", async () => {
   const { danube } = await start();
   const schema = json<{ id: number }>("orders");
   const { send } = await danube.createProducer({ topic, schema });
@@ -109,7 +109,7 @@ test("the dead letter is read with the schema of the message", async () => {
   const letters = await danube.subscribe({
     topic: dead,
     subscription: "dead-letters",
-    // Asks the registry for what the mark names.
+    // Fetches the writer schema from the registry by the message's schema ID and version.
     schema: {
       ...schema,
       decodeWith(definition) {
@@ -122,7 +122,7 @@ test("the dead letter is read with the schema of the message", async () => {
   expect(marks).toHaveLength(1);
 });
 
-test("a message that the schema cannot read is not tried again", async () => {
+test("dead-letters an undecodable message without retrying it", async () => {
   const { danube } = await start();
   const subscription = await danube.subscribe({
     topic,
@@ -137,7 +137,7 @@ test("a message that the schema cannot read is not tried again", async () => {
   expect([letter?.text(), letter?.deadLetter?.attempts]).toEqual(["no JSON", 1]);
 });
 
-test("a function gets the message and its last error, and may close the subscription", async () => {
+test("a deadLetter function receives the message and its last error, and can close the subscription", async () => {
   const { broker, danube } = await start();
   const told: unknown[] = [];
   const subscription = await danube.subscribe({
@@ -156,7 +156,7 @@ test("a function gets the message and its last error, and may close the subscrip
   expect(broker.topics().map(({ topic }) => topic)).toEqual([topic]);
 });
 
-test.each(["run", "loop"])("close() waits for a message that is being taken care of: %s", async (how) => {
+test.each(["run", "loop"])("close() waits for a message that is being dead-lettered (%s)", async (how) => {
   const { broker, danube } = await start();
   const failing = Promise.withResolvers<void>();
   const isClosing = Promise.withResolvers<void>();
@@ -191,7 +191,7 @@ test.each(["run", "loop"])("close() waits for a message that is being taken care
   await reading;
 });
 
-test("a message that cannot be taken care of is set aside, and the next run's", async () => {
+test("parks a message until the next run() if dead-lettering fails", async () => {
   const { danube, events } = await start();
   let isAway = true;
   const subscription = await danube.subscribe({
@@ -209,7 +209,7 @@ test("a message that cannot be taken care of is set aside, and the next run's", 
   expect(subscription.status()).toMatchObject({ deadLettered: 1 });
 });
 
-test("a message that a loop refuses for the fourth time is a dead letter", async () => {
+test("dead-letters a message after a loop nacks it four times", async () => {
   const { danube } = await start();
   const subscription = await danube.subscribe({ topic, subscription: "billing", deadLetter: dead });
   const { send } = await danube.createProducer({ topic });
@@ -230,7 +230,7 @@ test("a message that a loop refuses for the fourth time is a dead letter", async
   expect(letter?.deadLetter).toMatchObject({ attempts: 4, reason: "Error: locked" });
 });
 
-test("messages that a loop has left were not refused", async () => {
+test("does not count breaking out of a loop as a nack", async () => {
   const { broker, danube, events } = await start();
   const subscription = await danube.subscribe({ topic, subscription: "billing", deadLetter: () => {} });
   await broker.publish(topic, "good");
@@ -248,7 +248,7 @@ test("messages that a loop has left were not refused", async () => {
   expect(events.filter(({ type }) => type === "handler-failed")).toHaveLength(1);
 });
 
-test("a message that another process has taken over is its", async () => {
+test("does not dead-letter a message that another consumer has taken over", async () => {
   const { broker, danube, events } = await start();
   const told: string[] = [];
   const options = {
@@ -275,13 +275,13 @@ test("a message that another process has taken over is its", async () => {
   expect(told).toEqual([]);
 });
 
-test("DEAD_LETTER_NAME: clusters may take one topic for the other", async () => {
+test("warns with DEAD_LETTER_NAME if the dead-letter and source topic names overlap", async () => {
   const { danube, events } = await start();
   await danube.subscribe({ topic, subscription: "billing", deadLetter: `${topic}-dead` });
   expect(codesOf(events)).toEqual(["DEAD_LETTER_NAME"]);
 });
 
-test.each([1, null, "", "orders", topic])("%j is no deadLetter", async (deadLetter) => {
+test.each([1, null, "", "orders", topic])("rejects %j as deadLetter", async (deadLetter) => {
   const { danube } = await start();
   const options = { topic, subscription: "billing", deadLetter: deadLetter as string };
   await expect(danube.subscribe(options)).rejects.toThrow(TypeError);

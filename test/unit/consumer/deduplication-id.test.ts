@@ -6,7 +6,7 @@ const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 const reliable = { topic, dispatch: "reliable" } as const;
 
-test("a row that two producers send is handled once by each subscription, in whichever partition", async () => {
+test("deduplicates by ID across producers and partitions, separately for each subscription", async () => {
   const { danube, client } = await world();
   const producers = await Promise.all(
     [0, 1].map((partition) =>
@@ -40,7 +40,7 @@ test("the same ID is not a duplicate in another cluster", async () => {
   }
 });
 
-test("attributes that an older consumer forwards do not make a duplicate", async () => {
+test("does not treat a message with forwarded deduplication attributes as a duplicate", async () => {
   const { danube, broker } = await world();
   await (await danube.createProducer({ topic: "/default/in" })).send("order", { deduplicationId: "row 1" });
   const attributes = broker.messages("/default/in")[0]?.attributes;
@@ -60,23 +60,26 @@ test("a replayed dead letter is not a duplicate of itself", async () => {
   expect(await texts(orders, 1)).toEqual(["order"]);
 });
 
-test.each(["temporary", "unsubscribe", "seek"])("handled IDs end with their subscription: %s", async (how) => {
-  const { danube, admin } = await world();
-  const { send } = await danube.createProducer({ ...reliable, deduplicate: true });
-  await send("counted");
-  await send("named", { deduplicationId: "row 1" });
-  for (let round = 0; round < 2; round++) {
-    const orders = await danube.subscribe({ ...billing, from: "beginning", temporary: how === "temporary" });
-    expect(await texts(orders, 2)).toEqual(["counted", "named"]);
-    await orders.close();
-    await expect.poll(async () => (await admin.subscriptions.explain(topic, "billing"))[0]?.consumers).toBe(0);
-    if (how !== "temporary") {
-      await admin.subscriptions[how as "seek"](topic, "billing", 0);
+test.each(["temporary", "unsubscribe", "seek"])(
+  "forgets handled IDs when the subscription is reset (%s)",
+  async (how) => {
+    const { danube, admin } = await world();
+    const { send } = await danube.createProducer({ ...reliable, deduplicate: true });
+    await send("counted");
+    await send("named", { deduplicationId: "row 1" });
+    for (let round = 0; round < 2; round++) {
+      const orders = await danube.subscribe({ ...billing, from: "beginning", temporary: how === "temporary" });
+      expect(await texts(orders, 2)).toEqual(["counted", "named"]);
+      await orders.close();
+      await expect.poll(async () => (await admin.subscriptions.explain(topic, "billing"))[0]?.consumers).toBe(0);
+      if (how !== "temporary") {
+        await admin.subscriptions[how as "seek"](topic, "billing", 0);
+      }
     }
-  }
-});
+  },
+);
 
-test.each(["", "x".repeat(257), 7])("rejects the ID %#", async (deduplicationId) => {
+test.each(["", "x".repeat(257), 7])("rejects an invalid deduplicationId (case %#)", async (deduplicationId) => {
   const { danube } = await world();
   const { send } = await danube.createProducer({ topic });
   await expect(send("order", { deduplicationId } as never)).rejects.toThrow(/^"deduplicationId" must/);

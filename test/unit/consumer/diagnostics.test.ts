@@ -10,43 +10,45 @@ const billing = { topic, subscription: "billing", create: { dispatch: "reliable"
 const well = { ready: true, live: true, reasons: [] };
 const told = (orders: Subscription) => expect.poll(async () => (await orders.explain()).reasons.join("\n"), soon);
 
-test("no reader, no messages, and then a handler that is stuck", async () => {
+test("explain() reports a missing reader, an empty topic and a stuck handler", async () => {
   const { danube, broker } = await world({ brokers: 3 });
   const orders = await danube.subscribe(billing);
   await told(orders).toMatch(/no loop or run/);
   void orders.run(() => new Promise(() => {}));
-  await told(orders).toMatch(/waits for messages.*"from".*no backlog/s);
+  await told(orders).toMatch(/is waiting for messages.*"from".*no backlog/s);
   await Promise.all(numbered(25).map((text) => broker.publish(topic, text)));
-  await told(orders).toMatch(/has had message .* 9 others.*window .* is full.*backlog of up to 25/s);
+  await told(orders).toMatch(
+    /has been processing message .* 9 more unacknowledged.*window .* is full.*backlog of up to 25/s,
+  );
   expect((await orders.explain()).partitions).toMatchObject([{ broker: { backlog: 25, open: 10, consumers: 1 } }]);
   expect(danube.health()).toEqual(well);
   await expect.poll(() => danube.health({ stuckAfterMs: 50 })).toMatchObject({ ready: false, live: false });
   const { stdout } = await run(["subscriptions", "explain", topic, "billing"], "", { DANUBE_URL: broker.adminUrl });
-  expect(stdout).toMatch(/backlog of up to 25.*the broker: /s);
+  expect(stdout).toMatch(/backlog of up to 25.*\n {2}broker: /s);
 });
 
 test.each([
-  ["0.15", /needs Danube 0\.17/],
-  ["0.19", /needs the permission ManageTopic/],
-] as const)("on %s, a forgotten ack() is told without the broker", async (generation, why) => {
+  ["0.15", /requires Danube 0\.17/],
+  ["0.19", /requires the permission ManageTopic/],
+] as const)("on %s, explain() reports a missing ack() without a broker diagnosis", async (generation, why) => {
   const { danube, broker } = await world({ generation });
   broker.fault({ rpc: "ExplainConsumerStall", ...denied });
   const orders = await danube.subscribe({ ...billing, ack: "manual" });
   void orders.run(() => {});
   await Promise.all(numbered(12).map((text) => broker.publish(topic, text)));
-  await told(orders).toMatch(/10 messages wait for message\.ack/);
+  await told(orders).toMatch(/10 message\(s\) waiting for message\.ack/);
   await told(orders).toMatch(why);
 });
 
-test("a standby is ready, and says that it is one", async () => {
+test("reports a standby consumer as ready and on standby", async () => {
   const { danube, client } = await world();
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await client().subscribe({ ...billing, type: "exclusive" });
-  await told(orders).toMatch(/stands by/);
-  expect(danube.health()).toEqual({ ...well, reasons: [expect.stringContaining("stands by")] });
+  await told(orders).toMatch(/on standby/);
+  expect(danube.health()).toEqual({ ...well, reasons: [expect.stringContaining("on standby")] });
 });
 
-test("a publisher is not ready while brokers are away, and is again without a message", async () => {
+test("a publisher is not ready during an outage and becomes ready again without a send", async () => {
   const { danube, broker } = await world();
   expect(danube.health()).toMatchObject({ ready: false, live: true });
   const { send } = await danube.createProducer({ topic });
@@ -60,17 +62,17 @@ test("a publisher is not ready while brokers are away, and is again without a me
   expect(danube.health()).toMatchObject({ ready: false, live: false });
 });
 
-test("a subscription is not ready while it opens or recovers, and not live when it has failed", async () => {
+test("a subscription is not ready while opening or recovering, and not live after it fails", async () => {
   const { danube, broker } = await world();
   const opening = danube.subscribe(billing);
   expect(danube.health().reasons.join()).toMatch(/has not resolved/);
   const orders = await opening;
   await broker.kill(0);
-  await told(orders).toMatch(/looking for the broker/);
+  await told(orders).toMatch(/reconnecting to the broker/);
   expect(danube.health()).toMatchObject({ ready: false, live: true });
   broker.fault({ rpc: "Subscribe", ...denied });
   await broker.restart(0);
   await expect.poll(() => danube.health(), { timeout: 20_000 }).toMatchObject({ ready: false, live: false });
   await danube.close();
-  await told(orders).toMatch(/has failed/);
+  await told(orders).toMatch(/the subscription failed/);
 });

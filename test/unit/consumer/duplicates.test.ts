@@ -28,7 +28,7 @@ function client({ urls }: EmbeddedBroker): Danube {
 
 const exclusive: SubscribeOptions = { topic, subscription: "s", type: "exclusive" };
 
-/** Sends texts, each of which the broker takes twice: its first answer is lost. */
+/** Sends each text so that the broker stores it twice, by dropping the first response. */
 async function sendTwice(broker: EmbeddedBroker, texts: readonly string[], deduplicate = true) {
   const { send } = await client(broker).createProducer({ topic, deduplicate });
   const ids = [];
@@ -50,8 +50,8 @@ async function read(subscription: Subscription, limit: number): Promise<Message[
 
 const textsOf = (messages: readonly Message[]) => messages.map(({ text }) => text());
 
-describe("what is sent again", () => {
-  test("comes once, under the name that send() gave it", async () => {
+describe("a retried send", () => {
+  test("is delivered once, with the ID that send() returned", async () => {
     const broker = await start();
     const subscription = await client(broker).subscribe(exclusive);
     const ids = await sendTwice(broker, ["a", "b", "c"]);
@@ -63,14 +63,14 @@ describe("what is sent again", () => {
     expect(subscription.status()).toMatchObject({ received: 3, handled: 3, duplicates: 3 });
   });
 
-  test("comes twice without the option", async () => {
+  test("is delivered twice without deduplicate", async () => {
     const broker = await start();
     const subscription = await client(broker).subscribe(exclusive);
     await sendTwice(broker, ["a"], false);
     expect(textsOf(await read(subscription, 2))).toEqual(["a", "a"]);
   });
 
-  test("is not acknowledged before the first one is handled, and comes if that is not", async () => {
+  test("is redelivered if the consumer closes before handling the original", async () => {
     const broker = await start();
     const first = await client(broker).subscribe(exclusive);
     await sendTwice(broker, ["a"]);
@@ -84,7 +84,7 @@ describe("what is sent again", () => {
   });
 });
 
-test("who takes over in the same process gets only what was not handled", async () => {
+test("a consumer that takes over in the same process receives only unhandled messages", async () => {
   const broker = await start();
   const first = await client(broker).subscribe(exclusive);
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });
@@ -110,7 +110,7 @@ test("who takes over in the same process gets only what was not handled", async 
   expect(await running).toMatchObject({ handled: 1 });
 });
 
-test("subscriptions of other names get all", async () => {
+test("deduplicates separately for each subscription", async () => {
   const broker = await start();
   const both = await Promise.all(
     ["one", "other"].map((subscription) => client(broker).subscribe({ ...exclusive, subscription })),
@@ -121,20 +121,20 @@ test("subscriptions of other names get all", async () => {
   }
 });
 
-test("a message that has the attributes of another one is not taken for it", async () => {
+test("does not discard a message that copies the attributes of another message", async () => {
   const broker = await start();
   const subscription = await client(broker).subscribe(exclusive);
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });
   await send("a");
   const attributes = broker.messages(topic)[0]?.attributes ?? {};
   expect(Object.keys(attributes)).toEqual([attribute.sentId]);
-  // By another client, which has copied them.
+  // Simulates another client that copies the attributes.
   await expect.poll(() => Date.now()).toBeGreaterThan(Number(broker.messages(topic)[0]?.publishTime));
   await broker.publish(topic, "b", { attributes });
   expect(textsOf(await read(subscription, 2))).toEqual(["a", "b"]);
 });
 
-test("the numbers of the blocks that were used last are remembered", () => {
+test("remembers the sequence numbers of the most recently used blocks", () => {
   const handled = createSequenceSet(2);
   for (const sequence of [1, 31, 32, 1_023, 1_024, 5_000_000_000]) {
     expect(handled.has("s", sequence)).toBe(false);
@@ -147,7 +147,7 @@ test("the numbers of the blocks that were used last are remembered", () => {
   expect([1_024, 5_000_000_000].filter((sequence) => handled.has("s", sequence))).toHaveLength(2);
 });
 
-test("who has given up subscribing keeps nothing from the next one", async () => {
+test("an aborted subscribe() releases its received messages to the next consumer", async () => {
   const broker = await start();
   const partitioned = { ...exclusive, topic: "/default/partitioned" };
   const danube = client(broker);
@@ -160,7 +160,7 @@ test("who has given up subscribing keeps nothing from the next one", async () =>
   await (await danube.subscribe(partitioned)).close();
   const texts = ["a", "b", "c", "d"];
   await Promise.all(texts.map((text) => send(text)));
-  // One partition's messages come, and the other one's subscription does not.
+  // One partition delivers messages while the other one's Subscribe is still pending.
   broker.fault({ rpc: "Subscribe", delayMs: 2_000 });
   await expect(danube.subscribe({ ...partitioned, signal: AbortSignal.timeout(300) })).rejects.toMatchObject({
     code: "CANCELED",
@@ -169,7 +169,7 @@ test("who has given up subscribing keeps nothing from the next one", async () =>
   expect(textsOf(messages).toSorted()).toEqual(texts);
 });
 
-test("nothing overtakes what the one before has not handled", async () => {
+test("keeps the order when taking over messages that the previous consumer has not handled", async () => {
   const broker = await start();
   const first = await client(broker).subscribe(exclusive);
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });
@@ -187,7 +187,7 @@ test("nothing overtakes what the one before has not handled", async () => {
   expect(textsOf(await rest)).toEqual(["a", "b", "c", "d", "e"]);
 });
 
-test("who has stopped keeps only what it has begun with", async () => {
+test("a stopped consumer releases the messages that it has not started handling", async () => {
   const broker = await start();
   const shared: SubscribeOptions = { topic, subscription: "s" };
   const first = await client(broker).subscribe(shared);
@@ -199,7 +199,7 @@ test("who has stopped keeps only what it has begun with", async () => {
   expect(textsOf(await read(second, 2)).toSorted()).toEqual(["a", "b"]);
 });
 
-test("what comes for a subscribe() that was given up before anything had come is for the next one", async () => {
+test("messages that arrive after subscribe() was aborted go to the next consumer", async () => {
   const broker = await start();
   const danube = client(broker);
   await (await danube.subscribe(exclusive)).close();

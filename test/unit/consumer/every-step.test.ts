@@ -5,18 +5,18 @@ import { everyTimer, seeds } from "../lifetime/every-timer.ts";
 import type { Kit, Scenario } from "../lifetime/programs.ts";
 import type { Act } from "../lifetime/walk.ts";
 
-// Aborted, stopped, closed, thrown at, or left without an answer between any two steps of what a subscription does: everything settles as it should, and
-// nothing is left behind.
+// Injects an abort, stop, close, exception or broker outage between any two steps of a subscription. Every promise must
+// settle as expected, and nothing may leak.
 
 const topic = "/default/lifetime";
-/** Every read ends by itself, also when nothing comes. */
+/** Time limit for each read, so that it ends even if no message arrives. */
 const forMs = 40;
-/** The longest time that a program waits for brokers that say nothing: for acknowledgements, for the end of the streams, and for what is tidied up. */
+/** Maximum wait for unresponsive brokers, covering acknowledgements, closing streams and cleanup. */
 const tidyMs = 8_000;
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
-/** Waits for something, but not for longer. */
+/** Waits for `work` for at most `ms` milliseconds. */
 async function within(ms: number, work: Promise<unknown>): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<void>((resolve) => {
@@ -26,7 +26,7 @@ async function within(ms: number, work: Promise<unknown>): Promise<void> {
   clearTimeout(timer);
 }
 
-/** Every part of a subscription's life: opened, read in each way, also by handlers that fail, flushed, closed. */
+/** Covers the life cycle of a subscription: open, consume with each API (including failing handlers), flush, close. */
 function consumes(options: Partial<SubscribeOptions> = {}, meanwhile: (kit: Kit) => void = () => {}) {
   return async (kit: Kit): Promise<void> => {
     const { danube, signal, did, next } = kit;
@@ -43,7 +43,7 @@ function consumes(options: Partial<SubscribeOptions> = {}, meanwhile: (kit: Kit)
     }
     async function loop(messages: AsyncIterable<Message | Message[]>): Promise<void> {
       for await (const given of messages) {
-        // As every program does: by that it is known who closes the subscription.
+        // Access the message as applications do. This is how the client detects a close() from inside the loop.
         for (const message of [given].flat()) {
           message.text();
         }
@@ -63,11 +63,11 @@ function consumes(options: Partial<SubscribeOptions> = {}, meanwhile: (kit: Kit)
     const timer = setTimeout(() => batches.abort(), forMs);
     await did("batches", loop(subscription.batches({ forMs: 5, signal: batches.signal })));
     clearTimeout(timer);
-    // Acknowledgements are repeated for half a minute.
+    // Acknowledgements are retried for 30 s.
     await did("flush", within(forMs, subscription.flush()));
     await did("close", subscription.close({ timeoutMs: 100 }));
     kit.subscription = undefined;
-    await did("what no handler has come to", (async () => next.work?.())());
+    await did("work that no handler ran", (async () => next.work?.())());
   };
 }
 
@@ -85,10 +85,10 @@ const scenarios: readonly Scenario[] = [
   { ...usual, name: "shared", program: consumes() },
   { ...usual, name: "exclusive", program: consumes({ type: "exclusive" }) },
   { ...usual, name: "key-shared", program: consumes({ type: "key-shared" }) },
-  { ...usual, name: "a topic that is created", elsewhere: [], program: consumes({ create: { dispatch: "reliable" } }) },
-  { ...usual, name: "partitions", elsewhere: [`${topic}-part-0`, `${topic}-part-1`], program: consumes() },
+  { ...usual, name: "a new topic", elsewhere: [], program: consumes({ create: { dispatch: "reliable" } }) },
+  { ...usual, name: "a partitioned topic", elsewhere: [`${topic}-part-0`, `${topic}-part-1`], program: consumes() },
   { ...usual, name: "the owner dies", program: consumes({ type: "exclusive" }, killOwner) },
-  { ...usual, name: "a token is awaited", slowToken: true, program: consumes() },
+  { ...usual, name: "a slow token provider", slowToken: true, program: consumes() },
 ];
 
 const usually = { codes: ["CLOSED"], withinMs: tidyMs, closesClient: false };
@@ -134,7 +134,7 @@ const others: readonly Act[] = [
       };
       return subscription !== undefined && [];
     },
-    codes: ["no DanubeError: Error: thrown"],
+    codes: ["not a DanubeError: Error: thrown"],
   },
 ];
 
@@ -148,7 +148,7 @@ const acts: readonly Act[] = [
 const atEveryTimer = everyTimer(15);
 
 describe.each(scenarios)("a subscription: $name", (scenario) => {
-  test.each(acts)("$name", async (act) => {
+  test.each(acts)("settles without leaks when $name", async (act) => {
     expect(await atEveryTimer(scenario, act, acts.indexOf(act))).toBeGreaterThan(2 * seeds);
   });
 });

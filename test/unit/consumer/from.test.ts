@@ -17,28 +17,34 @@ async function filled(count: number, options?: Parameters<typeof world>[0]) {
   return all;
 }
 
-describe.each(["0.17", "0.19"] as const)("Danube %s with its faults", { timeout: 30_000 }, (generation) => {
+describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { timeout: 30_000 }, (generation) => {
   const options = { generation, brokers: 3, faults: generation };
 
-  test.each(["exclusive", "shared", "key-shared"] as const)("%s: an hour later all come in order", async (type) => {
-    const { danube, broker } = await filled(600, options);
-    const orders = await danube.subscribe({ ...late, type });
-    await broker.publish(topic, "message 600");
-    expect(await texts(orders, 601)).toEqual(numbered(601));
-    expect(warningsOf(danube)).not.toContain("FROM_IGNORED");
-  });
+  test.each(["exclusive", "shared", "key-shared"] as const)(
+    "%s: delivers an hour-old backlog in order",
+    async (type) => {
+      const { danube, broker } = await filled(600, options);
+      const orders = await danube.subscribe({ ...late, type });
+      await broker.publish(topic, "message 600");
+      expect(await texts(orders, 601)).toEqual(numbered(601));
+      expect(warningsOf(danube)).not.toContain("FROM_IGNORED");
+    },
+  );
 
-  test.each(["late", "team/late"])("%s keeps its place at a broker that has not loaded it", async (subscription) => {
-    const { danube, broker } = await filled(4, options);
-    const first = await danube.subscribe({ ...late, subscription });
-    await texts(first, 2);
-    await first.close();
-    await broker.moveTopic(topic, ((broker.topics()[0]?.owner as number) + 1) % 3);
-    expect(await texts(await danube.subscribe({ ...late, subscription }), 2)).toEqual(numbered(2, 2));
-    expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([1, ["FROM_IGNORED"]]);
-  });
+  test.each(["late", "team/late"])(
+    "%s keeps its cursor after the topic moves to another broker",
+    async (subscription) => {
+      const { danube, broker } = await filled(4, options);
+      const first = await danube.subscribe({ ...late, subscription });
+      await texts(first, 2);
+      await first.close();
+      await broker.moveTopic(topic, ((broker.topics()[0]?.owner as number) + 1) % 3);
+      expect(await texts(await danube.subscribe({ ...late, subscription }), 2)).toEqual(numbered(2, 2));
+      expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([1, ["FROM_IGNORED"]]);
+    },
+  );
 
-  test("a replica goes on when the seek of another one arrives late", async () => {
+  test("a replica continues when another replica's seek arrives late", async () => {
     const { danube, client, broker } = await filled(30, options);
     broker.fault({ rpc: "SeekSubscription", delayMs: 700 });
     const slow = client().subscribe(late);
@@ -50,7 +56,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its faults", { timeout:
   });
 });
 
-test("the place survives the death of the broker", async () => {
+test("keeps the position across a broker restart", async () => {
   const { danube, broker } = await filled(40);
   const orders = await danube.subscribe({ ...late, type: "exclusive" });
   const got = await texts(orders, 5);
@@ -59,29 +65,26 @@ test("the place survives the death of the broker", async () => {
   expect([...got, ...(await texts(orders, 35))]).toEqual(numbered(40));
 });
 
-test.each(["SeekSubscription", "Subscribe"] as const)("a start that fails at %s leaves no wrong place", async (rpc) => {
+test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s leaves no incorrect cursor", async (rpc) => {
   const { danube, broker } = await filled(2);
   broker.fault({ rpc, ...denied, times: 1 });
   await expect(danube.subscribe(late)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
   expect(await texts(await danube.subscribe(late), 2)).toEqual(numbered(2));
 });
 
-test.each(["0.17", "0.19"] as const)(
-  "on %s, only a subscription that is certainly new is moved",
-  async (generation) => {
-    const { danube, admin, broker } = await filled(3, { generation });
-    await danube.subscribe({ topic, subscription: "team/one" });
-    expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numbered(3));
-    expect(warningsOf(danube)).toEqual([]);
+test.each(["0.17", "0.19"] as const)("on %s, seeks only if the subscription is known to be new", async (generation) => {
+  const { danube, admin, broker } = await filled(3, { generation });
+  await danube.subscribe({ topic, subscription: "team/one" });
+  expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numbered(3));
+  expect(warningsOf(danube)).toEqual([]);
 
-    await admin.subscriptions.seek(topic, "sought", 2);
-    expect(await texts(await danube.subscribe({ ...late, subscription: "sought" }), 1)).toEqual(numbered(1, 2));
-    // After a restart, a subscription with a backlog looks the same.
-    await admin.subscriptions.setFailurePolicy(topic, "late", {});
-    await danube.subscribe(late);
-    expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, ["FROM_IGNORED", "FROM_IGNORED"]]);
-  },
-);
+  await admin.subscriptions.seek(topic, "sought", 2);
+  expect(await texts(await danube.subscribe({ ...late, subscription: "sought" }), 1)).toEqual(numbered(1, 2));
+  // After a restart, a subscription with a backlog looks the same.
+  await admin.subscriptions.setFailurePolicy(topic, "late", {});
+  await danube.subscribe(late);
+  expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, ["FROM_IGNORED", "FROM_IGNORED"]]);
+});
 
 test.each(["beginning", new Date()] as const)("from %s keeps the backlog after a restart", async (from) => {
   const { danube, admin, broker } = await filled(2);
@@ -93,11 +96,11 @@ test.each(["beginning", new Date()] as const)("from %s keeps the backlog after a
   expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numbered(1, 1));
 });
 
-describe("with storage that is too slow for the broker's search", () => {
+describe("with storage too slow for the broker's timestamp search", () => {
   async function slow() {
     const all = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
     const from = new Date(Date.now() - 1_000);
-    // The search reads pages of a thousand, and the second one is cold.
+    // The search reads pages of 1,000 messages, and the second page is cold.
     const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 60_000);
     for (const text of numbered(1_000, 5)) {
       await all.broker.publish(topic, text);
@@ -108,20 +111,22 @@ describe("with storage that is too slow for the broker's search", () => {
     return { ...all, from };
   }
 
-  test("from a time finds its message", async () => {
+  test("starts at the first message published after the given time", async () => {
     const { danube, broker, from } = await slow();
     expect(await texts(await danube.subscribe({ ...late, from }), 2)).toEqual(["new 1", "new 2"]);
     expect(broker.calls("PeekMessages")).toBeGreaterThan(0);
   });
 
-  test("a search that fails is an error, and skips nothing", async () => {
+  test("rejects without skipping messages if the search fails", async () => {
     const { danube, broker, from } = await slow();
     broker.fault({ rpc: "PeekMessages", ...denied });
-    await expect(danube.subscribe({ ...late, from })).rejects.toMatchObject(failure("UNAVAILABLE", /at the beginning/));
+    await expect(danube.subscribe({ ...late, from })).rejects.toMatchObject(
+      failure("UNAVAILABLE", /moved to the beginning/),
+    );
     expect(await texts(await danube.subscribe({ ...late, from }), 1)).toEqual(numbered(1));
   });
 
-  test("peek and timeRange read again", async () => {
+  test("peek() and timeRange() retry incomplete reads", async () => {
     const { admin } = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
     expect((await admin.topics.peek(topic, { from: 1 })).map(({ text }) => text())).toEqual(numbered(4, 1));
     const [range] = await admin.topics.timeRange(topic);
@@ -135,14 +140,14 @@ test.each([
   [0, 0],
   [3, 3],
   ["next", 3],
-] as const)("from %s begins at %i", async (from, offset) => {
+] as const)("from %s starts at offset %i", async (from, offset) => {
   const { danube, broker } = await filled(3);
   const orders = await danube.subscribe({ ...late, from });
   await broker.publish(topic, "message 3");
   expect(await texts(orders, 1)).toEqual(numbered(1, offset));
 });
 
-test("a broker that takes nanoseconds gets them", async () => {
+test("seeks in nanoseconds if the broker expects them", async () => {
   const times = [1_000, 2_000, 3_000];
   const ask = async (_: unknown, { toTimestampNs }: { toTimestampNs?: bigint }) =>
     toTimestampNs === undefined
@@ -151,13 +156,13 @@ test("a broker that takes nanoseconds gets them", async () => {
   expect(await seek(ask as never, topic, "late", new Date(2_500))).toBe(2);
 });
 
-test("errors say what is missing, and leave no subscription", async () => {
+test("rejects with a descriptive error and creates no subscription if from cannot be applied", async () => {
   const { danube, broker, admin } = await filled(3);
   await broker.createTopic("/default/parts", { partitions: 2 });
   await broker.createTopic("/default/live", { dispatch: "non-reliable" });
   const refusal = (more: object) => expect(danube.subscribe({ ...late, ...more })).rejects;
-  await refusal({ from: 4 }).toMatchObject(failure("TOPIC_CONFLICT", /no offset 4/));
-  await refusal({ topic: "/default/parts", from: 0 }).toMatchObject(failure("TOPIC_CONFLICT", /each partition/));
+  await refusal({ from: 4 }).toMatchObject(failure("TOPIC_CONFLICT", /offset 4 is out of range/));
+  await refusal({ topic: "/default/parts", from: 0 }).toMatchObject(failure("TOPIC_CONFLICT", /are per partition/));
   await refusal({ topic: "/default/live" }).toMatchObject({ code: "DISPATCH_MISMATCH" });
   for (const from of ["earliest", -1, 1.5, new Date(Number.NaN), null]) {
     await refusal({ from }).toThrow(TypeError);

@@ -5,11 +5,11 @@ import { startBroker } from "../../../src/entries/testing.ts";
 import { texts } from "../support/world.ts";
 import { eventually } from "../testing/consumers/world.ts";
 
-// On an idle topic, real brokers send nothing more once the newest message is acknowledged before an older one.
+// On an idle topic, real brokers stop delivering once the newest message is acknowledged before an older one.
 
 const topic = "/default/deploy";
 
-/** A shared consumer that is stopped while it handles message 0, and `count` more wait. */
+/** Stops a shared consumer while it handles message 0 and has `count` more queued. */
 async function stopped(count: number, others: number) {
   const broker = await startBroker({ faults: ["redelivery-waits-for-publish"] });
   await broker.createTopic(topic);
@@ -51,19 +51,19 @@ test.concurrent.each([
   [4, 2],
   [4, 4],
   [8, 3],
-])("%d waiting messages go to %d other consumers while the handler works", async (count, others) => {
+])("releases %d queued messages to %d other consumers while a handler runs", async (count, others) => {
   await using world = await stopped(count, others);
   await world.othersGetAll();
 });
 
-test.concurrent.each([500, 2_000, 4_000, 9_000])("none stays behind a close() after %d ms", async (ms) => {
+test.concurrent.each([500, 2_000, 4_000, 9_000])("releases all queued messages on close() after %d ms", async (ms) => {
   await using world = await stopped(9, 1);
   await world.finishAfter(ms);
   await world.leaving.close();
   await world.othersGetAll();
 });
 
-test.concurrent.each([500, 1_800, 3_000])("a single consumer that reads on after %d ms keeps the order", async (ms) => {
+test.concurrent.each([500, 1_800, 3_000])("a single consumer that resumes after %d ms keeps the order", async (ms) => {
   await using world = await stopped(5, 0);
   await world.finishAfter(ms);
   expect(await texts(world.leaving, 5)).toEqual(world.waiting);

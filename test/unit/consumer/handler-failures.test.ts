@@ -26,7 +26,7 @@ const thrown: Record<string, unknown> = {
 const names = Object.keys(thrown);
 
 test.each([false, true])(
-  "anything that a handler throws is dead-lettered and answered (telemetry: %s)",
+  "dead-letters the request and sends an error reply for any thrown value (telemetry: %s)",
   async (traced) => {
     const { danube, client, broker } = await world();
     const service = client(traced ? { telemetry: openTelemetry(api) } : {});
@@ -68,7 +68,7 @@ test("handlerTimeoutMs aborts the signal, retries, and then dead-letters", async
   expect(broker.messages(dead)).toMatchObject([{ text: "hangs", attributes: { "x-delivery-attempt": "2" } }]);
 });
 
-test("a handler that ignores its timeout is overtaken, and can no longer settle or checkpoint", async () => {
+test("abandons a handler that ignores its timeout, and discards its late ack and checkpoint", async () => {
   const { danube, broker } = await world();
   const orders = await danube.subscribe(billing);
   await broker.publish(topic, "first", { key: "k" });

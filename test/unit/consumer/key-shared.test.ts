@@ -3,7 +3,7 @@ import { type ConnectOptions, connect, type DanubeEvent, type SubscribeOptions }
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// What only key-shared subscriptions need. Who gets which messages: test/contract/consumers/key-shared.ts.
+// Behavior specific to key-shared subscriptions. For message distribution, see test/contract/consumers/key-shared.ts.
 
 const topic = "/default/t";
 
@@ -24,25 +24,25 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
   return { danube, events, subscribe, warnings };
 }
 
-describe("UNSUPPORTED, at brokers that do not have it", () => {
+describe("broker support for key-shared subscriptions", () => {
   const transports = ["socket", "node"] as const;
 
-  test.each(transports)("for a new subscription (%s)", async (transport) => {
+  test.each(transports)("rejects a new subscription with UNSUPPORTED on old brokers (%s)", async (transport) => {
     const { subscribe } = client(await start({ generation: "0.7" }), { transport });
     await expect(subscribe()).rejects.toMatchObject({
       code: "UNSUPPORTED",
-      message: /before 0\.12: use type "exclusive"/,
+      message: expect.stringMatching(/requires Danube 0\.12 or later\); set "type" to exclusive/),
     });
   });
 
-  // The broker would take the consumer, and share the messages without a look at their keys.
-  test.each(transports)("for one that is there, and shared (%s)", async (transport) => {
+  // The broker would accept the consumer and distribute messages regardless of their keys.
+  test.each(transports)("rejects joining a shared subscription on old brokers (%s)", async (transport) => {
     const { subscribe } = client(await start({ generation: "0.7" }), { transport });
     await subscribe({ type: "shared" });
     await expect(subscribe()).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
-  test.each(transports)("and not at others (%s)", async (transport) => {
+  test.each(transports)("delivers messages on brokers that support key-shared (%s)", async (transport) => {
     const broker = await start();
     const { subscribe } = client(broker, { transport });
     const subscription = await subscribe();
@@ -51,7 +51,7 @@ describe("UNSUPPORTED, at brokers that do not have it", () => {
   });
 });
 
-test("one warning for a subscription of a reliable topic, and none of another one", async () => {
+test("warns once about key-shared on a reliable topic, and never on a non-reliable topic", async () => {
   const broker = await start();
   const other = "/default/other";
   await broker.createTopic(other, { dispatch: "non-reliable" });
@@ -61,7 +61,7 @@ test("one warning for a subscription of a reliable topic, and none of another on
     for (let i = 0; i < 20; i++) {
       await broker.publish(where, "x", { key: String(i) });
     }
-    // So many come before an acknowledgement, as chance shares them out.
+    // At least 10 messages arrive before an acknowledgement, however the keys are distributed.
     const received = () => subscriptions.reduce((sum, one) => sum + one.status().received, 0);
     await expect.poll(received).toBeGreaterThanOrEqual(10);
   };
@@ -71,7 +71,7 @@ test("one warning for a subscription of a reliable topic, and none of another on
   expect(warnings()).toEqual(["KEY_SHARED_UNRELIABLE"]);
 });
 
-test("a topic that moves is followed, again and again", async () => {
+test("follows a topic across repeated moves", async () => {
   const broker = await start({ brokers: 2 });
   const { subscribe } = client(broker);
   const subscription = await subscribe();
@@ -87,7 +87,7 @@ test("a topic that moves is followed, again and again", async () => {
   expect(handled).toEqual(["0", "1", "2"]);
 });
 
-test('"keys" is for key-shared subscriptions, and an array of texts', async () => {
+test('"keys" requires key-shared and a non-empty array of non-empty strings', async () => {
   const { subscribe } = client(await start());
   await expect(subscribe({ type: "shared", keys: ["a"] })).rejects.toThrow(/"keys" requires "type" to be key-shared/);
   for (const keys of ["a", [], [""], [1]]) {
@@ -95,10 +95,10 @@ test('"keys" is for key-shared subscriptions, and an array of texts', async () =
   }
 });
 
-describe("a consumer that leaves", () => {
+describe("a key-shared consumer that leaves", () => {
   const texts = Array.from({ length: 60 }, (_, i) => String(i));
 
-  test("handles what it has got, and the others get the rest", async () => {
+  test("handles the messages it has received, and other consumers receive the rest", async () => {
     const broker = await start();
     const [leaving, staying] = [client(broker), client(broker)];
     const { send } = await staying.danube.createProducer({ topic });
@@ -122,12 +122,12 @@ describe("a consumer that leaves", () => {
     await expect.poll(() => new Set(handled).size).toBe(texts.length);
     second.stop();
     await others;
-    // One that was finished may come again.
+    // One handled message may be redelivered.
     expect(handled.length).toBeLessThanOrEqual(texts.length + 1);
     expect(leaving.warnings()).not.toContain("MESSAGES_MISSED");
   });
 
-  test("says so when it has not handled all", async () => {
+  test("warns with MESSAGES_MISSED if it closes with unhandled messages", async () => {
     const broker = await start();
     const { subscribe, warnings } = client(broker);
     const subscription = await subscribe();

@@ -3,14 +3,14 @@ import { expect, test } from "vitest";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// The broker comes to the first ReceiveMessages when the client has long given it up, and has another stream. It would end that, and take the first one
-// for open: the consumer would stand by for ever.
-test("a broker that is late with a stream does not end the one that was opened instead", async () => {
+// The broker processes the first ReceiveMessages after the client has abandoned it and opened another stream. The
+// broker would end the new stream in favor of the abandoned one, leaving the consumer on standby forever.
+test("stays attached when the broker processes an abandoned ReceiveMessages late", async () => {
   await using broker = await startBroker();
   const topic = "/default/late-stream";
   await broker.createTopic(topic);
   await using danube = connect({ brokers: broker.urls, attemptTimeoutMs: 100, onEvent() {} });
-  // The first one only asks whether the client may read streams.
+  // The first call is only a permission check.
   broker.fault({ rpc: "ReceiveMessages", code: 5 });
   broker.fault({ rpc: "ReceiveMessages", delayMs: 400 });
   const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive" });
@@ -24,7 +24,7 @@ test("a broker that is late with a stream does not end the one that was opened i
   expect(subscription.status().handled).toBe(1);
 });
 
-test("a consumer whose name nobody else has stands by for nobody: it takes its stream back", async () => {
+test("a consumer with a generated name reclaims its stream instead of going on standby", async () => {
   await using broker = await startBroker();
   const topic = "/default/taken-stream";
   await broker.createTopic(topic);

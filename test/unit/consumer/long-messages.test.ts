@@ -7,7 +7,8 @@ import { startBroker } from "../../../src/entries/testing.ts";
 import { startRelay } from "../../soak/relay.ts";
 import { connection, eventually } from "../testing/consumers/world.ts";
 
-// Messages that take four times as long as their broker waits for an acknowledgement: that is 3 s here, for 30 s, so that two minutes are 12 s.
+// Handlers that take four times the broker's ack timeout. The timeout is scaled from 30 s to 3 s, so 12 s represents
+// two minutes.
 
 const topic = "/default/reports";
 const dead = "/default/dead-reports";
@@ -28,7 +29,7 @@ async function start(generation: BrokerGeneration, policy: Partial<FailurePolicy
     broker,
     relay,
     subscribe: (options: Partial<SubscribeOptions>) => danube.subscribe({ ...names, admin, ...options }),
-    /** What is done to a message behind the client's back. */
+    /** Nacks or acks a message directly on the broker, bypassing the client. */
     nack: (offset: number) => consumers.nack({ msgId: msgId(offset), subscriptionName: names.subscription }),
     ack: (offset: number) => consumers.ack({ msgId: msgId(offset), subscriptionName: names.subscription }),
     async [Symbol.asyncDispose]() {
@@ -40,8 +41,8 @@ async function start(generation: BrokerGeneration, policy: Partial<FailurePolicy
   };
 }
 
-test.concurrent("a lost connection and one failure make no dead letter of a message that takes two minutes", async () => {
-  // As with the intent "event_stream", less one: the third failure is one too many.
+test.concurrent("does not dead-letter a long-running message after a lost connection and one nack", async () => {
+  // One less than for the intent "event_stream": the third failure dead-letters the message.
   const policy = { maxRedeliveryCount: 2, poisonPolicy: "dead-letter", deadLetterTopic: dead } as const;
   await using world = await start("0.17", policy);
   const { broker, relay, subscribe, nack } = world;
@@ -68,7 +69,7 @@ test.concurrent("a lost connection and one failure make no dead letter of a mess
 }, 60_000);
 
 test.concurrent.each(["shared", "exclusive", "key-shared"] as const)(
-  "%s: a message that takes long is handled once, on one stream, and so are those that wait behind it",
+  "%s: handles a long-running message and those queued behind it once, on one stream",
   async (type) => {
     await using world = await start("0.17");
     const { broker, subscribe } = world;
@@ -88,13 +89,13 @@ test.concurrent.each(["shared", "exclusive", "key-shared"] as const)(
     await running;
     await broker.acknowledged(topic, names.subscription);
     expect(texts).toEqual(["0", "1", "2", "3", "4"]);
-    // A key-shared consumer subscribes again when nothing comes.
+    // An idle key-shared consumer resubscribes.
     expect(broker.calls("ReceiveMessages") - streams).toBeLessThanOrEqual(type === "key-shared" ? 2 : 0);
   },
   60_000,
 );
 
-test.concurrent("a broker without that has the stream opened anew, as before", async () => {
+test.concurrent("reopens the stream periodically if the broker does not support ExtendVisibility", async () => {
   await using world = await start("0.15");
   const { broker, subscribe } = world;
   const reports = await subscribe({ type: "exclusive" });
@@ -102,9 +103,10 @@ test.concurrent("a broker without that has the stream opened anew, as before", a
   await broker.publish(topic, "report");
   expect(await running).toMatchObject({ handled: 1 });
   await broker.acknowledged(topic, names.subscription);
-  // Every 2.5 s. Of the others two ask for the rights, and one is that of the subscription by which the client sees whether messages come.
+  // The stream is reopened every 2.5 s. The other calls are the first stream, two permission checks, and the stream of
+  // the probe subscription.
   expect(broker.calls("ReceiveMessages")).toBe(4 + 4);
-  // Once for each stream, and once for the repairs.
+  // Once per stream, and once for the repair logic.
   expect(broker.calls("ExtendVisibility")).toBe(1 + 4);
 }, 60_000);
 
@@ -112,7 +114,7 @@ test.concurrent.each([
   ["shared", true],
   ["exclusive", false],
 ] as const)(
-  "%s: what the broker does not wait for any more aborts the signal of its handler: %s",
+  "%s: aborts the handler when its message is acknowledged elsewhere: %s",
   async (type, isLost) => {
     await using world = await start("0.17");
     const { broker, subscribe, ack } = world;
@@ -128,7 +130,7 @@ test.concurrent.each([
     await broker.publish(topic, "short");
     await broker.publish(topic, "long");
     await eventually(() => reports.status().handled, 1);
-    // As another consumer does that has got it, too.
+    // Simulates another consumer that also received the message.
     await ack(1);
     await running;
     expect(aborted).toEqual([false, isLost]);

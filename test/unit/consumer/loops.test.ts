@@ -13,8 +13,8 @@ function setUp(options?: Parameters<typeof readingTrial>[0]) {
   };
 }
 
-describe("a loop", () => {
-  test("acknowledges a message when it asks for the next one, before that comes", async () => {
+describe("a message loop", () => {
+  test("acknowledges a message as soon as the next one is requested", async () => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     const messages = loop();
@@ -32,7 +32,7 @@ describe("a loop", () => {
     ["limit", () => ({ limit: 2 })],
     ["time", () => ({ forMs: 30 })],
     ["signal", () => ({ signal: AbortSignal.timeout(30) })],
-  ])("that ends by its %s acknowledges the last one", async (_, options) => {
+  ])("acknowledges the last message when it ends by %s", async (_, options) => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     const seen: string[] = [];
@@ -45,7 +45,7 @@ describe("a loop", () => {
     ]);
   });
 
-  test("that is stopped from inside acknowledges the last one, and the rest stays", async () => {
+  test("acknowledges the current message and leaves the rest queued after stop()", async () => {
     const { loop, come, partition, dispatcher, queue } = setUp();
     come(0, 1);
     for await (const _ of loop()) {
@@ -54,7 +54,7 @@ describe("a loop", () => {
     expect([partition.handled, queue.size()]).toEqual([[0], 1]);
   });
 
-  test("of batches that is stopped while one is gathered does not give it, and leaves it to the next one", async () => {
+  test("requeues an incomplete batch after stop() instead of yielding it", async () => {
     const { batches, come, partition, dispatcher, queue } = setUp();
     come(0, 1);
     const next = batches().next();
@@ -65,7 +65,7 @@ describe("a loop", () => {
     expect([partition.handled, queue.size()]).toEqual([[], 2]);
   });
 
-  test("that is left by break, or by an error, leaves the message to the next one", async () => {
+  test("requeues the current message on break or an exception", async () => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     for await (const _ of loop()) {
@@ -90,7 +90,7 @@ describe("a loop", () => {
     ]);
   });
 
-  test("that calls ack() before break is through with the message", async () => {
+  test("does not requeue a message that was acked before break", async () => {
     const { loop, come, partition, queue } = setUp();
     come(0);
     for await (const { ack } of loop()) {
@@ -100,7 +100,7 @@ describe("a loop", () => {
     expect([partition.handled, queue.size()]).toEqual([[0], 0]);
   });
 
-  test("gets a message again that it refused, after the time that it said", async () => {
+  test("redelivers a nacked message after delayMs", async () => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     const seen: string[] = [];
@@ -108,7 +108,7 @@ describe("a loop", () => {
       seen.push(payload);
       if (payload === "m0" && attempt === 1) {
         nack({ delayMs: 20 });
-        // The first word counts.
+        // Ignored: the first ack() or nack() wins.
         ack();
       }
     }
@@ -118,7 +118,7 @@ describe("a loop", () => {
     ]);
   });
 
-  test("is the only one", async () => {
+  test("rejects a second concurrent loop", async () => {
     const { loop, come } = setUp();
     come(0, 1);
     const first = loop();
@@ -128,14 +128,14 @@ describe("a loop", () => {
     expect((await loop().next()).value.payload).toBe("m0");
   });
 
-  test("ends with the error that ends the subscription", async () => {
+  test("throws the error that failed the subscription", async () => {
     const { loop, fail } = setUp();
     const next = loop().next();
     fail(new DanubeError("PERMISSION_DENIED", "no longer"));
     await expect(next).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
-  test("leaves the acknowledging to the program where that wants it", async () => {
+  test("does not acknowledge automatically in manual mode", async () => {
     const { loop, come, partition } = setUp({ isManual: true });
     come(0, 1);
     const acks: (() => void)[] = [];
@@ -149,7 +149,7 @@ describe("a loop", () => {
 });
 
 describe("batches", () => {
-  test("have what there is, and are acknowledged when the next one is asked for", async () => {
+  test("yields the available messages and acknowledges them when the next batch is requested", async () => {
     const { batches, come, partition } = setUp();
     come(0, 1, 2);
     const all = batches({ limit: 2 });
@@ -159,7 +159,7 @@ describe("batches", () => {
     expect(partition.handled).toEqual([0, 1]);
   });
 
-  test("that are left come again, in order", async () => {
+  test("redelivers a batch in order after break", async () => {
     const { batches, come, partition } = setUp();
     come(0, 1, 2);
     for await (const _ of batches()) {

@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// The acknowledgement was sent to the broker that died again and again for 30 s, although the message had come again from the new one: close() waited for
-// that until its time was over.
-test("an acknowledgement that a dead broker did not answer holds nobody up once another broker serves the topic", async () => {
+// If the acknowledgement were retried against the dead broker for 30 s, close() would wait until its timeout, although
+// the new owner has already redelivered the message.
+test("an ack pending on a dead broker does not delay close() after a failover", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 100 });
   const topic = "/default/lost-acknowledgement";
   await broker.createTopic(topic);

@@ -5,9 +5,9 @@ import { connect } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { startRelay } from "../../soak/relay.ts";
 
-// Subscribe takes the stream from a consumer that was there. If its answer is lost, the topic soon takes no more messages, and the broker answers no
-// Subscribe: only a new stream for the consumer's old id frees it.
-test("a consumer whose Subscribe had no answer frees its topic by the id that it had", async () => {
+// Subscribe detaches the existing stream of a consumer. If its response is lost, the topic soon blocks and the broker
+// stops responding to Subscribe. Only a new stream for the consumer's old ID unblocks the topic.
+test("unblocks the topic with the previous consumer ID when a Subscribe response is lost", async () => {
   await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
   const relay = await startRelay(broker.urls[0] as string);
   const topic = "/default/lost-subscribe";
@@ -39,7 +39,7 @@ test("a consumer whose Subscribe had no answer frees its topic by the id that it
   await relay.close();
 }, 30_000);
 
-test("a Subscribe that the program gives up is not broken off: the broker would keep half of a consumer", async () => {
+test("completes an in-flight Subscribe after an abort so that the topic does not block", async () => {
   await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
   const topic = "/default/given-up";
   await broker.createTopic(topic);
@@ -51,7 +51,7 @@ test("a Subscribe that the program gives up is not broken off: the broker would 
   await expect.poll(() => broker.calls("Subscribe")).toBe(1);
   giving.abort();
   expect(await given).toMatchObject({ code: "CANCELED" });
-  // The consumer gets its stream, which is ended: one Subscribe in all, and the topic takes messages.
+  // The client opens and closes the consumer's stream without another Subscribe, so the topic stays unblocked.
   await expect.poll(() => broker.calls("ReceiveMessages")).toBe(2);
   expect(broker.calls("Subscribe")).toBe(1);
   for (let i = 0; i < 100; i++) {
@@ -62,7 +62,7 @@ test("a Subscribe that the program gives up is not broken off: the broker would 
 describe("a Subscribe that arrives after its consumer has closed", () => {
   const topic = "/default/late-subscribe";
 
-  /** The first Subscribe gets no answer in time, the second one does, the consumer closes, and then the broker gets the first one. */
+  /** The first Subscribe times out, the second succeeds, the consumer closes, and then the first reaches the broker. */
   async function subscribeLate(broker: EmbeddedBroker, type: "shared" | "key-shared" | "exclusive") {
     let arrive = async (): Promise<unknown> => undefined;
     const keep: Interceptor = (next) => (request) => {
@@ -80,7 +80,7 @@ describe("a Subscribe that arrives after its consumer has closed", () => {
     return danube;
   }
 
-  test.each(["shared", "key-shared"] as const)("takes no messages from the other consumers: %s", async (type) => {
+  test.each(["shared", "key-shared"] as const)("does not divert messages from other consumers: %s", async (type) => {
     await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
     await using danube = await subscribeLate(broker, type);
     const other = await danube.subscribe({ topic, subscription: "s", type });
@@ -92,9 +92,9 @@ describe("a Subscribe that arrives after its consumer has closed", () => {
   });
 
   test.each([
-    ["on a broker that goes by streams", "0.17", "key-shared"],
-    ["if another process may have the name", "0.15", "exclusive"],
-  ] as const)("is left alone %s", async (_, generation, type) => {
+    ["if the broker tracks consumers by stream", "0.17", "key-shared"],
+    ["if another process may use the same name", "0.15", "exclusive"],
+  ] as const)("triggers no cleanup %s", async (_, generation, type) => {
     await using broker = await startBroker({ generation });
     await using _danube = await subscribeLate(broker, type);
     const streams = broker.calls("ReceiveMessages");

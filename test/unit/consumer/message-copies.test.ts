@@ -25,15 +25,15 @@ async function withMessage<T = Uint8Array>(more: Partial<SubscribeOptions<T>> = 
 }
 
 const changes: Record<string, (message: Message) => unknown> = {
-  "changes the bytes": ({ bytes }) => bytes.fill(0),
-  "changes the payload": ({ payload }) => payload.fill(0),
-  "moves the bytes to a thread": ({ bytes }) => structuredClone(bytes, { transfer: [bytes.buffer] }),
+  "mutates the bytes": ({ bytes }) => bytes.fill(0),
+  "mutates the payload": ({ payload }) => payload.fill(0),
+  "transfers the bytes to another thread": ({ bytes }) => structuredClone(bytes, { transfer: [bytes.buffer] }),
   "changes an attribute": ({ attributes }) => Object.assign(attributes, { step: "2" }),
-  "takes an attribute away": ({ attributes }) => Reflect.deleteProperty(attributes, "step"),
-  "changes the date": ({ publishedAt }) => publishedAt.setTime(0),
+  "deletes an attribute": ({ attributes }) => Reflect.deleteProperty(attributes, "step"),
+  "mutates publishedAt": ({ publishedAt }) => publishedAt.setTime(0),
 };
 
-describe.each(Object.entries(changes))("a handler that %s, and fails", (_, change) => {
+describe.each(Object.entries(changes))("a handler that %s and then fails", (_, change) => {
   const whole = { text: '{"n":[1]}', step: "1", isRecent: true };
   const contentOf = ({ text, attributes: { step }, publishedAt }: Message) => ({
     text: text(),
@@ -41,7 +41,7 @@ describe.each(Object.entries(changes))("a handler that %s, and fails", (_, chang
     isRecent: publishedAt.getTime() > 0,
   });
 
-  test("gets the message as it was sent, and so do the dead letters", async () => {
+  test("does not affect the message in retries or the dead-letter topic", async () => {
     const dead = `/default/letters${topics}`;
     const { subscription } = await withMessage({ deadLetter: dead });
     const seen: unknown[] = [];
@@ -55,7 +55,7 @@ describe.each(Object.entries(changes))("a handler that %s, and fails", (_, chang
     expect(broker.messages(dead)).toMatchObject([{ text: whole.text, attributes: { step: "1" } }]);
   });
 
-  test("leaves it whole to a function for dead letters, and to a loop", async () => {
+  test("does not affect the message passed to a deadLetter function or a later loop", async () => {
     const letters: unknown[] = [];
     const deadLetter = (message: Message) => {
       letters.push(contentOf(message));
@@ -76,7 +76,7 @@ describe.each(Object.entries(changes))("a handler that %s, and fails", (_, chang
   });
 });
 
-test("a payload that a schema has decoded is decoded again for each attempt, from bytes that it may change", async () => {
+test("decodes the payload from fresh bytes on each attempt", async () => {
   const decode = (bytes: Uint8Array) => {
     const value = JSON.parse(new TextDecoder().decode(bytes)) as { n: number[] };
     bytes.fill(0);
@@ -100,11 +100,11 @@ test("a payload that a schema has decoded is decoded again for each attempt, fro
 describe.each([
   ["bytes", undefined],
   ["JSON", json("copies")],
-])("of a message of %s", (_, schema) => {
+])("a message with a %s payload", (_, schema) => {
   test.each([
     ["{ ...message }", (message: Message<unknown>) => ({ ...message })],
-    ["structuredClone(), as by postMessage()", (message: Message<unknown>) => structuredClone(message)],
-  ])("a copy by %s has all fields", async (_, copy) => {
+    ["structuredClone() or postMessage()", (message: Message<unknown>) => structuredClone(message)],
+  ])("a copy made with %s has all fields", async (_, copy) => {
     const { topic, subscription } = await withMessage<unknown>({ schema });
     for await (const message of subscription.messages({ limit: 1 })) {
       const { payload, bytes, attributes, key, id, publishedAt, producer, offset, attempt } = message;
@@ -126,7 +126,7 @@ test.each<[string, (message: Message<unknown>) => unknown]>([
   ["structuredClone", (message) => structuredClone(message)],
   ["JSON.stringify", (message) => JSON.parse(JSON.stringify(message))],
   ["JSON.stringify of a copy", (message) => JSON.parse(JSON.stringify({ ...message }))],
-])("a message that cannot be decoded is copied by %s without its payload", async (_, copy) => {
+])("%s omits the payload of an undecodable message", async (_, copy) => {
   const topic = `/default/copies${++topics}`;
   await broker.createTopic(topic);
   const subscription = await danube.subscribe({ topic, subscription: "s", schema: json("copies") });

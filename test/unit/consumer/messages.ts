@@ -26,10 +26,10 @@ export function delivered(offset: number, more: Partial<DeliveredMessage> = {}):
 
 export interface FakePartition {
   source: Ledger;
-  /** The offsets of the messages that were handled, in that order. */
+  /** Offsets of the handled messages, in handling order. */
   handled: number[];
   forgotten: number[];
-  /** A message that came. */
+  /** Simulates the arrival of a message. */
   give(offset: number, more?: Partial<DeliveredMessage>): Delivery;
 }
 
@@ -62,14 +62,14 @@ export interface ReadingTrial {
   dispatcher: Dispatcher<string>;
   partition: FakePartition;
   events: DanubeEvent[];
-  /** Messages with these offsets come. */
+  /** Simulates the arrival of messages with these offsets. */
   come(...offsets: number[]): void;
-  /** The offsets of the messages that wait, which are taken out. */
+  /** Removes the queued messages and returns their offsets. */
   rest(): number[];
   fail(error: DanubeError): void;
 }
 
-/** What a program reads from, with text for payloads. */
+/** Creates a dispatcher that decodes payloads as text. */
 export function readingTrial({ isManual = false }: { isManual?: boolean } = {}): ReadingTrial {
   const partition = fakePartition();
   const events: DanubeEvent[] = [];

@@ -4,7 +4,7 @@ import { run } from "../../../src/consumer/run.ts";
 import type { Handler, RunOptions } from "../../../src/consumer/subscription.ts";
 import { readingTrial } from "./messages.ts";
 
-// What is given back must come again in the order in which it arrived: whatever was begun, the oldest message first.
+// Requeued messages must be redelivered in arrival order, oldest first, whichever of them were started.
 
 function setUp() {
   const trial = readingTrial();
@@ -18,7 +18,7 @@ function setUp() {
   };
 }
 
-test("a loop that is left after a batch was left gives its message back before the rest of the batch", async () => {
+test("keeps the order after breaking out of a batch loop and then a message loop", async () => {
   const { come, loop, dispatcher, rest } = setUp();
   come(0, 1, 2);
   for await (const _ of batchesOf(dispatcher, () => false)) {
@@ -30,7 +30,7 @@ test("a loop that is left after a batch was left gives its message back before t
   expect(rest()).toEqual([0, 1, 2]);
 });
 
-test("a run that ends while a message waits for its retry gives it back before those behind it, and at once", async () => {
+test("requeues a message awaiting a long retry delay immediately and in order when run() ends", async () => {
   const { come, run, rest } = setUp();
   come(0, 1, 2);
   const over = new AbortController();
@@ -43,7 +43,7 @@ test("a run that ends while a message waits for its retry gives it back before t
   expect(rest()).toEqual([0, 1, 2]);
 }, 5_000);
 
-test("the same with a short retry: the order alone", async () => {
+test("requeues a message awaiting a short retry delay in order when run() ends", async () => {
   const { come, run, rest } = setUp();
   come(0, 1, 2);
   const over = new AbortController();
@@ -56,7 +56,7 @@ test("the same with a short retry: the order alone", async () => {
 });
 
 test.each([0, 1, 2, 3, 4, 5])(
-  "after stop() in a handler, %i promises later, no further message is handled",
+  "handles no more messages once a handler calls stop() (after %i microtasks)",
   async (turns) => {
     const { come, run, stop, rest } = setUp();
     come(0, 1, 2, 3, 4, 5);
@@ -73,7 +73,7 @@ test.each([0, 1, 2, 3, 4, 5])(
   },
 );
 
-test("a run whose signal is aborted already ends, and calls no handler", async () => {
+test("run() with an already aborted signal resolves without calling the handler", async () => {
   const { come, run } = setUp();
   come(0);
   const handler = vi.fn();
@@ -81,7 +81,7 @@ test("a run whose signal is aborted already ends, and calls no handler", async (
   expect(handler).not.toHaveBeenCalled();
 }, 5_000);
 
-test("a run after stop() says that it was stopped, not that a limit was reached", async () => {
+test('run() after stop() resolves with the reason "stopped"', async () => {
   const { run, stop } = setUp();
   stop();
   expect(await run(() => {})).toMatchObject({ reason: "stopped" });

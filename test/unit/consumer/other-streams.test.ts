@@ -5,11 +5,12 @@ import { startBroker } from "../../../src/entries/testing.ts";
 import { startRelay } from "../../soak/relay.ts";
 import { connection } from "../testing/consumers/world.ts";
 
-// What others do to the consumer of that name: half of what a client does, as when it dies in between, or its call arrives late.
+// Another client with the same consumer name completes only part of subscribing, as when it crashes or its call arrives
+// late.
 
 const subscription = "s";
 
-test.concurrent("a Subscribe that nobody follows up takes the messages for some seconds only", async ({ expect }) => {
+test.concurrent("reattaches within seconds if another client subscribes without a stream", async ({ expect }) => {
   await using broker = await startBroker();
   const topicName = "/default/followed-up";
   await broker.createTopic(topicName);
@@ -26,7 +27,7 @@ test.concurrent("a Subscribe that nobody follows up takes the messages for some 
   await expect.poll(() => orders.status()).toMatchObject({ ready: true, handled: 1 });
 }, 40_000);
 
-test.concurrent("a consumer that stands by leaves the messages to the one that has them", async ({ expect }) => {
+test.concurrent("a standby consumer does not take messages from the active one", async ({ expect }) => {
   await using broker = await startBroker();
   const topic = "/default/left-to";
   await broker.createTopic(topic);
@@ -50,7 +51,7 @@ test.concurrent("a consumer that stands by leaves the messages to the one that h
   await Promise.all(clients.map((danube) => danube.close()));
 }, 40_000);
 
-test.concurrent("what another stream has got meanwhile comes at once, and first", async ({ expect }) => {
+test.concurrent("redelivers messages taken by another stream immediately and in order", async ({ expect }) => {
   await using broker = await startBroker();
   const relay = await startRelay(broker.urls[0] as string);
   const topicName = "/default/meanwhile";
@@ -66,7 +67,7 @@ test.concurrent("what another stream has got meanwhile comes at once, and first"
   const streams = broker.calls("ReceiveMessages");
   broker.fault({ rpc: "ReceiveMessages", delayMs: 500 });
   relay.cut();
-  // It has subscribed again, and waits for its stream.
+  // The client has resubscribed and is waiting for its stream.
   await expect.poll(() => broker.calls("ReceiveMessages")).toBe(streams + 1);
   const taken: string[] = [];
   for await (const { payload } of other.consumers.receiveMessages({ consumerId })) {

@@ -4,13 +4,13 @@ import { startBroker } from "../../../src/entries/testing.ts";
 import { numbered } from "../../contract/consumers/gather.ts";
 import { denied, texts, warningsOf, world } from "../support/world.ts";
 
-// Partitions are looked for once a minute, which is half a second here.
+// Shortens the partition discovery interval from one minute to 500 ms.
 vi.mock("../../../src/lib/sleep.ts", async (original) => {
   const real = await original<typeof import("../../../src/lib/sleep.ts")>();
   return { ...real, sleep: (ms: number, signal?: AbortSignal) => real.sleep(ms === 60_000 ? 500 : ms, signal) };
 });
 
-test("partitions that are added later are read, also when the first attempt fails", async () => {
+test("consumes partitions that are added later, even if the first Subscribe fails", async () => {
   await using broker = await startBroker({ brokers: 2 });
   await using danube = connect({ brokers: broker.urls, onEvent: () => {} });
   const topic = "/default/growing";
@@ -28,7 +28,7 @@ test("partitions that are added later are read, also when the first attempt fail
   expect(seen).toEqual(new Set([0, 1, 2, 3]));
 });
 
-describe("the messages of new partitions", () => {
+describe("messages in new partitions", () => {
   const topic = "/default/orders";
   const grown = { topic, partitions: 4, grow: true };
 
@@ -51,7 +51,7 @@ describe("the messages of new partitions", () => {
     expect([await admin.subscriptions.list(topic), warningsOf(danube)]).toEqual([["stopped"], []]);
   });
 
-  test("reach a running subscription if another client has added them", async () => {
+  test("reach a running subscription if another client added the partitions", async () => {
     const { danube, broker } = await world();
     await broker.createTopic(topic, { partitions: 2 });
     const orders = await danube.subscribe({ topic, subscription: "billing" });
@@ -65,17 +65,20 @@ describe("the messages of new partitions", () => {
     ["an old broker, with admin", "0.15", "reliable", "billing", /the subscriptions billing may miss/],
     ["no permission", "0.19", "reliable", "billing", /ManageTopic/],
     ["a name with a slash", "0.19", "reliable", "shop/billing", /shop\/…/],
-    ["a non-reliable topic", "0.19", "non-reliable", "billing", /within a minute/],
-  ] as const)("are warned of before the first send: %s", async (why, generation, dispatch, subscription, words) => {
-    const { danube, broker, admin } = await world({ generation });
-    await broker.createTopic(topic, { partitions: 2, dispatch });
-    await (await danube.subscribe({ topic, subscription })).close();
-    if (why === "no permission") {
-      broker.fault({ rpc: "ListSubscriptions", ...denied });
-    }
-    await danube.createProducer({ ...grown, admin: why.includes("admin") ? admin : undefined });
-    expect(danube.status().warnings).toMatchObject([
-      { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(words) },
-    ]);
-  });
+    ["a non-reliable topic", "0.19", "non-reliable", "billing", /up to a minute/],
+  ] as const)(
+    "may be missed, so createProducer() warns: %s",
+    async (why, generation, dispatch, subscription, words) => {
+      const { danube, broker, admin } = await world({ generation });
+      await broker.createTopic(topic, { partitions: 2, dispatch });
+      await (await danube.subscribe({ topic, subscription })).close();
+      if (why === "no permission") {
+        broker.fault({ rpc: "ListSubscriptions", ...denied });
+      }
+      await danube.createProducer({ ...grown, admin: why.includes("admin") ? admin : undefined });
+      expect(danube.status().warnings).toMatchObject([
+        { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(words) },
+      ]);
+    },
+  );
 });

@@ -4,8 +4,9 @@ import { connect, type Danube } from "../../../src/entries/main.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// A stream is opened again 25 s after the oldest message came. Where the broker does not send that message again, its clock stays as it is, and the
-// stream is opened again more than three times a second, for as long as the message is here. Each time counts as a delivery of all others.
+// The client reopens a stream 25 s after the oldest unacknowledged message arrived. If the broker does not redeliver
+// that message, its age is not reset, and the stream could be reopened several times per second. Each reopening counts
+// as a delivery of all other messages.
 
 const never = () => new Promise<void>(() => {});
 const topic = "/default/t";
@@ -28,7 +29,7 @@ const cases: [string, BrokerOptions, (broker: EmbeddedBroker) => Promise<Danube[
     },
   ],
   [
-    "a message of a shared subscription, which another consumer has got as well",
+    "a shared message that another consumer also received",
     {},
     async (broker) => {
       await broker.createTopic(topic);
@@ -43,7 +44,7 @@ const cases: [string, BrokerOptions, (broker: EmbeddedBroker) => Promise<Danube[
     },
   ],
   [
-    "a message that was set aside, and is gone with its broker",
+    "a parked message that was lost with its broker",
     { brokers: 2, faults: ["killed-broker-loses-log"] },
     async (broker) => {
       await broker.createTopic(topic);
@@ -65,12 +66,12 @@ const cases: [string, BrokerOptions, (broker: EmbeddedBroker) => Promise<Danube[
 ];
 
 test.concurrent.each(cases)(
-  "the stream is not opened again and again for %s",
+  "does not repeatedly reopen the stream for %s",
   async (_, options, begin) => {
     const broker = await startBroker(options);
     const clients = await begin(broker);
     await sleep(35_000);
-    // Two or three for each consumer would do.
+    // Two or three streams per consumer are expected.
     const opened = broker.calls("ReceiveMessages");
     await Promise.all(clients.map((client) => client.close({ timeoutMs: 0 })));
     await broker.close();
@@ -79,7 +80,7 @@ test.concurrent.each(cases)(
   60_000,
 );
 
-test.concurrent("a consumer that takes over while the stream is opened again gets what is open, and first", async ({
+test.concurrent("a consumer that takes over during a stream renewal receives unacknowledged messages first", async ({
   expect,
 }) => {
   const broker = await startBroker();
@@ -90,7 +91,7 @@ test.concurrent("a consumer that takes over while the stream is opened again get
   const [streams, subscribes] = [broker.calls("ReceiveMessages"), broker.calls("Subscribe")];
   broker.fault({ rpc: "ReceiveMessages", delayMs: 1_000 });
   await expect.poll(() => broker.calls("ReceiveMessages"), { timeout: 30_000 }).toBe(streams + 1);
-  // Both streams are asked for, and the new consumer's is opened last.
+  // Both streams are requested, and the new consumer's stream opens last.
   broker.fault({ rpc: "Subscribe", delayMs: 300 });
   const subscribing = danube.subscribe({ topic, subscription: "s", type: "exclusive" });
   await expect.poll(() => broker.calls("Subscribe"), { timeout: 5_000 }).toBe(subscribes + 1);

@@ -4,7 +4,7 @@ import { connect, type Danube, type DanubeEvent, type SubscribeOptions } from ".
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// What `subscribe` does with the rights of an administrator.
+// Subscription repairs that the `admin` option of `subscribe` enables.
 
 const topic = "/default/orders";
 const names = { topic, subscription: "billing", name: "billing" };
@@ -29,7 +29,7 @@ async function start(options: BrokerOptions = {}): Promise<Trial> {
   return { broker, admin, danube, events };
 }
 
-/** Subscribes, and gives the texts that have come. */
+/** Subscribes, and returns an array that collects the received texts. */
 async function read(danube: Danube, options: Partial<SubscribeOptions>): Promise<string[]> {
   const subscription = await danube.subscribe({ ...names, ...options });
   const texts: string[] = [];
@@ -37,13 +37,13 @@ async function read(danube: Danube, options: Partial<SubscribeOptions>): Promise
   return texts;
 }
 
-/** The subscriptions that show whether the other one works. */
+/** Lists the probe subscriptions that check the health of "billing". */
 const witnesses = async ({ subscriptions }: Admin) =>
   (await subscriptions.list(topic)).filter((name) => name.startsWith("billing-witness"));
 const repaired = (events: readonly DanubeEvent[]) => events.filter(({ type }) => type === "subscription-repaired");
 const warnings = (events: readonly DanubeEvent[]) => events.filter(({ type }) => type === "warning");
 
-test("a new subscription waits long for acknowledgements, and one that is there keeps its policy", async () => {
+test("sets a long ack timeout on a new subscription and keeps the policy of an existing one", async () => {
   const { admin, danube } = await start();
   await read(danube, { admin });
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({
@@ -56,7 +56,7 @@ test("a new subscription waits long for acknowledgements, and one that is there 
 });
 
 test.each(["exclusive", "shared"] as const)(
-  "a subscription that gets nothing more is made anew, and what is published meanwhile comes: %s",
+  "recreates a stalled %s subscription and recovers the messages published meanwhile",
   { timeout: 60_000 },
   async (type) => {
     const { broker, admin, danube, events } = await start({ faults: ["resumed-subscription-stops"] });
@@ -69,13 +69,13 @@ test.each(["exclusive", "shared"] as const)(
     const [before] = await witnesses(admin);
     const owner = broker.topics().find((one) => one.topic === topic)?.owner ?? 0;
     await broker.moveTopic(topic, 1 - owner);
-    // What was published before it looks for trouble is lost with the subscription.
+    // Messages published before the probe starts are lost with the subscription.
     await expect.poll(async () => (await witnesses(admin)).filter((name) => name !== before), patience).toHaveLength(1);
     const sent = ["before"];
     await expect
       .poll(
         async () => {
-          // Several at a time are what stops it.
+          // Concurrent publishes trigger the stall.
           const more = Array.from({ length: 3 }, (_, i) => `message ${sent.length + i}`);
           sent.push(...more);
           await Promise.all(more.map((text) => send(text)));
@@ -88,7 +88,7 @@ test.each(["exclusive", "shared"] as const)(
     await send("after");
     await expect.poll(() => texts, patience).toContain("after");
     await expect.poll(() => new Set(texts), patience).toEqual(new Set([...sent, "after"]));
-    // Once it is seen to work, nothing of the repair is left.
+    // The probe is deleted once the subscription is known to work.
     await expect
       .poll(async () => {
         await Promise.all(Array.from({ length: 20 }, () => send("more")));
@@ -99,12 +99,12 @@ test.each(["exclusive", "shared"] as const)(
   },
 );
 
-test("nothing is repaired where brokers extend the time of messages: they also skip what is expired or was taken back", async () => {
+test("does not repair on Danube 0.17, which also skips expired and cancelled messages", async () => {
   const { broker, admin, danube, events } = await start({ generation: "0.17", faults: ["lag-is-lost"] });
   const asked: string[] = [];
   const watched = { ...admin, topics: { ...admin.topics, unload: async () => void asked.push("unload") } };
   const subscription = await danube.subscribe({ ...names, admin: watched, sharedStorage: true, type: "exclusive" });
-  // The broker's own, and not the one for older brokers.
+  // This is the broker's default policy, not the one that the client sets for older brokers.
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ maxRedeliveryCount: 5 });
   const published = Promise.withResolvers<void>();
   void subscription.run(() => published.promise);
@@ -119,7 +119,7 @@ test("nothing is repaired where brokers extend the time of messages: they also s
   expect(events.filter(({ type }) => type === "warning")).toMatchObject([{ code: "MESSAGES_MISSED" }]);
 });
 
-test("with shared storage, what the broker has left out comes when the topic is moved", {
+test("moves the topic to recover skipped messages when sharedStorage is set", {
   timeout: 60_000,
 }, async () => {
   const { broker, admin, danube, events } = await start({ faults: ["lag-is-lost"] });
@@ -156,12 +156,12 @@ test.each(["exclusive", "shared"] as const)(
     await second.close();
     await read(danube, { admin, type });
     await expect.poll(() => send("more").then(() => repaired(events)), patience).toMatchObject([{ how: "renewed" }]);
-    const message = expect.stringMatching(/billing of \/default\/orders had stopped.*backlog may be lost/);
+    const message = expect.stringMatching(/billing on \/default\/orders stalled.*backlog may be lost/);
     expect(warnings(events)).toContainEqual({ type: "warning", code: "MESSAGES_MISSED", message });
   },
 );
 
-/** An administrator who does `unsubscribe` instead for the subscription that is watched. */
+/** Returns an admin client that calls `unsubscribe` instead of deleting the "billing" subscription. */
 function administrator(admin: Admin, unsubscribe: () => Promise<boolean>): Admin {
   const { subscriptions } = admin;
   return {
@@ -174,7 +174,7 @@ function administrator(admin: Admin, unsubscribe: () => Promise<boolean>): Admin
   };
 }
 
-/** Has the subscription get nothing more, with messages that it should get. Gives them. */
+/** Stalls the subscription, and returns the messages that were published to it. */
 async function stopSubscription({ broker, admin, danube }: Trial): Promise<string[]> {
   await expect.poll(() => witnesses(admin), patience).toHaveLength(1);
   const before = await witnesses(admin);
@@ -189,7 +189,7 @@ async function stopSubscription({ broker, admin, danube }: Trial): Promise<strin
   return sent;
 }
 
-test("a subscription that is closed while it is made anew is there afterwards", patience, async () => {
+test("finishes recreating a subscription if the client closes during the repair", patience, async () => {
   const trial = await start({ faults: ["resumed-subscription-stops"] });
   const { broker, admin, danube } = trial;
   const [deleted, isClosing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
@@ -213,7 +213,7 @@ test("a subscription that is closed while it is made anew is there afterwards", 
   await expect.poll(() => texts, patience).toContain("later");
 });
 
-test("a subscription that cannot be deleted goes on", patience, async () => {
+test("keeps consuming if the stalled subscription cannot be deleted", patience, async () => {
   const trial = await start({ faults: ["resumed-subscription-stops"] });
   const { broker, admin, danube, events } = trial;
   const refusing = administrator(admin, () => Promise.reject(new Error("no")));
@@ -226,7 +226,7 @@ test("a subscription that cannot be deleted goes on", patience, async () => {
 });
 
 test.each(["exclusive", "shared", "key-shared"] as const)(
-  "a subscription whose messages go to another process is left alone: %s",
+  "does not repair a subscription whose messages go to another process: %s",
   patience,
   async (type) => {
     const { broker, admin, danube } = await start();
@@ -243,13 +243,13 @@ test.each(["exclusive", "shared", "key-shared"] as const)(
       await broker.publish(topic, String(i), { key: "a" });
     }
     await expect.poll(() => texts.flat().sort(), patience).toEqual(["0", "1", "2", "3"]);
-    // More than it takes to see that nothing comes.
+    // Longer than it takes to detect a stall.
     await new Promise((resolve) => setTimeout(resolve, 3_000));
     expect(deletions).toBe(0);
   },
 );
 
-test("an administrator who does not answer keeps nobody for longer than createTimeoutMs", async () => {
+test("rejects after createTimeoutMs if the admin API does not respond", async () => {
   const { admin, danube } = await start();
   const answer = Promise.withResolvers<undefined>();
   const silent = { ...admin, subscriptions: { ...admin.subscriptions, failurePolicy: () => answer.promise } };
@@ -260,13 +260,13 @@ test("an administrator who does not answer keeps nobody for longer than createTi
 
 test.each([
   [{ admin: "http://127.0.0.1:50051" }, /connectAdmin/],
-  [{ sharedStorage: true }, /needs "admin"/],
-])("%j is refused", async (options, words) => {
+  [{ sharedStorage: true }, /requires "admin"/],
+])("rejects the options %j", async (options, words) => {
   const { danube } = await start();
   await expect(danube.subscribe({ ...names, ...(options as object) })).rejects.toThrow(words);
 });
 
-describe("with a cursor beyond the log", () => {
+describe("with a cursor past the end of the log", () => {
   /** The owner dies after the cursor was stored at 100. Returns a function that publishes without waiting. */
   async function strand({ broker, danube }: Trial): Promise<(text: string) => void> {
     const subscription = await danube.subscribe({ ...names, type: "exclusive" });
@@ -282,7 +282,7 @@ describe("with a cursor beyond the log", () => {
     return (text) => void broker.publish(topic, text);
   }
 
-  test("a subscription that already blocks its topic is recreated before it is subscribed", patience, async () => {
+  test("recreates a subscription that already blocks its topic before subscribing", patience, async () => {
     const trial = await start({ faults: "0.15.1" });
     const { danube, admin, broker, events } = trial;
     const publish = await strand(trial);
@@ -295,7 +295,7 @@ describe("with a cursor beyond the log", () => {
     expect(repaired(events)).toHaveLength(1);
   });
 
-  test("a repair that cannot hold what was published meanwhile says how much is missed", async () => {
+  test("reports the number of missed messages if the repair buffer overflows", async () => {
     const trial = await start({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
     const { danube, admin, broker } = trial;
     await strand(trial);
@@ -312,12 +312,12 @@ describe("with a cursor beyond the log", () => {
     await broker.acknowledged(topic, (await witnesses(admin))[0] as string, patience.timeout);
     published.resolve();
     const backlog = { code: "MESSAGES_MISSED", message: expect.stringContaining("backlog may be lost") };
-    const missed = { code: "MESSAGES_MISSED", message: expect.stringContaining("has missed 1 messages") };
+    const missed = { code: "MESSAGES_MISSED", message: expect.stringContaining("missed 1 message(s)") };
     await expect.poll(() => danube.status().warnings, { timeout: 20_000 }).toMatchObject([backlog, missed]);
     expect(texts.map(Number)).toEqual(Array.from({ length: 16 }, (_, i) => i + 1));
   });
 
-  test("it is repaired when the admin API comes back", patience, async () => {
+  test("repairs the subscription once the admin API recovers", patience, async () => {
     const trial = await start({ faults: "0.15.1" });
     const { danube, admin, broker } = trial;
     const publish = await strand(trial);

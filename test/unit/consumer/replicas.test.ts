@@ -5,14 +5,15 @@ import type { BrokerGeneration, BrokerOptions } from "../../../src/entries/testi
 import { startBroker } from "../../../src/entries/testing.ts";
 import { eventually } from "../testing/consumers/world.ts";
 
-// Several processes with one exclusive subscription: the one that came last has the messages, and the others stand by without disturbing it.
+// Several processes share an exclusive subscription. The last to subscribe is active, and the others stay on standby
+// without interrupting it.
 
 const topic = "/default/reports";
 
 interface Replica {
   danube: Danube;
   subscription: Subscription;
-  /** What became of its handlers. */
+  /** The outcomes of its handlers. */
   handled: string[];
   aborted: number;
 }
@@ -21,7 +22,7 @@ async function start(generation: BrokerGeneration, takesMs: number, options: Bro
   const broker = await startBroker({ generation, ...options });
   await broker.createTopic(topic);
   const replicas: Replica[] = [];
-  // Each change of the replica that has the messages.
+  // The index of the active replica after each change.
   const owners: number[] = [];
   return {
     broker,
@@ -59,7 +60,7 @@ async function start(generation: BrokerGeneration, takesMs: number, options: Bro
 const generations = ["0.15", "0.17"] as const;
 
 test.concurrent.each(generations)(
-  "%s: two standbys leave a replica alone that takes long",
+  "%s: two standbys do not interrupt a long-running handler on the active replica",
   async (generation) => {
     await using world = await start(generation, 12_000);
     const { broker, replicas, owners, add } = world;
@@ -82,7 +83,7 @@ test.concurrent.each(generations)(
 );
 
 test.concurrent.each(generations)(
-  "%s: a standby takes over from a replica that is gone",
+  "%s: a standby takes over when the active replica disconnects",
   async (generation) => {
     await using world = await start(generation, 10);
     const { broker, add } = world;
@@ -99,7 +100,7 @@ test.concurrent.each(generations)(
 );
 
 test.concurrent.each(generations)(
-  "%s: the replica that has the messages keeps them when the topic moves",
+  "%s: the active replica stays active when the topic moves",
   async (generation) => {
     await using world = await start(generation, 15_000, { brokers: 2 });
     const { broker, replicas, add } = world;

@@ -12,7 +12,7 @@ function setUp() {
       trial.dispatcher.stop();
     },
     run: (handler: Handler<string>, options?: RunOptions) => run(trial.dispatcher, handler, options),
-    /** Messages with these keys come, with the offsets 0, 1, … */
+    /** Enqueues messages with these keys at offsets 0, 1, … */
     comeWith(...keys: (string | undefined)[]) {
       keys.forEach((routingKey, offset) => {
         trial.queue.push(trial.partition.give(offset, { routingKey }));
@@ -21,7 +21,7 @@ function setUp() {
   };
 }
 
-/** A handler whose calls end when they are told to. */
+/** A handler whose calls stay pending until `end` is called. */
 function held() {
   const running = new Map<string, (error?: unknown) => void>();
   const begun: string[] = [];
@@ -36,7 +36,7 @@ function held() {
   };
 }
 
-test("messages of one key are handled in order, those of others meanwhile, and so many at once", async () => {
+test("handles each key in order and different keys concurrently, up to the concurrency limit", async () => {
   const { run, comeWith, partition } = setUp();
   const { begun, handler, end } = held();
   comeWith("a", "a", "b", "c", undefined);
@@ -55,7 +55,7 @@ test("messages of one key are handled in order, those of others meanwhile, and s
   expect(begun.indexOf("m1")).toBeGreaterThan(begun.indexOf("m0"));
 });
 
-test("with the order of the partition nothing overtakes, without an order everything may", async () => {
+test('handles messages serially with order "partition" and concurrently with order "none"', async () => {
   for (const [order, expected] of [
     ["partition", ["m0"]],
     ["none", ["m0", "m1", "m2"]],
@@ -73,8 +73,8 @@ test("with the order of the partition nothing overtakes, without an order everyt
   }
 });
 
-describe("a handler that fails", () => {
-  test("is called again for the message, and only its key waits", async () => {
+describe("when a handler fails", () => {
+  test("retries the message and blocks only its key", async () => {
     const { run, comeWith, partition, events } = setUp();
     comeWith("a", "a", "b");
     const seen: string[] = [];
@@ -91,7 +91,7 @@ describe("a handler that fails", () => {
     expect(events.map(({ type }) => type)).toEqual(["handler-failed", "handler-failed"]);
   });
 
-  test("may reject with nothing, or refuse the message", async () => {
+  test("retries after a rejection without a reason and after nack()", async () => {
     const { run, comeWith, partition, events } = setUp();
     comeWith("a", "b");
     const handler: Handler<string> = ({ payload, attempt, nack }) => {
@@ -111,7 +111,7 @@ describe("a handler that fails", () => {
     ]);
   });
 
-  test("to the end has its message set aside, which is the next run's", async () => {
+  test("parks the message until the next run() once retries are exhausted", async () => {
     const { run, comeWith, partition, events } = setUp();
     comeWith("a", "b");
     let broken = true;
@@ -128,7 +128,7 @@ describe("a handler that fails", () => {
     expect(partition.handled).toEqual([1, 0]);
   });
 
-  test("for half of what a broker sends at once ends the run", async () => {
+  test("rejects run() when parked messages fill half of the delivery window", async () => {
     const { run, comeWith, partition, queue } = setUp();
     comeWith(...Array(8).fill(undefined));
     const cause = new Error("database away");
@@ -142,7 +142,7 @@ describe("a handler that fails", () => {
     expect([partition.handled, queue.size()]).toEqual([[], 8]);
   });
 
-  test("for what the schema cannot decode is not called again", async () => {
+  test("does not retry a SCHEMA_REJECTED error", async () => {
     const { run, comeWith } = setUp();
     comeWith("a");
     let calls = 0;
@@ -154,7 +154,7 @@ describe("a handler that fails", () => {
     expect(calls).toBe(1);
   });
 
-  test("and retries by a function that fails itself ends them", async () => {
+  test("stops retrying if the retries function throws", async () => {
     const { run, comeWith } = setUp();
     comeWith("a");
     const retries = () => {
@@ -164,7 +164,7 @@ describe("a handler that fails", () => {
   });
 });
 
-test("what is being handled is finished when it stops, and what was not begun with stays in order", async () => {
+test("stop() lets in-flight handlers finish and keeps queued messages in order", async () => {
   const { run, comeWith, partition, rest, stop } = setUp();
   const { begun, handler, end } = held();
   comeWith("a", "a", "a");
@@ -177,7 +177,7 @@ test("what is being handled is finished when it stops, and what was not begun wi
   expect(rest()).toEqual([1, 2]);
 });
 
-test("another process has the messages: the handler's signal is aborted, and what comes of it is not tried again", async () => {
+test("aborts the handler and does not retry when another process takes over", async () => {
   const { run, partition, dispatcher, queue, events } = setUp();
   const delivery = partition.give(0);
   queue.push(delivery);
@@ -197,12 +197,12 @@ test("another process has the messages: the handler's signal is aborted, and wha
 });
 
 test.each<[string, RunOptions | undefined, unknown]>([
-  ["no function", undefined, "handler"],
+  ["a handler that is not a function", undefined, "handler"],
   ["a misspelt option", { concurency: 2 } as RunOptions, () => {}],
-  ["no concurrency", { concurrency: 0 }, () => {}],
+  ["a concurrency of 0", { concurrency: 0 }, () => {}],
   ["an unknown order", { order: "topic" as "key" }, () => {}],
   ["a negative number of retries", { retries: -1 }, () => {}],
-])("%s is a TypeError", async (_, options, handler) => {
+])("run() rejects %s with a TypeError", async (_, options, handler) => {
   const { run } = setUp();
   await expect(run(handler as Handler<string>, options)).rejects.toThrow(TypeError);
 });
@@ -227,7 +227,7 @@ describe("the delay before a retry", () => {
     expect(await delaysOf(2, ({ nack }) => nack({ delayMs: 7_000 }), options)).toEqual([7_000, 7_000]);
   });
 
-  test("doubles from 100 ms up to 30 s, less up to half as jitter", async () => {
+  test("doubles from 100 ms up to 30 s, with up to half subtracted as jitter", async () => {
     const delays = await delaysOf(14, () => Promise.reject(new Error("not yet")), { retries: 14 });
     const ceilings = [100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000, 30_000, 30_000, 30_000];
     expect(delays).toHaveLength(ceilings.length);

@@ -52,7 +52,7 @@ const readers: [string, Read][] = [
 ];
 
 describe.each(readers)("%s", (_, read) => {
-  test.each(["shared", "exclusive", "failover"] as const)("reads again after stop() (%s)", async (type) => {
+  test.each(["shared", "exclusive", "failover"] as const)("can consume again after stop() (%s)", async (type) => {
     const { topic, subscription } = await open({ type });
     const seen: string[] = [];
     const reading = read(subscription, (message) => {
@@ -69,7 +69,7 @@ describe.each(readers)("%s", (_, read) => {
     await broker.acknowledged(topic, "s", 1_000);
   });
 
-  test("ends at once after a stop() when nothing was reading, and reads again after that", async () => {
+  test("ends immediately after a stop() with no active reader, and can then consume again", async () => {
     const { topic, subscription } = await open();
     await broker.publish(topic, "one");
     await read(subscription, () => subscription.stop());
@@ -83,7 +83,7 @@ describe.each(readers)("%s", (_, read) => {
     expect(seen).toEqual(["two"]);
   });
 
-  test("is over after the stop() of a key-shared subscription, and says so", async () => {
+  test("rejects with CLOSED after a key-shared subscription was stopped", async () => {
     const { topic, subscription } = await open({ type: "key-shared" });
     const reading = read(subscription, () => subscription.stop());
     await broker.publish(topic, "one");
@@ -92,11 +92,11 @@ describe.each(readers)("%s", (_, read) => {
   });
 });
 
-/** Ends only when its signal says so, as a request does that gets no answer. */
+/** A handler that hangs until its signal aborts, like a request that receives no response. */
 const hanging = (_: unknown, { signal }: { signal: AbortSignal }) =>
   new Promise((__, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 
-test.each(["shared", "key-shared"] as const)("stop({ timeoutMs }) ends a handler that hangs (%s)", async (type) => {
+test.each(["shared", "key-shared"] as const)("stop({ timeoutMs }) aborts a hanging handler (%s)", async (type) => {
   const deadLetter = "/default/stopped";
   const { topic, subscription } = await open({ type, deadLetter });
   const running = subscription.run(hanging, { retries: 0 });
@@ -104,7 +104,7 @@ test.each(["shared", "key-shared"] as const)("stop({ timeoutMs }) ends a handler
   await expect.poll(() => subscription.status().partitions[0]?.unacknowledged).toBe(1);
   subscription.stop({ timeoutMs: 50 });
   expect(await running).toEqual({ handled: 0, failed: 0, reason: "stopped" });
-  // It has not failed by itself.
+  // An abort does not count as a handler failure.
   expect(subscription.status().deadLettered).toBe(0);
   if (type === "shared") {
     const seen: string[] = [];
@@ -113,7 +113,7 @@ test.each(["shared", "key-shared"] as const)("stop({ timeoutMs }) ends a handler
   }
 });
 
-test("the time of stop() is not that of the next reader", async () => {
+test("the timeout of stop() does not abort the next run()", async () => {
   const { topic, subscription } = await open();
   await broker.publish(topic, "one");
   await subscription.run(() => subscription.stop({ timeoutMs: 50 }));
@@ -127,7 +127,7 @@ test("the time of stop() is not that of the next reader", async () => {
   expect(wasAborted).toBe(false);
 });
 
-test("stop() may be a listener, and names wrong options", async () => {
+test("stop() works as an event listener and rejects invalid options", async () => {
   const { subscription } = await open();
   const process = new EventEmitter();
   process.once("SIGTERM", subscription.stop);
@@ -136,15 +136,15 @@ test("stop() may be a listener, and names wrong options", async () => {
   process.emit("SIGTERM", "SIGTERM", 15);
   controller.abort();
   expect(await subscription.run(() => {})).toMatchObject({ reason: "stopped" });
-  expect(() => subscription.stop({ timeout: 5 } as object)).toThrow('cannot have "timeout"');
+  expect(() => subscription.stop({ timeout: 5 } as object)).toThrow('unknown property "timeout"');
   expect(() => subscription.stop({ timeoutMs: -1 })).toThrow(TypeError);
 });
 
-describe.each(["shared", "exclusive", "key-shared"] as const)("a worker that runs in rounds (%s)", (type) => {
+describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() calls (%s)", (type) => {
   test.each([
     ["time", () => ({ forMs: 300 })],
     ["signal", () => ({ signal: AbortSignal.timeout(300) })],
-  ])("sees a stop() from the last handler of a round that ended by %s", async (reason, round) => {
+  ])("reports a stop() from the last handler of a run that ended by %s", async (reason, round) => {
     const { topic, subscription } = await open({ type });
     await broker.publish(topic, "one");
     await expect.poll(() => subscription.status().received).toBe(1);

@@ -4,7 +4,7 @@ import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { rejection } from "../support/outcomes.ts";
 
-// What a subscription does with its broker; the cases of test/contract/consumers run on real brokers, too.
+// Subscription tests for the embedded broker only. The cases in test/contract/consumers also run on real brokers.
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {
@@ -21,20 +21,20 @@ async function open(more: object = {}, events: DanubeEvent[] = []) {
   return { topic, danube, subscription };
 }
 
-test("acknowledgements that a busy broker refuses are sent again", async () => {
+test("retries acknowledgements that a busy broker rejects", async () => {
   const { topic, danube, subscription } = await open();
   broker.fault({ rpc: "Ack", code: 14, message: "busy", times: 10 });
   for (let i = 0; i < 30; i++) {
     await broker.publish(topic, String(i));
   }
-  // Brokers send a message again after 30 s only.
+  // Brokers redeliver only after 30 s, which is longer than forMs.
   const { handled } = await subscription.run(() => {}, { limit: 30, forMs: 20_000 });
   expect(handled).toBe(30);
   await danube.close();
   await broker.acknowledged(topic, "s");
 }, 30_000);
 
-test("any object that decodes is a schema", async () => {
+test("accepts any object with a decode function as a schema", async () => {
   const { topic, danube, subscription } = await open({ schema: { decode: (bytes: Uint8Array) => bytes.length } });
   await broker.publish(topic, "four");
   for await (const { payload } of subscription.messages({ limit: 1 })) {
@@ -42,11 +42,11 @@ test("any object that decodes is a schema", async () => {
   }
   await danube.close();
   expect(await rejection(open({ schema: {} }))).toMatchObject({
-    message: expect.stringContaining('"schema" must have a function "decode"'),
+    message: expect.stringContaining('"schema" must have a "decode" function'),
   });
 });
 
-test("whoever reads a closed subscription is told so", async () => {
+test("rejects reads from a closed subscription with CLOSED", async () => {
   const { danube, subscription } = await open();
   await subscription.close();
   const reads = [

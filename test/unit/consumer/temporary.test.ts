@@ -7,7 +7,7 @@ const page = { topic, subscription: "page", temporary: true, create: { dispatch:
 test.each([
   ["0.19", false],
   ["0.15", true],
-] as const)("Danube %s, admin: %s: it goes with its client", async (generation, byAdmin) => {
+] as const)("Danube %s, admin: %s: deletes a temporary subscription on close", async (generation, byAdmin) => {
   const { danube, admin } = await world({ generation, brokers: 3 });
   await danube.subscribe({ ...page, admin: byAdmin ? admin : undefined });
   await danube.subscribe({ topic, subscription: "lasting" });
@@ -18,7 +18,7 @@ test.each([
 test.each([
   ["0.19", "ManageTopic"],
   ["0.15", "Danube 0.17"],
-] as const)("on Danube %s without %s, a warning says what stays", async (generation, why) => {
+] as const)("on Danube %s without %s, warns that the subscription was not deleted", async (generation, why) => {
   const { danube, broker } = await world({ generation });
   broker.fault({ rpc: "Unsubscribe", ...denied });
   await (await danube.subscribe(page)).close();
@@ -30,12 +30,12 @@ test.each([
   ["0.19", "billing", false],
   ["0.19", "shop/billing", false],
   ["0.15", "billing", true],
-] as const)("on %s, keeps %s, which it did not create (admin: %s)", async (generation, subscription, hasAdmin) => {
+] as const)("on %s, keeps the existing subscription %s (admin: %s)", async (generation, subscription, hasAdmin) => {
   const { danube, broker, admin } = await world({ generation });
   const durable = { topic: "/default/durable", subscription };
   await (await danube.subscribe({ ...durable, create: { dispatch: "reliable" } })).close();
   await broker.publish(durable.topic, "order");
   await (await danube.subscribe({ ...durable, temporary: true, admin: hasAdmin ? admin : undefined })).close();
-  expect(danube.status().warnings).toMatchObject([failure("SUBSCRIPTION_LEFT", /existed before/)]);
+  expect(danube.status().warnings).toMatchObject([failure("SUBSCRIPTION_LEFT", /already existed/)]);
   expect(await texts(await danube.subscribe(durable), 1)).toEqual(["order"]);
 });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-/** The way to a broker. What there is of connections can be forgotten: nothing passes any more, and nobody is told, not even of their end. */
+/** A TCP proxy to a broker. `forget` makes the existing connections silently drop all data and close events. */
 async function wayTo(url: string) {
   const sockets = new Set<Socket>();
   const forgotten = new Set<Socket>();
@@ -31,9 +31,9 @@ async function wayTo(url: string) {
   };
 }
 
-// The broker has accepted ReceiveMessages, and its answer does not arrive. What it sends on that stream it does not send again when the same consumer
-// opens another one, until it has waited 30 s for an acknowledgement: the messages after it came first.
-test("what a broker has sent on a stream that nobody reads comes at once, and first", async () => {
+// The broker accepts ReceiveMessages, but its response is lost. When the same consumer opens another stream, the broker
+// redelivers the messages of the lost stream only after the 30 s ack timeout, so later messages could overtake them.
+test("redelivers messages from a lost stream immediately and before newer ones", async () => {
   await using broker = await startBroker();
   await using way = await wayTo(broker.urls[0] as string);
   const topic = "/default/unread-stream";
@@ -41,7 +41,7 @@ test("what a broker has sent on a stream that nobody reads comes at once, and fi
   let streams = 0;
   const forgetful: Interceptor = (next) => async (request) => {
     const answer = await next(request);
-    // The first one asks whether the client may read streams, and fails.
+    // The permission check comes first, but it fails and is not counted.
     if (request.method.name === "ReceiveMessages" && ++streams === 1) {
       way.forget();
       await broker.publish(topic, "0");

@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import type { Cluster } from "../../../src/cluster/cluster.ts";
 import { watchUnsubscribedTopics } from "../../../src/consumer/unsubscribed-topics.ts";
 
-test("past 1,000 unused topics, only the oldest loses its warning", async () => {
+test("stops tracking the oldest unused topic beyond 1,000 and still warns about the others", async () => {
   const warn = vi.fn();
   const ownership = { owner: () => Promise.reject(new Error("unavailable")) };
   const topics = watchUnsubscribedTopics({ ownership, events: { warn } } as unknown as Cluster, () => false);
@@ -13,6 +13,6 @@ test("past 1,000 unused topics, only the oldest loses its warning", async () => 
     topics.onSend(`/default/t${i}`);
   }
   await expect
-    .poll(() => warn.mock.calls.map(([, message]) => message.split(" ")[0]))
+    .poll(() => warn.mock.calls.map(([, message]) => message.split(" ")[2]))
     .toEqual(["/default/t1", "/default/t1000"]);
 });

@@ -10,7 +10,7 @@ import {
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// What a subscription tells of troubles that are no errors.
+// Warnings that a subscription emits for non-fatal problems.
 
 const topic = "/default/t";
 const patience = { timeout: 30_000 };
@@ -32,7 +32,7 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
   return { danube, events, told };
 }
 
-test("TOPIC_MISSING: a topic that does not exist is waited for", async () => {
+test("TOPIC_MISSING: waits for a topic that does not exist", async () => {
   const broker = await start();
   const { danube, told } = client(broker);
   const subscribing = danube.subscribe({ topic, subscription: "s" });
@@ -41,7 +41,7 @@ test("TOPIC_MISSING: a topic that does not exist is waited for", async () => {
   await subscribing;
 });
 
-test("TOPIC_NOT_FOUND when it does not come", async () => {
+test("rejects with TOPIC_NOT_FOUND if the topic is not created in time", async () => {
   const { danube } = client(await start());
   const subscribing = danube.subscribe({ topic, subscription: "s", createTimeoutMs: 1_000 });
   await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
@@ -56,7 +56,7 @@ test("rejects with TOPIC_NOT_FOUND even if the deadline interrupts a poll", asyn
   await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
 });
 
-test("TOPIC_MISSING: a topic that is deleted under its consumer is waited for, and not created again", async () => {
+test("TOPIC_MISSING: waits for a deleted topic instead of recreating it", async () => {
   const broker = await start();
   const { danube, events, told } = client(broker);
   const subscription = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
@@ -72,7 +72,7 @@ test("TOPIC_MISSING: a topic that is deleted under its consumer is waited for, a
 });
 
 test.each([undefined, 2])(
-  "TOPIC_MISSING: a topic that is gone with its broker is created again, with %s partitions",
+  "TOPIC_MISSING: recreates a topic lost in a broker restart, with %s partitions",
   async (partitions) => {
     const broker = await start();
     const { danube, told } = client(broker);
@@ -90,7 +90,7 @@ test.each([undefined, 2])(
   },
 );
 
-test("NO_BROKER_ANSWERS: the broker of a consumer has died, and nothing else calls it", async () => {
+test("NO_BROKER_ANSWERS: warns when the broker of an idle consumer dies", async () => {
   const broker = await start();
   await broker.createTopic(topic);
   const { danube, events, told } = client(broker);
@@ -98,12 +98,12 @@ test("NO_BROKER_ANSWERS: the broker of a consumer has died, and nothing else cal
   await broker.close();
   await told("NO_BROKER_ANSWERS");
   expect(events.find(({ type }) => type === "warning")).toMatchObject({
-    message: expect.stringMatching(/ECONNREFUSED.*\. Calls go on trying$/),
+    message: expect.stringMatching(/ECONNREFUSED.*; retrying$/),
   });
   expect(subscription.status().ready).toBe(false);
 });
 
-test("MESSAGES_MISSED: the broker has left out what a consumer that was away did not get", async () => {
+test("MESSAGES_MISSED: counts the messages that the broker skipped for a disconnected consumer", async () => {
   const broker = await start({ faults: ["lag-is-lost"] });
   await broker.createTopic(topic);
   const { danube, events, told } = client(broker);
@@ -122,13 +122,13 @@ test("MESSAGES_MISSED: the broker has left out what a consumer that was away did
   expect(handled).toBeLessThan(600);
   await told("MESSAGES_MISSED");
   const missed = events.flatMap((event) =>
-    "code" in event ? [Number(/deliver (\d+) messages/.exec(event.message)?.[1])] : [],
+    "code" in event ? [Number(/skipped (\d+) message/.exec(event.message)?.[1])] : [],
   );
   expect(second.status().missed).toBe(missed.reduce((sum, count) => sum + count, 0));
   expect(handled + second.status().missed).toBe(600);
 });
 
-test("MESSAGES_DROPPED: the oldest messages of a non-reliable topic that nobody takes, which are counted", async () => {
+test("MESSAGES_DROPPED: drops and counts the oldest unconsumed messages of a non-reliable topic", async () => {
   const broker = await start();
   await broker.createTopic(topic, { dispatch: "non-reliable" });
   const { danube, told } = client(broker);
@@ -145,7 +145,7 @@ test("MESSAGES_DROPPED: the oldest messages of a non-reliable topic that nobody 
   expect((await subscription.run(() => {}, { limit: 20 - dropped })).handled).toBe(20 - dropped);
 });
 
-test("SUBSCRIPTION_BEHIND: a reliable topic whose messages nobody takes is read up to a limit, and nothing is lost", async () => {
+test("SUBSCRIPTION_BEHIND: pauses reading an unconsumed reliable topic without losing messages", async () => {
   const broker = await start({ maxUnackedMessages: 100 });
   await broker.createTopic(topic);
   const { danube, told } = client(broker);
@@ -162,7 +162,7 @@ test("SUBSCRIPTION_BEHIND: a reliable topic whose messages nobody takes is read 
   await publishing;
 }, 60_000);
 
-test("CLOSE_WAITS: closing says what it waits for", async () => {
+test("CLOSE_WAITS: warns while close() waits for a handler", async () => {
   const broker = await start();
   await broker.createTopic(topic);
   const { danube, told } = client(broker);
@@ -185,7 +185,7 @@ test("CLOSE_WAITS: closing says what it waits for", async () => {
   await broker.acknowledged(topic, "s");
 });
 
-test("CLOSE_WAITS: for ack(), where the program has forgotten it", async () => {
+test("CLOSE_WAITS: warns while close() waits for a missing ack()", async () => {
   const broker = await start();
   await broker.createTopic(topic);
   const { danube, events, told } = client(broker);
@@ -195,13 +195,13 @@ test("CLOSE_WAITS: for ack(), where the program has forgotten it", async () => {
   await subscription.run((message) => void forgotten.push(message), { limit: 1 });
   const closed = subscription.close();
   await told("CLOSE_WAITS");
-  expect(events.at(-1)).toMatchObject({ message: expect.stringContaining("waits for ack() or nack() of 1 messages") });
+  expect(events.at(-1)).toMatchObject({ message: expect.stringContaining("for 1 message(s) to be acked or nacked") });
   forgotten[0]?.ack();
   await closed;
   await broker.acknowledged(topic, "s");
 });
 
-test("standby: the consumer that subscribed last gets the messages, and the one before it takes over when it is gone", async () => {
+test("standby: the newest consumer is active, and the previous one takes over when it closes", async () => {
   const broker = await start();
   await broker.createTopic(topic);
   const [one, other] = [client(broker), client(broker)];

@@ -9,7 +9,7 @@ import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts
 import { check, uint64, unicode } from "../../support/property.ts";
 import { delivered } from "../messages.ts";
 
-test("encodes an acknowledgement as its field table does", async () => {
+test("encodes an acknowledgement identically to the generated encoder", async () => {
   const encode = createAckEncoder("s é");
   // The encoder caches by producer, so some values have to repeat.
   const id = fc.oneof(uint64, fc.constantFrom(0n, 1n));
@@ -24,7 +24,7 @@ test("encodes an acknowledgement as its field table does", async () => {
   await check(property, 1_000);
 });
 
-test("messages of more producers than are remembered, and one without an id", () => {
+test("encodes correctly beyond the producer cache size and without a message ID", () => {
   const encode = createAckEncoder("s");
   const written = (message: DeliveredMessage) => fromBinary(AckRequestSchema, encode(message).subarray(5)).msgId;
   for (let producer = 0; producer < 300; producer++) {

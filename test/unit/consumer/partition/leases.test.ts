@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-/** A consumer with open messages, and what it asks its broker. */
+/** Simulates a consumer with unacknowledged messages, and records its extension requests. */
 function setUp({
   ackTimeoutMs = 30_000,
   ...options
@@ -44,7 +44,7 @@ function setUp({
       open.add(delivery);
       return delivery;
     },
-    /** Lets time pass as a consumer does that looks four times a second. */
+    /** Advances time, ticking four times per second as a consumer does. */
     async pass(ms: number) {
       for (let passed = 0; passed < ms; passed += 250) {
         await time.advance(250);
@@ -55,8 +55,8 @@ function setUp({
   };
 }
 
-describe("a message that takes long", () => {
-  test("is extended after 20 s, 40 s later, 80 s later, and then every 120 s, each time for ten seconds more than that", async () => {
+describe("the lease of a long-running message", () => {
+  test("is extended at intervals of 20, 40, 80 and then 120 s, with a margin of 10 s", async () => {
     const { come, pass, asked, losing } = setUp();
     come(0);
     await pass(600_000);
@@ -71,7 +71,7 @@ describe("a message that takes long", () => {
     expect(losing()).toBe(0);
   });
 
-  test("keeps its time whether the broker adds an extension to what was left, or counts from now on", async () => {
+  test("stays valid whether the broker adds the extension to the deadline or to the current time", async () => {
     for (const adds of [true, false]) {
       let deadline = performance.now() + 30_000;
       const { come, pass } = setUp({
@@ -87,7 +87,7 @@ describe("a message that takes long", () => {
     }
   });
 
-  test("costs no call when it is handled within 20 s", async () => {
+  test("is not extended if the message is handled within 20 s", async () => {
     const { come, pass, open, asked } = setUp();
     for (let offset = 0; offset < 10; offset++) {
       const delivery = come(offset);
@@ -97,7 +97,7 @@ describe("a message that takes long", () => {
     expect(asked).toEqual([]);
   });
 
-  test("goes by the time that brokers wait, where that is another one", async () => {
+  test("scales its extensions to a custom ack timeout", async () => {
     const { come, pass, asked } = setUp({ ackTimeoutMs: 3_000 });
     come(0);
     await pass(30_000);
@@ -109,7 +109,7 @@ describe("a message that takes long", () => {
     ]);
   });
 
-  test("begins anew when it is delivered again", async () => {
+  test("restarts its extension schedule on redelivery", async () => {
     const { come, pass, asked } = setUp();
     const delivery = come(0);
     await pass(70_000);
@@ -123,8 +123,8 @@ describe("a message that takes long", () => {
   });
 });
 
-describe("a question without an answer", () => {
-  test("is asked again in time", async () => {
+describe("an extension request without a response", () => {
+  test("is retried before the lease expires", async () => {
     let fails = 0;
     const { come, pass, leases, losing } = setUp({
       async extend() {
@@ -141,7 +141,7 @@ describe("a question without an answer", () => {
     expect(losing()).toBe(0);
   });
 
-  test("has the stream opened anew before the broker gives the message up", async () => {
+  test("causes the stream to reopen before the broker's ack timeout", async () => {
     const { come, pass, losing } = setUp({ extend: () => new Promise(() => {}) });
     come(0);
     await pass(24_750);
@@ -151,10 +151,10 @@ describe("a question without an answer", () => {
   });
 });
 
-describe("a broker that extends no message", () => {
+describe("without broker support for lease extension", () => {
   const extend = async () => "unsupported" as const;
 
-  test("is asked once for a stream, which is opened anew after 25 s", async () => {
+  test("attempts one extension per stream and reopens the stream after 25 s", async () => {
     const { come, pass, leases, asked, losing, open } = setUp({ extend });
     for (let stream = 0; stream < 3; stream++) {
       open.clear();
@@ -170,7 +170,7 @@ describe("a broker that extends no message", () => {
     expect(asked.map(({ at }) => at)).toEqual([20_000, 45_000, 70_000]);
   });
 
-  test("has its stream opened anew as soon as it has said so, after a pause of the whole process", async () => {
+  test("reopens the stream right after the unsupported response if the process was paused", async () => {
     const { come, pass, losing } = setUp({ extend });
     come(0);
     await time.advance(100_000);
@@ -181,7 +181,7 @@ describe("a broker that extends no message", () => {
   });
 });
 
-test("after a pause of the whole process, an acknowledgement may not count, and the copy is waited for", async () => {
+test("treats a lease as expired after a process pause until the message is redelivered", async () => {
   const { come, pass, leases, losing } = setUp();
   const delivery = come(0);
   await pass(21_000);
@@ -193,7 +193,7 @@ test("after a pause of the whole process, an acknowledgement may not count, and 
   expect(leases.isOver(delivery)).toBe(false);
 });
 
-test("a message that the broker does not wait for any more is told once, and not asked for again", async () => {
+test("reports a revoked lease once and stops extending it", async () => {
   const { come, pass, leases, asked, gone, losing } = setUp({ extend: async () => "gone" });
   const delivery = come(0);
   await pass(100_000);
@@ -203,12 +203,12 @@ test("a message that the broker does not wait for any more is told once, and not
   expect(losing()).toBe(0);
 });
 
-test("ten thousand messages that came together are extended in time, some at once", async () => {
+test("extends 10,000 simultaneous leases in time with bounded concurrency", async () => {
   let [underWay, most] = [0, 0];
   const { come, pass, asked, leases, open } = setUp({
     async extend() {
       most = Math.max(most, ++underWay);
-      // A line of 50 ms.
+      // Simulates 50 ms of latency.
       await new Promise((resolve) => setTimeout(resolve, 50));
       underWay--;
       return "extended";

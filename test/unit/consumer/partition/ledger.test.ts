@@ -8,7 +8,7 @@ import { openSession } from "./sessions.ts";
 afterEach(() => void vi.useRealTimers());
 
 describe("redelivery-waits-for-publish: acknowledgements", () => {
-  test("of older messages are sent at once, that of the newest when nothing older is open", async () => {
+  test("holds back the ack of the newest message until all older messages are acknowledged", async () => {
     const { acknowledged, receive, handle } = await openSession();
     const [first, second, third] = [receive(0), receive(1), receive(2)];
     handle(second);
@@ -19,7 +19,7 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
     expect(acknowledged).toEqual([1, 0, 2]);
   });
 
-  test("that was held back is sent when a newer message comes", async () => {
+  test("sends a held-back ack when a newer message arrives", async () => {
     const { acknowledged, receive, handle } = await openSession();
     receive(0);
     handle(receive(1));
@@ -28,7 +28,7 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
     expect(acknowledged).toEqual([1]);
   });
 
-  test("is held back no more when the older message goes to another consumer", async () => {
+  test("sends a held-back ack when the older message moves to another consumer", async () => {
     const { acknowledged, receive, handle } = await openSession();
     const first = receive(0) as Delivery;
     handle(receive(1));
@@ -36,7 +36,7 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
     expect(acknowledged).toEqual([1]);
   });
 
-  test("is sent once, however often the message is said to be handled", async () => {
+  test("sends one ack even if a message is marked as handled twice", async () => {
     const { acknowledged, receive, handle } = await openSession();
     const only = receive(0);
     handle(only);
@@ -45,22 +45,22 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
   });
 });
 
-describe("a copy", () => {
-  test("of an open message is not given again", async () => {
+describe("redeliveries", () => {
+  test("discards the redelivery of an unacknowledged message", async () => {
     const { session, receive } = await openSession();
     expect(receive(0)).toBeDefined();
     expect(receive(0)).toBeUndefined();
     expect(session.status().unacknowledged).toBe(1);
   });
 
-  test("of one that was acknowledged is acknowledged again, and not given", async () => {
+  test("acknowledges and discards the redelivery of an acknowledged message", async () => {
     const { acknowledged, receive, handle } = await openSession();
     handle(receive(0));
     expect(receive(0)).toBeUndefined();
     expect(acknowledged).toEqual([0, 0]);
   });
 
-  test("is what an acknowledgement waits for that was due between two streams", async () => {
+  test("defers an ack that was due between two streams until the redelivery", async () => {
     const { nextStream, acknowledged, receive, handle } = await openSession();
     const first = receive(0);
     nextStream(false);
@@ -71,7 +71,7 @@ describe("a copy", () => {
   });
 });
 
-test("an acknowledgement that came too late is repeated with the copy, however many messages were handled meanwhile", async () => {
+test("repeats a late ack on redelivery, even after thousands of other messages", async () => {
   const time = virtualTime();
   const { acknowledged, receive, handle } = await openSession();
   const first = receive(0);
@@ -86,14 +86,14 @@ test("an acknowledgement that came too late is repeated with the copy, however m
 });
 
 describe("key-shared", () => {
-  test("the newest is acknowledged at once, too: the next one of its key waits for that", async () => {
+  test("acknowledges the newest message immediately to unblock its key", async () => {
     const { acknowledged, receive, handle } = await openSession("key-shared");
     receive(0);
     handle(receive(1));
     expect(acknowledged).toEqual([1]);
   });
 
-  test("what the same consumer has had is still acknowledged on its next stream, and nothing of another one", async () => {
+  test("acknowledges messages of an earlier stream only if the consumer ID is unchanged", async () => {
     const { nextStream, acknowledged, receive, handle } = await openSession("key-shared");
     const [first, second] = [receive(0), receive(1)];
     nextStream(true);
@@ -104,7 +104,7 @@ describe("key-shared", () => {
   });
 });
 
-test("offsets that begin anew are other messages", async () => {
+test("treats messages as new when offsets restart", async () => {
   const { nextStream, acknowledged, receive, handle } = await openSession();
   handle(receive(0));
   nextStream(false);
@@ -114,7 +114,7 @@ test("offsets that begin anew are other messages", async () => {
   expect(acknowledged).toEqual([0, 0]);
 });
 
-test("a topic whose messages all have the offset 0 is not reliable, and takes no acknowledgements", async () => {
+test("detects a non-reliable topic by its repeated offset 0 and sends no acks", async () => {
   const { session, acknowledged, receive, handle } = await openSession();
   receive(0);
   handle(receive(0, { requestId: 2n }));
@@ -122,7 +122,7 @@ test("a topic whose messages all have the offset 0 is not reliable, and takes no
   expect(acknowledged).toEqual([]);
 });
 
-test("beyond 64 MiB that wait to be handled, the broker may send no more until some were", async () => {
+test("withholds flow-control credit while more than 64 MiB of messages are unhandled", async () => {
   const { warnings, receive, handle, taken } = await openSession();
   const half = 32 * 1024 * 1024;
   receive(0, {}, half);
@@ -134,14 +134,14 @@ test("beyond 64 MiB that wait to be handled, the broker may send no more until s
   expect(taken()).toBe(2 * half + 5);
 });
 
-test("whatever happens, each message is given once, and all are acknowledged in the end, the newest never before an older one", async () => {
+test("delivers each message once and acknowledges all, never the newest before an older one", async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.constant({ type: "deliver" as const }) },
     { weight: 5, arbitrary: fc.record({ type: fc.constant("handle" as const), index: fc.nat(11) }) },
     { weight: 1, arbitrary: fc.constant({ type: "reopen" as const }) },
   );
   const property = fc.asyncProperty(fc.array(step, { maxLength: 200, size: "max" }), async (steps) => {
-    // What a broker has to deliver, and what of it is out on the stream.
+    // Broker state: the total number of messages, the acknowledged ones, and those in flight on the stream.
     const messages = 12;
     const settled = new Set<number>();
     const out = new Set<number>();
@@ -151,7 +151,7 @@ test("whatever happens, each message is given once, and all are acknowledged in 
       acknowledge(_, { msgId }) {
         const offset = Number(msgId?.topicOffset);
         const older = [...out].some((one) => one < offset && !settled.has(one));
-        // What a broker with an idle topic would never deliver again.
+        // On an idle topic, the broker would never redeliver the older message.
         expect(offset === Math.max(...out) && older, `${offset} of ${[...out]}`).toBe(false);
         if (out.delete(offset)) {
           settled.add(offset);

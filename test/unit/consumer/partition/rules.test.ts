@@ -9,7 +9,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-test("unread-stream-blocks-topic: a consumer that was given up is looked after for a minute, also when its broker does not answer", async () => {
+test("unread-stream-blocks-topic: retries cleanup of an aborted consumer for a minute", async () => {
   const subscribe = () => Promise.reject(new CallFailure("deadline", "no answer"));
   const { session, calls } = newSession("exclusive", { subscribe });
   const wanted = new AbortController();
@@ -25,7 +25,7 @@ test("unread-stream-blocks-topic: a consumer that was given up is looked after f
   await session.close();
 });
 
-test("ack-timeout-is-fixed: the same consumer opens a new stream after 25 s, and the program hears nothing", async () => {
+test("ack-timeout-is-fixed: reopens the stream after 25 s without emitting an event", async () => {
   const answers = { extend: async () => "unsupported" as const, isAlive: async () => false };
   const { session, calls, receive, events } = await openSession("exclusive", answers);
   receive(1);
@@ -42,12 +42,12 @@ test("ack-timeout-is-fixed: the same consumer opens a new stream after 25 s, and
 
 describe("replay-goes-to-first-stream", () => {
   test.each<[what: string, open: number[], first: number, again: boolean]>([
-    ["the oldest that is open", [5, 6], 5, false],
-    ["one that was acknowledged too late", [5, 6], 4, false],
-    ["the next one, when nothing is open", [], 8, false],
-    ["one behind the oldest that is open", [5, 6], 6, true],
-    ["one behind the next", [], 9, true],
-  ])("a stream that begins with %s", async (_, open, first, again) => {
+    ["continues if a new stream starts at the oldest unacknowledged message", [5, 6], 5, false],
+    ["continues if a new stream starts at a message that was acknowledged too late", [5, 6], 4, false],
+    ["continues if a new stream starts at the next message", [], 8, false],
+    ["resubscribes if a new stream skips the oldest unacknowledged message", [5, 6], 6, true],
+    ["resubscribes if a new stream skips the next message", [], 9, true],
+  ])("%s", async (_, open, first, again) => {
     const { session, receive, handle, nextStream } = await openSession();
     for (const offset of [4, 5, 6, 7]) {
       const delivery = receive(offset);
@@ -58,7 +58,7 @@ describe("replay-goes-to-first-stream", () => {
     expect(session.stream?.result).toEqual(again ? { why: "resubscribe" } : undefined);
   });
 
-  test("messages that do not come on a second stream either are not asked for again", async () => {
+  test("does not resubscribe again for messages that a second stream also skips", async () => {
     const { session, receive, nextStream } = await openSession();
     [5, 8].map((offset) => receive(offset));
     const isEnded = (first: number) => {
@@ -71,7 +71,7 @@ describe("replay-goes-to-first-stream", () => {
 });
 
 describe("subscribe-counts-as-connected: after a lost connection", () => {
-  /** The consumer comes back under a new name, and so with the id 2. */
+  /** The consumer reconnects under a new name, and therefore with ID 2. */
   async function renamed(isAlive: () => Promise<boolean>) {
     let consumerId = 0n;
     const trial = await openSession("key-shared", {
@@ -86,7 +86,7 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
     return trial;
   }
 
-  test("the former consumer is ended when the broker has it again, for a minute", async () => {
+  test("closes the previous consumer if it reappears on the broker within a minute", async () => {
     const isAlive = vi.fn(async () => false);
     const { calls } = await renamed(isAlive);
     await time.advance(30_000);
@@ -96,7 +96,7 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
     expect([calls, time.timers()]).toEqual([["receive 1"], 0]);
   });
 
-  test("a client that is closed looks no more", async () => {
+  test("stops checking for the previous consumer when the client closes", async () => {
     (await renamed(async () => false)).closeClient();
     await time.advance(0);
     expect(time.timers()).toBe(0);
@@ -104,7 +104,7 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
 });
 
 describe("key-shared-name-expires", () => {
-  test("each run has a name of its own", async () => {
+  test("uses a unique consumer name for each session", async () => {
     const [first, second] = [await openSession("key-shared"), await openSession("key-shared")];
     expect(first.calls[0]).toMatch(/^subscribe c-[0-9a-f]{8}$/);
     expect(second.calls[0]).not.toBe(first.calls[0]);
@@ -114,7 +114,7 @@ describe("key-shared-name-expires", () => {
     ["key-shared", 1_900, 1],
     ["key-shared", 2_100, 2],
     ["shared", 60_000, 1],
-  ] as const)("%s, %d ms after the broker was asked for it: %d names", async (type, awayMs, names) => {
+  ] as const)("%s, reconnecting %d ms after the last health check: uses %d name(s)", async (type, awayMs, names) => {
     const { session, calls } = await openSession(type);
     await time.advance(10_000);
     await session.check();
@@ -127,7 +127,7 @@ describe("key-shared-name-expires", () => {
 });
 
 describe("key-shared-loses-messages", () => {
-  test("a consumer that leaves acknowledges after the end of its stream, and leaves the newest open", async () => {
+  test("a leaving consumer acknowledges after its stream ends, except for the newest message", async () => {
     const { session, receive, handle, acknowledged } = await openSession("key-shared");
     const deliveries = [1, 3, 2].map((offset) => receive(offset));
     await session.leave(new AbortController().signal, () => true);
@@ -137,7 +137,7 @@ describe("key-shared-loses-messages", () => {
     expect(acknowledged.sort()).toEqual([1, 2]);
   });
 
-  test("an idle consumer subscribes again under its name, less and less often", async () => {
+  test("an idle consumer resubscribes under the same name with exponential backoff", async () => {
     const { session, calls } = await openSession("key-shared");
     const [first] = calls.splice(0);
     const seconds: number[] = [];

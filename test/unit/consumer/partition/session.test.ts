@@ -10,8 +10,8 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-describe("without any rule", () => {
-  test("it subscribes, opens the stream, extends a long message, and acknowledges each at once", async () => {
+describe("a session without workarounds", () => {
+  test("subscribes, opens a stream, extends leases and acknowledges immediately", async () => {
     const { session, calls, receive, handle, acknowledged } = await openSession("exclusive", {}, []);
     const long = receive(1);
     handle(receive(2));
@@ -22,7 +22,7 @@ describe("without any rule", () => {
     expect(acknowledged).toEqual([2, 1]);
   });
 
-  test("its broker dies: it subscribes at the next owner, and the program keeps its message", async () => {
+  test("resubscribes at the new owner and keeps in-flight messages when the broker dies", async () => {
     const reason = new CallFailure("lost", "the connection is gone");
     const trial = await openSession("exclusive", { isConnected: () => Promise.reject(reason) }, []);
     const delivery = trial.receive(1);
@@ -36,7 +36,7 @@ describe("without any rule", () => {
   test.each([
     ["the same consumer", 1n, ["attached"]],
     ["a new consumer, as after a move", 2n, ["attached", "attached"]],
-  ])("it subscribes again without a retry, and is %s", async (_, nextId, events) => {
+  ])("resubscribes without a retry event as %s", async (_, nextId, events) => {
     const ids = [1n, nextId];
     const subscribe: Driver["subscribe"] = async (owner) => ({ owner, consumerId: ids.shift() as bigint });
     const trial = await openSession("exclusive", { subscribe }, []);
@@ -45,7 +45,7 @@ describe("without any rule", () => {
     expect([ids, trial.events]).toEqual([[], events]);
   });
 
-  test("another process takes over: its messages are lost, and it waits until that one has gone", async () => {
+  test("drops its messages and stays on standby while another process is active", async () => {
     let isConnected = true;
     const { session, calls, receive } = await openSession("exclusive", { isConnected: async () => isConnected }, []);
     const delivery = receive(1);
@@ -59,7 +59,7 @@ describe("without any rule", () => {
 });
 
 describe("a shared consumer that stops", () => {
-  /** A handler has message 1, and 2 to 9 wait. */
+  /** Message 1 is being handled, and messages 2 to 9 are queued. */
   async function stopped(ageMs = 0, answers?: Partial<Driver>) {
     const trial = await openSession("shared", answers);
     const publishTime = Date.now() - ageMs;
@@ -69,7 +69,7 @@ describe("a shared consumer that stops", () => {
     const resumed = new AbortController();
     trial.calls.length = 0;
     await trial.session.leave(resumed.signal, () => !begun?.isHandled);
-    /** Gives the calls since, and drops lost messages as the dispatcher does. */
+    /** Advances time and returns the calls made meanwhile. Drops lost messages as the dispatcher does. */
     const pass = async (ms: number) => {
       for (let passed = 0; passed < ms; passed += 25) {
         await time.advance(25);
@@ -82,7 +82,7 @@ describe("a shared consumer that stops", () => {
 
   const nacks = (...offsets: number[]) => offsets.map((offset) => `nack ${offset}`);
 
-  test("and is alone refuses each waiting message once", async () => {
+  test("nacks each queued message once if it is the only consumer", async () => {
     const { pass, again } = await stopped();
     expect(await pass(1_250)).toEqual(nacks(2, 3, 4, 5, 6, 7));
     again(2, 3, 4, 5, 6, 7);
@@ -91,7 +91,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("refuses its share again, three times at most, and keeps the newest message while it has an older one", async () => {
+  test("nacks a message at most three times and keeps the newest while it has an older one", async () => {
     const { pass, again } = await stopped();
     await pass(1_250);
     again(2, 4, 6);
@@ -102,7 +102,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("refuses none that may have been delivered before: it ends its stream after the handler, until the program reads again", async () => {
+  test("closes its stream until resumed instead of nacking messages that may be redeliveries", async () => {
     const { session, pass, handle, begun, resumed, acknowledged } = await stopped(60_000);
     expect([await pass(5_000), session.stream?.result]).toEqual([[], undefined]);
     handle(begun);
@@ -113,7 +113,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(100)).toEqual(["subscribe c", "receive 1"]);
   });
 
-  test("keeps its messages and its stream before 0.10", async () => {
+  test("keeps its messages and its stream on Danube versions before 0.10", async () => {
     const { session, pass, handle, begun } = await stopped(0, { knows: async () => false });
     handle(begun);
     expect([await pass(5_000), session.stream?.result, session.status().unacknowledged]).toEqual([[], undefined, 8]);

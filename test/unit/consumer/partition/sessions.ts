@@ -18,26 +18,26 @@ import { NotFound } from "../../../../src/wire/code.ts";
 import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 import { delivered } from "../messages.ts";
 
-/** What goes into a session, and what comes out. */
+/** A session under test, with controls for its input and records of its output. */
 export interface SessionTrial {
   session: Session;
   closeClient(): void;
-  /** The calls of its driver that change something: "subscribe c", "receive 1", "extend 5", "nack 5", "forget". */
+  /** The driver calls that change state: "subscribe c", "receive 1", "extend 5", "nack 5", "forget". */
   calls: string[];
   acknowledged: number[];
   warnings: string[];
   events: PartitionEvent["type"][];
-  /** A message comes. Gives what the program gets of it. */
+  /** Simulates the arrival of a message. Returns the delivery passed to the application, if any. */
   receive(offset: number, more?: Partial<DeliveredMessage>, bytes?: number): Delivery | undefined;
   handle(delivery: Delivery | undefined): void;
   nextStream(isSameConsumer: boolean): void;
-  /** The bytes that the broker was given room for. */
+  /** Flow-control credit returned to the broker, in bytes. */
   taken(): number;
 }
 
 const owner = { assigned: true, target: { url: "http://a:1" } } as Owner;
 
-/** A stream that is open. */
+/** Creates an open stream. */
 export function streamOf(consumer: ConsumerRef, listener: ConsumerStreamListener, onEnd?: () => void): ConsumerStream {
   const stream = {
     ...consumer,
@@ -54,7 +54,7 @@ export function streamOf(consumer: ConsumerRef, listener: ConsumerStreamListener
   return stream;
 }
 
-/** A session at a broker of today that answers at once, but for `answers`. */
+/** Creates a session with a fake current broker that responds immediately. `answers` overrides its responses. */
 export function newSession(
   type: SubscriptionType,
   answers: Partial<Driver> = {},

@@ -5,7 +5,7 @@ import { type VirtualTime, virtualTime } from "../../support/virtual-time.ts";
 import { delivered } from "../messages.ts";
 import { newSession, type SessionTrial, streamOf } from "./sessions.ts";
 
-// Replicas of one name at a broker, with lines of different lengths, for hours.
+// Simulates hours of operation for replicas that share a consumer name and have different network latencies.
 
 let time: VirtualTime;
 beforeEach(() => {
@@ -16,7 +16,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-/** What a broker tells: whether a stream is open; whether a client has subscribed or has one; or nothing. */
+/** What the broker reports: whether a stream is open, whether a client has subscribed or has a stream, or nothing. */
 type Told = "stream" | "client" | "nothing";
 
 interface Stream {
@@ -24,12 +24,12 @@ interface Stream {
   end(): void;
 }
 
-/** What a broker knows of a consumer. */
+/** The broker's state for one consumer. */
 class Consumer {
   readonly told: Told;
   stream: Stream | undefined;
   isActive = false;
-  /** What the one that has the stream takes long for. */
+  /** The long-running message that the active replica is handling. */
   message: DeliveredMessage | undefined;
   deliveries = 0;
 
@@ -60,14 +60,14 @@ class Consumer {
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
-/** A session at the end of a line. */
+/** A session with simulated network latency. */
 class Replica {
   readonly #trial: SessionTrial;
-  /** How often its stream was taken. */
+  /** Number of times its stream was taken over. */
   interruptions = 0;
 
   constructor(at: Consumer, lineMs: number) {
-    /** Half of the line before it arrives, half before its answer does. */
+    /** Delays the request and the response by `lineMs` each. */
     const call = async <T>(work: () => T): Promise<T> => {
       await sleep(lineMs);
       const answer = this.state === "away" ? undefined : work();
@@ -105,7 +105,7 @@ class Replica {
     return this.#trial.session.closing.isOver ? "away" : this.#trial.session.status().state;
   }
 
-  /** How often its handlers were told that it is no use to go on. */
+  /** Number of times its handlers were aborted by a takeover. */
   get takeovers(): number {
     return this.#trial.events.filter((type) => type === "standby").length;
   }
@@ -115,7 +115,7 @@ class Replica {
   }
 }
 
-/** Three replicas that start within a second. Gives them, and the one that has the messages in the end. */
+/** Starts three replicas within a second. Returns them and the one that ends up active. */
 async function start(told: Told, random: Random) {
   vi.spyOn(Math, "random").mockImplementation(random.next);
   const consumer = new Consumer(told);
@@ -139,12 +139,12 @@ async function start(told: Told, random: Random) {
 
 const seeds = Array.from({ length: 10 }, (_, i) => i + 1);
 
-/** Lets time pass until it is so. Gives how long that took. */
+/** Advances time until the condition holds. Returns the elapsed milliseconds. */
 async function until(isSo: () => boolean): Promise<number> {
   const since = performance.now();
   while (!isSo()) {
     if (performance.now() - since > 1_000_000) {
-      throw new Error("it never is");
+      throw new Error("timed out waiting for the condition");
     }
     await time.advance(100);
   }
@@ -153,17 +153,18 @@ async function until(isSo: () => boolean): Promise<number> {
 
 describe.each<[string, Told]>([
   ["subscribe-counts-as-connected", "client"],
-  ["from 0.17 on", "stream"],
-  ["from 0.17 on, without the right to ask", "nothing"],
+  ["Danube 0.17 or later", "stream"],
+  ["Danube 0.17 or later without permission to query consumers", "nothing"],
 ])("%s", (_, told) => {
   const isBlind = told === "nothing";
 
-  // Once a minute and standby, or every five minutes if a message takes long; and that counts as two deliveries.
+  // Without broker information, each standby probes once a minute, or every five minutes during a long-running message.
+  // Each probe counts as two deliveries.
   test.each([
     [600_000, isBlind ? { perHour: 30, deliveries: 1 + 2 * 4 } : { perHour: 0, deliveries: 1 }],
     [120_000, isBlind ? { perHour: 60, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
     [100, isBlind ? { perHour: 150, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
-  ])("standbys leave a replica alone that handles messages of %d ms", async (takesMs, limits) => {
+  ])("standbys do not take over from a replica whose messages take %d ms", async (takesMs, limits) => {
     let [interruptions, deliveries, hours] = [0, 0, 0];
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
@@ -186,7 +187,7 @@ describe.each<[string, Told]>([
     expect(deliveries).toBeLessThanOrEqual(limits.deliveries);
   });
 
-  test("a standby takes over from a replica that is gone", async () => {
+  test("a standby takes over when the active replica disconnects", async () => {
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
       const { owner, replicas } = world;
@@ -197,7 +198,7 @@ describe.each<[string, Told]>([
     }
   });
 
-  test("a Subscribe that no stream follows takes the messages for some seconds only, and aborts no handler", async () => {
+  test("recovers within seconds from a Subscribe without a stream, without aborting handlers", async () => {
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
       const { owner, consumer } = world;
@@ -208,7 +209,7 @@ describe.each<[string, Told]>([
     }
   });
 
-  test("a replica that comes later gets the messages, and keeps them", async () => {
+  test("a replica that starts later takes over and stays active", async () => {
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
       const { owner, add } = world;
