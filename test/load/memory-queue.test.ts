@@ -5,7 +5,7 @@ import { seeded } from "../unit/support/random.ts";
 import { memoryBroker } from "../unit/support/simulated-brokers.ts";
 import { virtualTime } from "../unit/support/virtual-time.ts";
 
-// A broker that is slower than its senders: ready() holds them back, and the queue stays within its limits.
+// With a broker that is slower than the senders, ready() applies backpressure and keeps the queue within its limits.
 
 afterEach(() => void vi.useRealTimers());
 
@@ -21,7 +21,7 @@ const trials: [senders: number, order: Order, partitions: number | undefined][] 
   [4, "key", undefined],
 ];
 
-test.each(trials)("%i senders, order %s, partitions %s", async (senders, order, partitions) => {
+test.each(trials)("bounds the queue with %i senders, order %s, partitions %s", async (senders, order, partitions) => {
   const time = virtualTime();
   const random = seeded(senders);
   const broker = memoryBroker((method) =>
@@ -54,12 +54,12 @@ test.each(trials)("%i senders, order %s, partitions %s", async (senders, order, 
   expect(broker.calls("SendMessage")).toBe(messages);
   expect(peak.messages).toBeLessThanOrEqual(limits.maxQueuedMessages);
   expect(peak.bytes).toBeLessThanOrEqual(limits.maxQueuedBytes);
-  // The queue was used: nobody waits while there is room.
+  // The queue was used: ready() does not block while there is capacity.
   expect(peak.bytes).toBeGreaterThan(limits.maxQueuedBytes / 2);
   await time.until(danube.close(), 1_000);
 });
 
-test("whoever awaits ready() loses no message to a broker that is too slow for the queue", async () => {
+test("loses no messages to a slow broker when the sender awaits ready()", async () => {
   const time = virtualTime();
   const broker = memoryBroker((method) =>
     method === "SendMessage" ? new Promise((resolve) => setTimeout(resolve, 10)) : Promise.resolve(),
@@ -74,7 +74,7 @@ test("whoever awaits ready() loses no message to a broker that is too slow for t
     }
     await producer.flush();
   };
-  // Twenty seconds' worth, each message with four.
+  // Sending all messages takes 20 s, and each has a timeout of 4 s.
   await time.until(sending(), 60_000);
   expect(failures).toEqual([]);
   expect(broker.calls("SendMessage")).toBe(messages);

@@ -2,25 +2,25 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { type Scale, type ScaledClient, scaledClient, scaledClients, small } from "../unit/support/scale-use.ts";
 import { virtualTime } from "../unit/support/virtual-time.ts";
 
-// What a client does for a topic on a large cluster, held against the same on a small one. `npm run bench -- scale` measures what a
-// send costs.
+// Compares the client's cost per topic on a large and a small cluster. `npm run bench -- scale` measures the cost of a
+// send.
 
 const large: Scale = { brokers: 200, topics: 2_000 };
 
 afterEach(() => void vi.useRealTimers());
 
 describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, topics }) => {
-  test("one lookup for each, one transport for each broker, two timers for all", async () => {
+  test("uses one lookup per topic, one transport per broker and two timers in total", async () => {
     const time = virtualTime();
     const { danube, cluster } = await scaledClient({ brokers, topics });
     expect(danube.status().counters).toMatchObject({ lookups: topics, transports: brokers });
     expect(cluster.calls("CreateProducer")).toBe(topics);
     expect(cluster.calls("SendMessage")).toBe(topics);
     expect(cluster.calls("TopicPartitions")).toBe(topics);
-    // A seed, and the owner that it names; and each broker once, which producers it takes.
+    // Each lookup queries a seed and the owner that it returns. Each broker's protocol version is probed once.
     expect(cluster.calls() - cluster.calls("TopicPartitions")).toBeLessThanOrEqual(4 * topics + brokers);
     expect(cluster.open()).toEqual(cluster.alive());
-    // A third one watches for stalls, and ends two samples after the last message.
+    // The third timer monitors stalls, and stops two samples after the last message.
     expect(time.timers()).toBeLessThanOrEqual(3);
     await time.advance(2_000);
     expect(time.timers()).toBeLessThanOrEqual(2);
@@ -29,7 +29,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     expect(time.timers()).toBe(0);
   });
 
-  test("topics that moved are looked up once more, and no others", async () => {
+  test("repeats the lookup only for topics that moved", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const moved = client.cluster.topics.filter((_, number) => number % 10 === 0);
     moved.forEach(client.cluster.move);
@@ -41,7 +41,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await client.danube.close();
   });
 
-  test("when brokers die under their messages their topics are looked up once more, and their transports let go", async () => {
+  test("repeats the lookup and releases the transport when a broker dies during sends", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { danube, cluster } = client;
     const { lost, dead } = deaths(client);
@@ -57,7 +57,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await danube.close();
   });
 
-  test("topics that nobody serves for 35 s wait, and each time ask a handful of brokers, however many there are", async () => {
+  test("queries a bounded number of brokers per lookup while topics have no owner for 35 s", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { cluster } = client;
     const { lost, dead } = deaths(client);
@@ -65,9 +65,10 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     const sends = sendOnAll(client);
     await time.advance(35_000);
     const { lookups, calls } = since();
-    // Waits are 1 to 2 s in the end.
+    // The backoff levels off at 1 to 2 s.
     expect(lookups / lost.length).toBeLessThan(45);
-    // The seed that redirects to the dead broker, that one, the other two seeds, and TopicPartitions, beside the sends themselves.
+    // Besides the sends: the seed that redirects to the dead broker, the dead broker, the other two seeds, and
+    // TopicPartitions.
     expect((calls - topics) / lookups).toBeLessThanOrEqual(5);
     cluster.failOver();
     await time.until(sends, 60_000);
@@ -75,7 +76,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await client.danube.close();
   });
 
-  test("while topics move and brokers die, there is no more than one lookup for a move", async () => {
+  test("performs at most one lookup per move while topics move and brokers die", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { cluster } = client;
     for (let round = 0; round < 5; round++) {
@@ -87,13 +88,13 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     }
     expect(cluster.moves()).toBeGreaterThan((5 * topics) / 8);
     expect(since().lookups).toBeLessThanOrEqual(cluster.moves());
-    // Some moved twice before anybody sent to them.
+    // Some topics moved twice between sends.
     expect(since().lookups).toBeGreaterThan(cluster.moves() / 2);
     await client.danube.close();
   });
 });
 
-test("a topic among 2,000 holds as much as one among 100, after sending and when it has long been idle", async () => {
+test("uses the same memory per topic with 2,000 topics as with 100, after sending and when idle", async () => {
   const held = async (count: number, scale: Scale) => {
     const time = virtualTime();
     const clients = await scaledClients(count, scale);
@@ -104,14 +105,14 @@ test("a topic among 2,000 holds as much as one among 100, after sending and when
     vi.useRealTimers();
     return { sent, idle };
   };
-  // What is compiled on the way.
+  // Warm up the JIT compiler.
   await held(10, small);
   const measured: string[] = [];
-  // Now and then the collector is late with what was there before: what holds too much does so each time.
+  // Garbage collection is sometimes late, so retry. A real leak fails every attempt.
   for (let turn = 0; turn < 3; turn++) {
-    // As many topics in both, so that what is held beside them weighs as much.
+    // Use the same total number of topics, so that fixed overhead has the same weight in both.
     const [one, other] = [await held(large.topics / small.topics, small), await held(1, large)];
-    // Less than this is none: the collector has taken what was there before, too.
+    // Below 500 bytes the measurement is invalid: older garbage was collected during it.
     if (one.idle > 500 && other.sent <= 1.2 * one.sent && other.idle <= 1.2 * one.idle) {
       return;
     }
@@ -120,7 +121,7 @@ test("a topic among 2,000 holds as much as one among 100, after sending and when
   expect.fail(measured.join("; "));
 });
 
-/** A client with all its producers, and what is counted from then on. */
+/** Creates a client with all its producers. `since` returns the counter increments from that point. */
 async function begin(scale: Scale) {
   const time = virtualTime();
   const client = await scaledClient(scale);
@@ -141,12 +142,12 @@ async function begin(scale: Scale) {
   return { client, time, since };
 }
 
-/** A message on every topic, at once. Rejects when one of them does. */
+/** Sends one message to every topic concurrently. Rejects if any send fails. */
 function sendOnAll({ producers }: ScaledClient): Promise<unknown> {
   return Promise.all(producers.map(({ send }) => send("x")));
 }
 
-/** Every twentieth broker, and a seed; and their topics. */
+/** Selects every twentieth broker and one seed, and returns them with their topics. */
 function deaths({ cluster }: ScaledClient): { dead: string[]; lost: string[] } {
   const dead = cluster.alive().filter((url, i) => i % 20 === 0 || url === cluster.seeds[1]);
   return { dead, lost: dead.flatMap(cluster.topicsOf) };

@@ -4,7 +4,7 @@ import { heldBytes } from "../support/held-bytes.ts";
 import { memoryBroker } from "../support/simulated-brokers.ts";
 import { virtualTime } from "../support/virtual-time.ts";
 
-// Programs that create a producer or a client for each request, and close none.
+// Applications that create a producer or a client per request and never close it.
 
 const clients: Danube[] = [];
 afterEach(async () => {
@@ -20,10 +20,10 @@ function client(options: Partial<ConnectOptions> = {}, broker = memoryBroker()) 
   return { danube, broker, warnings };
 }
 
-describe("a producer for each request", () => {
+describe("a producer per request", () => {
   const topic = "/default/requests";
 
-  test("is told of, once, with what to do about it", async () => {
+  test("warns once about the leak and suggests a fix", async () => {
     const { danube, warnings } = client();
     const kept = [];
     for (let i = 0; i < 300; i++) {
@@ -31,12 +31,12 @@ describe("a producer for each request", () => {
     }
     expect(warnings).toEqual([
       expect.stringMatching(
-        /^NOT_CLOSED 100 producers of \/default\/requests called web are open .*keep it; or close\(\) each/,
+        /^NOT_CLOSED possible leak: 100 producers named web are open for \/default\/requests; .*reuse it .*, or close\(\) each/,
       ),
     ]);
   });
 
-  test("is nothing to tell of when each is closed, or when they differ", async () => {
+  test("does not warn if the producers are closed or differ in topic or name", async () => {
     const { danube, warnings } = client();
     const kept = [];
     for (let i = 0; i < 300; i++) {
@@ -47,7 +47,7 @@ describe("a producer for each request", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("costs nothing when it has been idle for some minutes and the program has lost it", async () => {
+  test("garbage-collects unreferenced producers after a few idle minutes", async () => {
     const time = virtualTime();
     const { danube, broker } = client();
     const request = async (i: number) => {
@@ -60,12 +60,12 @@ describe("a producer for each request", () => {
         await request(i);
       }
     };
-    // The first ones are compiled on the way.
+    // Warm up the JIT compiler.
     await requests(0, 500);
     const before = await heldBytes();
     await requests(500, 2_500);
     await time.advance(180_000);
-    // Code that is being compiled may hold the last of them a little longer.
+    // The JIT compiler may briefly retain the last producers.
     for (let tries = 0; tries < 20 && danube.status().producers.length > 1; tries++) {
       await heldBytes();
     }
@@ -78,7 +78,7 @@ describe("a producer for each request", () => {
     expect(broker.calls("SendMessage")).toBe(2_501);
   });
 
-  test("is flushed by the client's close() though the program has lost it, and an exclusive one keeps others out", async () => {
+  test("flushes unreferenced producers on close() and keeps their exclusive access", async () => {
     const { danube, broker } = client();
     const start = async () => {
       const { send } = await danube.createProducer({ topic });
@@ -96,8 +96,8 @@ describe("a producer for each request", () => {
   });
 });
 
-describe("a client for each request", () => {
-  test("is nothing to tell of when it is closed, is not used, or differs", async () => {
+describe("a client per request", () => {
+  test("does not warn if the clients are closed, unused or configured differently", async () => {
     const told: string[][] = [];
     for (let i = 0; i < 120; i++) {
       const closed = client({ brokers: "http://closed:1" });
@@ -113,7 +113,7 @@ describe("a client for each request", () => {
     expect(told.flat()).toEqual([]);
   });
 
-  test("is told of, once in a process, with what to do about it", async () => {
+  test("warns once per process about the leak and suggests a fix", async () => {
     const told: string[][] = [];
     for (let i = 0; i < 600; i++) {
       const { danube, warnings } = client();
@@ -121,7 +121,9 @@ describe("a client for each request", () => {
       told.push(warnings);
     }
     expect(told.flat()).toEqual([
-      expect.stringMatching(/^NOT_CLOSED \d+ clients of http:\/\/memory:1 are open .*keep it; or close\(\) each/),
+      expect.stringMatching(
+        /^NOT_CLOSED possible leak: \d+ clients for http:\/\/memory:1 are open .*reuse it .*, or close\(\) each/,
+      ),
     ]);
   });
 });

@@ -17,7 +17,7 @@ const wholeNumbers = ["0", 0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY, nul
 const flags = [0, 1, "true", null, {}];
 const functions = ["f", null, {}, 1];
 
-/** Of each option, what it must not be. `path` is what the message has to name. */
+/** Invalid values for each option. The error message must contain `path`. */
 const wrong: [path: string, values: unknown[], around?: (value: unknown) => Record<string, unknown>][] = [
   ["brokers", [[], {}, 1, null, new Set([brokers]), ["ftp://host"], "http://host/path", "http://"]],
   ["brokers[0]", [[""], [1], [null], "", ["a\ud800"]]],
@@ -67,50 +67,53 @@ const wrong: [path: string, values: unknown[], around?: (value: unknown) => Reco
   ["tls.serverName", ["", 1, null], (value) => ({ brokers: "https://host", tls: { serverName: value } })],
 ];
 
-describe("wrong options are TypeErrors that name the option", () => {
-  test.each(wrong)("%s", (path, values, around = (value) => ({ [path.replace(/\[.*/, "")]: value })) => {
-    for (const value of values) {
-      expect(complaint({ brokers, ...around(value) })).toContain(`"${path}"`);
-    }
-  });
+describe("invalid options throw a TypeError that names the option", () => {
+  test.each(wrong)(
+    "rejects invalid values for %s",
+    (path, values, around = (value) => ({ [path.replace(/\[.*/, "")]: value })) => {
+      for (const value of values) {
+        expect(complaint({ brokers, ...around(value) })).toContain(`"${path}"`);
+      }
+    },
+  );
 
-  test("brokers left out", () => {
+  test("requires brokers", () => {
     expect(complaint({})).toContain('"brokers"');
   });
 
-  test("options that do not exist", () => {
+  test("rejects unknown options", () => {
     expect(complaint({ brokers, tokn: "x" })).toContain('"tokn"');
     expect(complaint({ brokers, backoff: { initial: 1 } })).toContain('"initial"');
     expect(complaint({ brokers: "https://host", tls: { servername: "x" } })).toContain('"servername"');
   });
 
-  test("no options at all", () => {
+  test("rejects an argument that is neither a URL nor an options object", () => {
     for (const value of [null, undefined, 1, []]) {
       complaint(value);
     }
   });
 
-  test("interceptors that are no functions", () => {
+  test("rejects interceptors that are not functions", () => {
     for (const value of [["x"], [null], [{}]]) {
       expect(complaint({ brokers, interceptors: value })).toContain('"interceptors');
     }
   });
 
-  // The certificates of authorities may be several; a certificate and its key are one each.
-  test("several certificates of the client's own", () => {
+  // Only `ca` accepts an array.
+  test("rejects an array for tls.cert or tls.key", () => {
     expect(complaint({ brokers: "https://host", tls: { cert: ["c"], key: "k" } })).toContain('"tls.cert"');
     expect(complaint({ brokers: "https://host", tls: { cert: "c", key: ["k"] } })).toContain('"tls.key"');
     expect(complaint({ brokers: "https://host", tls: { cert: [], key: "k" } })).toContain('"tls.cert"');
   });
 
-  test("null is no PEM", () => {
+  test("rejects null as PEM data", () => {
     for (const name of ["ca", "cert", "key"]) {
       const pair = { cert: "c", key: "k" };
       expect(complaint({ brokers: "https://host", tls: { ...pair, [name]: null } })).toContain(`"tls.${name}"`);
     }
   });
 
-  test("a certificate without its key, and a key without its certificate", () => {
+  test("requires tls.cert and tls.key to be set together", () => {
     for (const tls of [{ cert: "c" }, { key: "k" }]) {
       const message = complaint({ brokers: "https://host", tls });
       expect(message).toContain('"tls.cert"');
@@ -123,26 +126,26 @@ describe("brokers", () => {
   const seeds = (given: ConnectOptions["brokers"], options: Partial<ConnectOptions> = {}) =>
     resolveOptions({ brokers: given, ...options }).seeds;
 
-  test("one URL, in place of the options or in them, or several", () => {
+  test("accepts a URL as the argument, or one or more URLs in the options", () => {
     expect(resolveOptions(brokers).seeds).toEqual([brokers]);
     expect(seeds(brokers)).toEqual([brokers]);
     expect(seeds([brokers, "http://127.0.0.1:6651"])).toEqual([brokers, "http://127.0.0.1:6651"]);
   });
 
-  test("without a scheme: http, or https when tls is given", () => {
+  test("defaults the scheme to http, or to https when tls is set", () => {
     expect(seeds("broker:6650")).toEqual(["http://broker:6650"]);
     expect(seeds("broker:6650", { tls: {} })).toEqual(["https://broker:6650"]);
     expect(seeds("broker")).toEqual(["http://broker:6650"]);
   });
 
-  test("the same broker in other words is the same broker", () => {
+  test("treats equivalent broker URLs as one broker", () => {
     expect(seeds(["b:6650", "http://b:6650", "http://B:6650/", " b:6650 ", "http://c:1", "c:1"])).toEqual([
       "http://b:6650",
       "http://c:1",
     ]);
   });
 
-  test("secure only where all are", () => {
+  test("is secure only if all broker URLs use https", () => {
     expect(resolveOptions("https://b").secure).toBe(true);
     expect(resolveOptions({ brokers: ["https://b", "http://c"] }).secure).toBe(false);
     expect(resolveOptions("b").secure).toBe(false);
@@ -157,11 +160,11 @@ describe("brokers", () => {
     "http://broker?token=s3cret",
     "http://bro ker?token=s3cret",
     "broker#s3cret",
-  ])("%s is refused, and its password or token not repeated", (url) => {
+  ])("rejects %s without exposing its password or token", (url) => {
     expect(complaint({ brokers: url })).not.toMatch(/s3|cret@/);
   });
 
-  test("tls and http:// contradict each other", () => {
+  test("rejects tls combined with an http:// URL", () => {
     const message = complaint({ brokers: ["https://a:1", "http://b:1"], tls: {} });
     expect(message).toContain('"tls"');
     expect(message).toContain("http://b:1");
@@ -169,10 +172,10 @@ describe("brokers", () => {
   });
 });
 
-describe("a token", () => {
+describe("token", () => {
   const sources = ["secret", () => "secret", async () => ({ token: "secret", expiresAtMs: 0 })];
 
-  test.each(sources)("is refused when it would go to another machine in plaintext (%s)", (token) => {
+  test.each(sources)("rejects a token that would be sent to a remote host in plaintext (%s)", (token) => {
     for (const url of ["http://broker.example:6650", "broker.example", "http://10.0.0.1:6650", "http://0.0.0.0:6650"]) {
       const message = complaint({ brokers: url, token });
       expect(message).toContain('"token"');
@@ -182,7 +185,7 @@ describe("a token", () => {
     complaint({ brokers: ["https://a", "http://127.0.0.1:1", "http://b:1"], token });
   });
 
-  test("goes to this machine, with TLS, or where it is allowed", () => {
+  test("accepts a token for loopback hosts, with TLS, or with allowInsecure", () => {
     for (const url of ["http://127.0.0.1:6650", "http://localhost:6650", "http://[::1]:6650", "https://b.example"]) {
       expect(resolveOptions({ brokers: url, token: "secret" }).token).toBe("secret");
     }
@@ -193,8 +196,8 @@ describe("a token", () => {
   });
 });
 
-describe("what is resolved", () => {
-  test("the defaults are those of the documentation", () => {
+describe("resolved options", () => {
+  test("uses the documented defaults", () => {
     expect(resolveOptions(brokers)).toMatchObject({
       allowInsecure: false,
       gateway: false,
@@ -212,7 +215,7 @@ describe("what is resolved", () => {
     expect(brokerMessageLimit).toBe(4_194_304);
   });
 
-  test("undefined means left out", () => {
+  test("treats undefined options as omitted", () => {
     const names = [
       "tls",
       "token",
@@ -229,7 +232,7 @@ describe("what is resolved", () => {
     expect(resolved).toEqual(defaults);
   });
 
-  test("the caller's object is neither changed nor kept, but for tls, which is read at each dial", () => {
+  test("leaves the options unmodified and copies all but tls, which is read on each connect", () => {
     const interceptors: Interceptor[] = [(next) => next];
     const tls = { ca: "pem" };
     const list = ["https://b:1", "https://b:1"];
@@ -245,11 +248,11 @@ describe("what is resolved", () => {
     expect(resolved.interceptors).toHaveLength(1);
   });
 
-  test("a frozen object will do", () => {
+  test("accepts a frozen options object", () => {
     expect(() => resolveOptions(Object.freeze({ brokers: Object.freeze([brokers]) as string[] }))).not.toThrow();
   });
 
-  test("PEM may be text or bytes, and authorities several", () => {
+  test("accepts PEM data as a string or bytes, and multiple CA certificates", () => {
     const tls = { ca: ["one", new Uint8Array([1])], cert: new Uint8Array([1]), key: "k", serverName: "b" };
     expect(resolveOptions({ brokers: "https://b", tls }).tls).toEqual(tls);
   });
@@ -258,12 +261,12 @@ describe("what is resolved", () => {
 describe("backoff", () => {
   const waits = (backoff: ConnectOptions["backoff"]) => resolveOptions({ brokers, backoff }).backoff;
 
-  test("settings are passed on", () => {
+  test("applies the backoff settings", () => {
     const backoff = waits({ initialMs: 10, factor: 3, maxMs: 50, jitter: 0 });
     expect([1, 2, 3].map(backoff)).toEqual([10, 30, 50]);
   });
 
-  test("a function is asked with the number of failures", () => {
+  test("calls a backoff function with the number of failures", () => {
     expect([1, 2, 3].map(waits((attempt) => attempt * 100))).toEqual([100, 200, 300]);
     expect(waits(() => 0)(1)).toBe(0);
   });

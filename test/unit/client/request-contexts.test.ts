@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createRequestContexts } from "../../../src/client/workers/request-contexts.ts";
 
-/** A stand-in for a Worker's requests: whichever is being served. */
+/** Simulates the requests of a Worker. `serve` switches the current request. */
 function harness() {
   let serving = "a";
   const busy = new Set<string>();
@@ -22,14 +22,14 @@ function harness() {
     serving = request;
     return contexts;
   };
-  /** Of these, those that are known. */
+  /** Returns the requests that still have a context. */
   const known = (requests: string[]) => requests.filter((request) => serve(request).find()?.own.name === request);
   return { serve, busy, ended, made, known };
 }
 
 const names = (name: string, count: number) => Array.from({ length: count }, (_, i) => `${name} ${i}`);
 
-test("each request has its own, which it finds again", () => {
+test("creates one context per request and reuses it", () => {
   const { serve, made } = harness();
   const a = serve("a").here();
   expect(serve("b").find()).toBe(undefined);

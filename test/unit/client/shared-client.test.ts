@@ -8,7 +8,7 @@ import type { DanubeEvent } from "../../../src/events.ts";
 import { int64, text } from "../../../src/schema/plain.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 
-// What requests share, and what not. That nothing is shared that may not be is tried in workerd, in test/workers.
+// Tests which state the requests of a Worker share. test/workers verifies in workerd that they share no I/O objects.
 
 const topic = "/default/kept";
 const closing: (() => unknown)[] = [];
@@ -47,7 +47,7 @@ function keep(broker: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
   return { danube, events };
 }
 
-test("the token is asked for once, and again by the request to which it was refused", async () => {
+test("shares the token between requests and refreshes it only when it is rejected", async () => {
   const broker = await start({ tokens: ["token-of-today", "token-of-tomorrow"] });
   const tokens = ["token-of-yesterday", "token-of-today", "token-of-tomorrow"];
   let asked = 0;
@@ -60,7 +60,7 @@ test("the token is asked for once, and again by the request to which it was refu
   expect(broker.messages(topic)).toHaveLength(3);
 });
 
-test("each request has connections of its own; the producer is created once", async () => {
+test("opens separate connections per request but creates the producer once", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   const producer = await danube.createProducer({ topic });
@@ -91,7 +91,7 @@ test.each([
   expect(calls).toEqual(["SendMessage"]);
 });
 
-test("a known producer does not stand in for one with other subscriptions", async () => {
+test("does not reuse a cached producer for different subscriptions", async () => {
   const { danube } = keep(await start({ generation: "0.19" }));
   await danube.createProducer({ topic, dispatch: "reliable" });
   serving = "b";
@@ -116,7 +116,7 @@ test("subscriptions are created again after the topic was deleted", async () => 
   expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
 });
 
-test("what makes producers differ makes them differ here, too", async () => {
+test("caches producers with different options separately", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   const one = { topic, schema: text("words") };
@@ -138,7 +138,7 @@ test("what makes producers differ makes them differ here, too", async () => {
 });
 
 test.each(["0.4", "0.5", "0.6"] as const)(
-  "brokers of %s: known to the next request, with its schema's bytes",
+  "reuses the producer and its schema encoding across requests on Danube %s",
   async (generation) => {
     const broker = await start({ generation });
     const { danube, events } = keep(broker);
@@ -161,7 +161,7 @@ test.each(["0.4", "0.5", "0.6"] as const)(
   },
 );
 
-test("partitions: producers that are made for one message each do not all begin with the first", async () => {
+test("spreads messages from single-use producers across partitions", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   for (let i = 0; i < 40; i++) {
@@ -173,7 +173,7 @@ test("partitions: producers that are made for one message each do not all begin 
   }
 });
 
-test("a warning is told once, not by each request", async () => {
+test("emits a warning once across requests", async () => {
   const broker = await start();
   const { danube, events } = keep(broker);
   for (const request of ["a", "b"]) {
@@ -184,7 +184,7 @@ test("a warning is told once, not by each request", async () => {
   expect(danube.status().warnings).toHaveLength(1);
 });
 
-test("within a request, two exclusive producers are one too many", async () => {
+test("rejects a second exclusive producer within one request", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   await danube.createProducer({ topic, access: "exclusive" });
@@ -193,7 +193,7 @@ test("within a request, two exclusive producers are one too many", async () => {
   });
 });
 
-test("what is taken out of it works: schemas, ready, writable, flush, close", async () => {
+test("supports destructured schemas, ready, writable, flush and close across requests", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   const { schemas, ready } = danube;
@@ -215,7 +215,7 @@ test("what is taken out of it works: schemas, ready, writable, flush, close", as
   await expect(send("three")).rejects.toMatchObject({ code: "CLOSED", outcome: "not-sent" });
 });
 
-test("wrong options are told at once, and without a request", () => {
+test("throws on invalid options synchronously, outside a request", () => {
   expect(() => connectShared("ftp://b", fullBuild(nodeTransports), () => () => true)).toThrow(TypeError);
 });
 

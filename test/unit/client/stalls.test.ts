@@ -5,7 +5,7 @@ import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { numbered } from "../../contract/consumers/gather.ts";
 import { texts, warningsOf, world } from "../support/world.ts";
 
-// In real time, and all at once: each stall takes 15 to 25 s to be reported.
+// These tests run concurrently in real time: each stall takes 15 to 25 s to be reported.
 vi.setConfig({ maxConcurrency: 40, testTimeout: 120_000 });
 
 const topic = "/default/orders";
@@ -36,7 +36,7 @@ async function expectStall(danube: Danube, code: string, words: RegExp, subscrip
   }
 }
 
-/** Expects a client to be ready, without a warning, for longer than any stall takes. */
+/** Expects a client to stay ready, without warnings, for longer than it takes to detect any stall. */
 async function expectHealthy(danube: Danube, ms = 26_000) {
   for (const end = Date.now() + ms; Date.now() < end; await sleep(50)) {
     expect([danube.health().ready, danube.status().stalls]).toEqual([true, undefined]);
@@ -68,7 +68,7 @@ describe.concurrent("stalls", () => {
     expect(danube.health().ready).toBe(true);
   });
 
-  test("reports a run that has failed, until the next one", async (context) => {
+  test("reports a failed run() until the next run() starts", async (context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
     await publish(12);
@@ -82,7 +82,7 @@ describe.concurrent("stalls", () => {
 
   test.for([
     ["hangs", never, /"customer-0".*handlerTimeoutMs/],
-    ["keeps failing", () => Promise.reject(new Error("locked")), /wait for a retry.*deadLetter/],
+    ["keeps failing", () => Promise.reject(new Error("locked")), /waiting for a retry.*deadLetter/],
   ] as const)("reports a key whose handler %s", async ([, trouble, words], context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
@@ -101,11 +101,11 @@ describe.concurrent("stalls", () => {
         message.nack({ delayMs: 600_000 });
       }
     })();
-    await expectStall(danube, "WINDOW_BLOCKED", /10 of them wait for a retry/, orders);
+    await expectStall(danube, "WINDOW_BLOCKED", /with 10 waiting for a retry/, orders);
   });
 
   describe.concurrent("after a failover", () => {
-    /** Passes messages for longer than brokers take to store a cursor, and kills the owner of `owned`. */
+    /** Keeps messages flowing until the broker has persisted a cursor, then kills the owner of `owned`. */
     async function failOver(
       { broker }: Awaited<ReturnType<typeof start>>,
       owned: string,
@@ -123,12 +123,12 @@ describe.concurrent("stalls", () => {
     test.for([
       ["0.15", "0.15.1"],
       ["0.17", "0.17"],
-    ] as const)("reports a subscription that may be dead on %s", async ([generation, faults], context) => {
+    ] as const)("reports a possibly stalled subscription on %s", async ([generation, faults], context) => {
       const all = await start(context, { generation, faults, brokers: 3 });
       const orders = await all.danube.subscribe(billing);
       void orders.run(() => {});
       await failOver(all, topic, () => all.publish(1));
-      await expectStall(all.danube, "SUBSCRIPTION_SUSPECT", /may be dead.*"admin"/, orders);
+      await expectStall(all.danube, "SUBSCRIPTION_SUSPECT", /may be stalled.*failover.*"admin"/, orders);
       expect(all.danube.health().ready).toBe(true);
     });
 
@@ -143,7 +143,7 @@ describe.concurrent("stalls", () => {
       await expectStall(all.danube, "BACKLOG_SUSPECT", /may have lost its backlog and the next \d+ messages/, orders);
     });
 
-    test("reports nothing on 0.19, whose log survives", async (context) => {
+    test("reports no stall on 0.19, which keeps its log", async (context) => {
       const all = await start(context, { faults: "0.19", brokers: 3 });
       const orders = await all.danube.subscribe(billing);
       void orders.run(() => {});
@@ -157,7 +157,7 @@ describe.concurrent("stalls", () => {
       ["0.15", "0.15.1", 2],
       ["0.17", "0.17", 2],
       ["0.19", "0.19", 1],
-    ] as const)("a requester continues on %s", async ([generation, faults, names], context) => {
+    ] as const)("a requester keeps receiving replies on %s", async ([generation, faults, names], context) => {
       const all = await start(context, { generation, faults, brokers: 3 });
       const service = await all.client().subscribe(billing);
       void service.run(({ reply, text }) => reply(text()));
@@ -165,11 +165,11 @@ describe.concurrent("stalls", () => {
       const seen = new Set<string | undefined>();
       const ask = async (timeoutMs = 30_000) => {
         expect((await request("price", { timeoutMs })).text()).toBe("price");
-        // The newest one: its predecessor may still be closing.
+        // Use the newest subscription: its predecessor may still be closing.
         seen.add(all.danube.status().subscriptions.at(-1)?.subscription);
       };
       await failOver(all, "/default/_replies", () => ask());
-      // Replies to a stranded subscription are lost, so these attempts give up early.
+      // Replies to a stalled subscription are lost, so these attempts use a short timeout.
       await until(() => ask(2_000));
       for (let i = 0; i < 50; i++) {
         await ask();
@@ -197,17 +197,17 @@ describe.concurrent("stalls", () => {
     },
   );
 
-  test("reports a subscription that 0.17 has stopped for its lag", async (context) => {
+  test("reports a lagging subscription that Danube 0.17 has stopped", async (context) => {
     const { danube, publish } = await start(context, { generation: "0.17", faults: "0.17" });
     const orders = await danube.subscribe(billing);
     await publish(1_000);
     void orders.run(() => {});
-    await expectStall(danube, "SUBSCRIPTION_SUSPECT", /may have stopped.*unload/, orders);
+    await expectStall(danube, "SUBSCRIPTION_SUSPECT", /may be stalled.*newer ones.*unload/, orders);
   });
 });
 
 describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy application on %s", (generation) => {
-  test("has an idle topic, a drained backlog, a standby and long jobs", async (context) => {
+  test("reports no stall for an idle topic, a drained backlog, a standby or long jobs", async (context) => {
     const { danube, client, publish } = await start(context, { generation });
     const subscribe = (subscription: string) => danube.subscribe({ topic, subscription, type: "exclusive" });
     const [drained, serial, parallel, standby] = await Promise.all(["a", "b", "c", "d"].map(subscribe));
@@ -223,7 +223,7 @@ describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy applicatio
 });
 
 test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
-  "a bulk load with %s is healthy",
+  "reports no stall for a bulk load with %s",
   async (how, context) => {
     const { danube, broker } = await start(context);
     const { send, ready } = await danube.createProducer({ topic, sendTimeoutMs: 120_000 });
@@ -244,10 +244,10 @@ test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
   },
 );
 
-// After the others, which can block the event loop for longer than the 2 s that a deletion may take.
+// Runs after the other tests, which can block the event loop for longer than the 2 s timeout of a deletion.
 describe("a healthy application with replicas", () => {
   test.concurrent.for(["0.15", "0.17", "0.19"] as const)(
-    "and temporary subscriptions that come and go on %s",
+    "reports no stall while replicas and temporary subscriptions open and close on %s",
     async (generation, context) => {
       const { danube, client, admin, publish } = await start(context, { generation });
       void (await danube.subscribe(billing)).run(() => {});

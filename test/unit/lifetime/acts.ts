@@ -1,7 +1,7 @@
 import type { CloseOptions } from "../../../src/entries/main.ts";
 import { type Act, sendTimeoutMs } from "./walk.ts";
 
-/** Time-outs that are near each other come together. */
+/** Timeouts that are close together fire as one batch. */
 export const slackMs = 25;
 
 export const abort: Act = {
@@ -16,7 +16,7 @@ export const abort: Act = {
 };
 
 export const silence: Act = {
-  name: "no broker answers any more",
+  name: "all brokers stop responding",
   act({ brokers }) {
     brokers.silence(true);
     return [];
@@ -29,13 +29,13 @@ export const silence: Act = {
 interface Closing {
   name: string;
   options: readonly CloseOptions[];
-  /** When it is closed, no broker answers any more. */
+  /** Whether the brokers stop responding at the time of closing. */
   silent?: boolean;
 }
 
 export const closings = (what: string): readonly Closing[] => [
   { name: `${what} is closed`, options: [{}] },
-  { name: `${what} is closed at once, and no broker answers`, options: [{ timeoutMs: 0 }], silent: true },
+  { name: `${what} is closed immediately during an outage`, options: [{ timeoutMs: 0 }], silent: true },
   { name: `${what} is closed twice`, options: [{ timeoutMs: 1_000 }, { timeoutMs: 0 }] },
 ];
 

@@ -4,8 +4,9 @@ import { everyTimer, seeds } from "./every-timer.ts";
 import { others, producers } from "./programs.ts";
 import { type Act, sendTimeoutMs } from "./walk.ts";
 
-// Aborted, closed, or left without an answer between any two steps of what a client does: everything settles as it should,
-// nothing is left behind, and what is still open goes on as before. test/unit/consumer/every-step.test.ts does the same to subscriptions.
+// Injects an abort, close or broker outage between any two steps of a client. Every promise must settle as expected,
+// nothing may leak, and whatever is still open must keep working. test/unit/consumer/every-step.test.ts covers
+// subscriptions.
 
 const closeProducer: readonly Act[] = closings("the producer").map(({ name, options, silent = false }) => ({
   name,
@@ -22,13 +23,13 @@ const acts: readonly Act[] = [abort, silence, ...closeProducer, ...closeClient];
 const atEveryTimer = everyTimer();
 
 describe.each(producers)("a producer: $name", (scenario) => {
-  test.each(acts)("$name", async (act) => {
+  test.each(acts)("settles without leaks when $name", async (act) => {
     expect(await atEveryTimer(scenario, act, acts.indexOf(act))).toBeGreaterThan(5 * seeds);
   });
 });
 
 describe.each(others)("$name", (scenario) => {
-  test.each([silence, ...closeClient])("$name", async (act) => {
+  test.each([silence, ...closeClient])("settles without leaks when $name", async (act) => {
     expect(await atEveryTimer(scenario, act, acts.indexOf(act))).toBeGreaterThan(5 * seeds);
   });
 });

@@ -5,15 +5,16 @@ import { type VirtualTime, virtualTime } from "../support/virtual-time.ts";
 import type { Scenario } from "./programs.ts";
 import { type Act, type Moment, run } from "./walk.ts";
 
-/** `SEEDS=100` tries more of the steps. */
+/** Set `SEEDS=100` to cover more injection points. */
 export const seeds: number = Number(process.env["SEEDS"] ?? 3);
-/** The longest row of promises that a timer sets off. */
+/** Length of the longest promise chain that a timer triggers. */
 const maxPromises = 30;
 
 /**
- * For tests on a clock of their own, in which nobody may leave an error uncaught. Gives a function that does `act` after each timer, when some of what
- * that sets off has happened, until the scenario has ended before it came to that. `first`: tells the steps of one act from those of another. It gives
- * the number of runs. `stride`: only after one timer of so many, others with each seed.
+ * Installs virtual time and fails the test on uncaught errors. Returns a function that runs the scenario repeatedly,
+ * injecting `act` a random number of microtasks after each timer in turn, until the scenario ends before the injection.
+ * That function resolves with the number of runs, and its `first` varies the random sequence per act. With `stride`,
+ * only every nth timer is used, starting at an offset that depends on the seed.
  */
 export function everyTimer(stride = 1): (scenario: Scenario, act: Act, first: number) => Promise<number> {
   let time: VirtualTime;
@@ -38,7 +39,7 @@ export function everyTimer(stride = 1): (scenario: Scenario, act: Act, first: nu
     for (let seed = 1; seed <= seeds; seed++) {
       const random = seeded(100 * first + seed);
       for (let timers = random.below(stride), acted = true; acted; timers += stride) {
-        // Few timers set off much.
+        // Favor small counts: few timers trigger long promise chains.
         const moment: Moment = { timers, promises: random.below(1 + random.below(maxPromises)) };
         try {
           acted = await run(scenario, act, moment, time);

@@ -4,7 +4,7 @@ import { connect, type Danube } from "../../../src/entries/main.ts";
 import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// Node 20 prints MaxListenersExceededWarning where a signal has more than ten listeners, and its users look for a leak.
+// Node 20 prints MaxListenersExceededWarning if a signal has more than ten listeners, which users mistake for a leak.
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {
@@ -41,7 +41,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
     },
   ],
   [
-    "50 handlers that fail",
+    "50 failing handlers",
     async (danube) => {
       const topic = "/default/wide";
       const subscription = await danube.subscribe({ topic, subscription: "failing" });
@@ -51,7 +51,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
       await subscription.run(fail, { concurrency: 50, order: "none", retries: 1, limit: 50 });
     },
   ],
-])("%s give no signal more than ten listeners", async (_, use) => {
+])("adds at most ten listeners to any signal for %s", async (_, use) => {
   let most = 0;
   const { addEventListener } = EventTarget.prototype;
   const spy = vi.spyOn(EventTarget.prototype, "addEventListener").mockImplementation(function (

@@ -2,31 +2,31 @@ import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { type SimulatedBrokers, simulatedBrokers } from "../support/simulated-brokers.ts";
 
 export interface LifetimeOptions {
-  /** Does `work` after so many milliseconds. */
+  /** Schedules `work` after `ms` milliseconds. */
   later(work: () => void, ms: number): void;
-  /** Transports as a user's interceptor can make them: they take no notice of signals, time-outs, nor of their own end. */
+  /** Makes transports ignore signals, timeouts and closing, as a user's interceptor can. */
   deaf?: boolean | undefined;
   /** The first lookup does not reach its broker. */
   firstLookupFails?: boolean | undefined;
-  /** Topics whose owner is the second broker; others are created by who is asked. */
+  /** Topics owned by the second broker. Other topics are created on the broker that receives the request. */
   elsewhere?: readonly string[] | undefined;
 }
 
 export interface LifetimeBrokers extends Pick<SimulatedBrokers, "urls" | "transport"> {
-  /** From now on no call is answered; those under way neither. */
+  /** Stops or resumes responses to all calls, including those in flight. */
   silence(silent: boolean): void;
-  /** Ends the owner of a topic, which another broker gets a little later. */
+  /** Kills the owner of a topic. The other broker takes over shortly afterwards. */
   killOwner(topic: string): void;
-  /** The calls under way, by their methods. */
+  /** Method names of the calls in flight. */
   inFlight(): string[];
-  /** Transports that are not closed. */
+  /** Number of open transports. */
   open(): number;
 }
 
 const takesMs = 1;
 const failoverMs = 5;
 
-/** Two simulated brokers on a network that always does the same: each answer takes a millisecond. */
+/** Two simulated brokers on a deterministic network, where each response takes one millisecond. */
 export function lifetimeBrokers({ later, deaf, firstLookupFails, elsewhere = [] }: LifetimeOptions): LifetimeBrokers {
   const [first, second] = ["http://a:1", "http://b:1"];
   let isSilent = false;

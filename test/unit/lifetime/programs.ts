@@ -8,42 +8,42 @@ import {
 } from "../../../src/entries/main.ts";
 import type { LifetimeBrokers, LifetimeOptions } from "./network.ts";
 
-/** What a program has. */
+/** The context that a scenario runs with. */
 export interface Kit {
   readonly danube: Danube;
   readonly brokers: LifetimeBrokers;
-  /** Goes with everything that takes one. */
+  /** Passed to every call that accepts a signal. */
   readonly signal: AbortSignal;
-  /** Notes what becomes of a promise. Gives what it resolves with, and `undefined` when it rejects. */
+  /** Records the outcome of a promise. Resolves with its value, or with `undefined` if it rejects. */
   did<T>(what: string, promise: Promise<T>): Promise<T | undefined>;
-  /** The producer, once there is one. */
+  /** The producer, once created. */
   producer?: Producer<string> | undefined;
-  /** The subscription, once there is one. */
+  /** The subscription, once created. */
   subscription?: Subscription | undefined;
-  /** What whoever handles messages is to do with the next one. */
+  /** Work for the next message handler to run. */
   readonly next: { work?: (() => unknown) | undefined };
 }
 
 export interface Scenario extends Omit<LifetimeOptions, "later"> {
   name: string;
-  /** Uses the client from its beginning to what it wants of it. Does not close it. */
+  /** Exercises a new client without closing it. */
   program(kit: Kit): Promise<void>;
-  /** What the client is told, beside where its brokers are. */
+  /** Client options other than the broker URLs. */
   options?: Partial<ConnectOptions>;
-  /** A token is asked for by every call, and takes its time. */
+  /** Makes every call wait for a slow token provider. */
   slowToken?: boolean;
-  /** By how much more than their own time calls may take that are not answered. */
+  /** Milliseconds by which calls without a response may exceed their timeout. */
   slackMs?: number;
-  /** How long the client may go on with what was given up, in the background. */
+  /** Milliseconds for which background cleanup of abandoned work may continue. */
   tidyMs?: number;
-  /** Uses the client once more, as far as it is open, after whatever was done to it. */
+  /** Verifies that the client still works after the act, if it is still open. */
   again?(danube: Danube): Promise<unknown>;
 }
 
 const topic = "/default/lifetime";
 const elsewhere = [topic];
 
-/** Every part of a producer's life: created, in use, flushed, closed. */
+/** Covers the life cycle of a producer: create, send, flush, close. */
 function publishes(options: Partial<ProducerOptions<string>> = {}, meanwhile: (kit: Kit) => void = () => {}) {
   return async (kit: Kit): Promise<void> => {
     const { danube, signal, did } = kit;
@@ -59,7 +59,7 @@ function publishes(options: Partial<ProducerOptions<string>> = {}, meanwhile: (k
     await did("flush", producer.flush());
     await Promise.all([...sends, ready]);
     await did("the last send", producer.send("4", { signal }));
-    // Promised room, and closed before it can come for it.
+    // ready() grants capacity, but the producer closes before it is used.
     await Promise.all([did("ready for another", producer.ready()), did("close", producer.close())]);
     kit.producer = undefined;
   };
@@ -87,24 +87,29 @@ const killOwner = ({ brokers }: Kit) => brokers.killOwner(topic);
 
 export const producers: readonly Scenario[] = [
   { name: "a new topic", program: publishes() },
-  { name: "a topic of another broker, with a schema", elsewhere, program: publishes({ schema: text("s") }) },
+  { name: "a topic on another broker, with a schema", elsewhere, program: publishes({ schema: text("s") }) },
   { name: "the first lookup fails", firstLookupFails: true, program: publishes() },
   { name: "the owner dies", elsewhere, program: publishes({}, killOwner) },
-  { name: "the owner dies, with many under way", program: publishes({ order: "none" }, killOwner) },
-  { name: "a token is awaited", slowToken: true, program: publishes() },
-  { name: "a key is exchanged for a token", options: { apiKey: "key" }, program: publishes() },
+  { name: "the owner dies with many sends in flight", program: publishes({ order: "none" }, killOwner) },
+  { name: "a slow token provider", slowToken: true, program: publishes() },
+  { name: "an API key exchanged for a token", options: { apiKey: "key" }, program: publishes() },
   { name: "three partitions", program: publishes({ partitions: 3 }) },
-  { name: "transports that end nothing", deaf: true, program: publishes({ partitions: 2 }) },
-  { name: "transports that end nothing, and a token is awaited", deaf: true, slowToken: true, program: publishes() },
+  { name: "transports that ignore aborts", deaf: true, program: publishes({ partitions: 2 }) },
+  {
+    name: "transports that ignore aborts, with a slow token provider",
+    deaf: true,
+    slowToken: true,
+    program: publishes(),
+  },
 ];
 
 export const others: readonly Scenario[] = [
-  { name: "ready and the registry", elsewhere, program: calls },
-  { name: "ready and the registry, and a token is awaited", elsewhere, slowToken: true, program: calls },
-  { name: "ready and the registry of 0.4, which has none", elsewhere, options: { protocol: "0.4" }, program: calls },
-  // It gives each of two seeds a second more than its time.
+  { name: "ready() and registry calls", elsewhere, program: calls },
+  { name: "ready() and registry calls with a slow token provider", elsewhere, slowToken: true, program: calls },
+  { name: "ready() and registry calls on Danube 0.4", elsewhere, options: { protocol: "0.4" }, program: calls },
+  // Each of the two seeds may take one second longer than its timeout.
   {
-    name: "ready and the registry, over transports that end nothing",
+    name: "ready() and registry calls over transports that ignore aborts",
     elsewhere,
     deaf: true,
     slackMs: 2_000,

@@ -6,14 +6,14 @@ import type { VirtualTime } from "../support/virtual-time.ts";
 import { lifetimeBrokers } from "./network.ts";
 import type { Kit, Scenario } from "./programs.ts";
 
-/** What is done to a program in the middle of it. */
+/** A disruption that is injected into a running scenario. */
 export interface Act {
   name: string;
-  /** Does it. `false`: there is nothing yet to do it to. What it gives is to come to an end with the rest. */
+  /** Injects the disruption. Returns promises that must also settle, or `false` if its target does not exist yet. */
   act(kit: Kit & { abort(): void }): false | Promise<unknown>[];
-  /** What the program may then be told. */
+  /** Error codes that the scenario may receive afterwards. */
   codes: readonly string[];
-  /** Within so many milliseconds everything is settled that waited for an answer. */
+  /** Milliseconds within which all pending calls must settle. */
   withinMs: number;
   closesClient: boolean;
 }
@@ -26,18 +26,18 @@ interface Noted {
   outcome: string | undefined;
 }
 
-/** A moment between two steps of what a program does. */
+/** An injection point between two steps of a scenario. */
 export interface Moment {
-  /** After so many timers, … */
+  /** Number of timers that fire first. */
   timers: number;
-  /** … and when so many promises, one after the other, have gone on since. */
+  /** Number of microtasks that run after the last of those timers. */
   promises: number;
 }
 
 /** Longer than any scenario takes. */
 const longMs = 10_000;
 
-/** Runs a scenario and does `act` at a moment, or when it can first be done after it. Gives whether it came to that. */
+/** Runs a scenario and injects `act` at `moment`, or as soon as possible after it. Returns whether it was injected. */
 export async function run(
   scenario: Scenario,
   { act, codes, withinMs, closesClient }: Act,
@@ -58,7 +58,7 @@ export async function run(
     ...(scenario.slowToken && { token: slowToken }),
   });
   function slowToken(): Promise<{ token: string; expiresAtMs: number }> {
-    // It is renewed five seconds early: it has expired with the next millisecond.
+    // Tokens are refreshed five seconds early, so this one is stale after one millisecond.
     const token = () => ({ token: "t", expiresAtMs: Date.now() + 5_001 });
     return new Promise((resolve) => time.later(() => resolve(token()), 5));
   }
@@ -76,18 +76,18 @@ export async function run(
         return value;
       },
       (error) => {
-        note.outcome = isDanubeError(error) ? error.code : `no DanubeError: ${String(error)}`;
+        note.outcome = isDanubeError(error) ? error.code : `not a DanubeError: ${String(error)}`;
         return undefined;
       },
     );
   }
 
-  /** What was given up, and goes on in the background, is over. */
+  /** Waits for the background cleanup of abandoned work. */
   function tidied(): Promise<void> {
     return scenario.tidyMs === undefined ? time.settle() : time.advance(scenario.tidyMs);
   }
 
-  /** Nothing is left of it, and nothing is left to wait for. */
+  /** Expects the client to be closed, with no leaked resources or pending promises. */
   async function closed(): Promise<void> {
     await tidied();
     const left = { pending: pending(), timers: time.timers(), open: brokers.open(), ...danube.status() };
@@ -100,7 +100,7 @@ export async function run(
       connections: [],
       state: "closed",
     });
-    // Where a transport takes no notice, calls stay on it; but nobody waits for them.
+    // Calls remain in flight on a transport that ignores aborts, but nothing waits for them.
     expect(scenario.deaf ? [] : brokers.inFlight()).toEqual([]);
     expect(await danube.ready().catch(({ code }) => code)).toBe("CLOSED");
     await danube.close();
@@ -131,7 +131,7 @@ export async function run(
     const waiting = noted.filter(isPending);
     const limitMs = withinMs + (closesClient ? 0 : (scenario.slackMs ?? 0));
     const ended = Promise.all([did("the act", Promise.all(ends)), program]);
-    // Limits are included.
+    // The limit is inclusive.
     await time.until(ended, limitMs + 1).catch(() => expect(waiting.filter(isPending)).toEqual([]));
     await time.until(ended, longMs);
   }
@@ -145,10 +145,10 @@ export async function run(
     await again();
     await tidied();
     if (scenario.again && time.timers() > 2) {
-      // Each partition looks for a minute whether a Subscribe without an answer has arrived.
+      // Each partition checks for a minute whether a Subscribe without a response reached the broker.
       await time.advance(61_000);
     }
-    // Of deadlines and of what is idle, as long as the client is open.
+    // An open client keeps one timer for deadlines and one for idle resources.
     expect(time.timers()).toBeLessThanOrEqual(2);
     expect(danube.status()).toMatchObject({ producers: [], subscriptions: [] });
     expect(scenario.deaf ? [] : brokers.inFlight()).toEqual([]);
@@ -157,7 +157,7 @@ export async function run(
   await closed();
   return ends !== undefined;
 
-  /** The same client goes on as if nothing had been. */
+  /** Verifies that the same client still works. */
   async function again(): Promise<void> {
     await through(kit.producer?.close({ timeoutMs: 0 }) ?? Promise.resolve());
     const producer = await through(danube.createProducer({ topic: "/default/lifetime-again" }));

@@ -6,7 +6,7 @@ import { openTelemetry } from "../../../src/entries/otel.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { startSdk } from "./sdk.ts";
 
-// examples/telemetry/grafana.json asks for what there is.
+// Checks that examples/telemetry/grafana.json queries only metrics and labels that are exported.
 
 interface Query {
   expr: string;
@@ -16,7 +16,7 @@ const { panels } = JSON.parse(readFileSync("examples/telemetry/grafana.json", "u
   panels: { title: string; targets: Query[] }[];
 };
 
-/** What Prometheus itself adds to what it reads. */
+/** Labels that Prometheus adds when scraping. */
 const added = ["job", "instance"];
 
 interface Series {
@@ -45,7 +45,7 @@ beforeAll(async () => {
   }));
 });
 
-/** The series that a selector finds. Those of variables match all that has the label. */
+/** Returns the series that match a selector. A dashboard variable matches any value of its label. */
 function find(name: string, matchers: string): Series[] {
   const wanted = [...matchers.matchAll(/(\w+)(=~|!=|=)"([^"]*)"/g)].filter(([, label = ""]) => !added.includes(label));
   return exported.filter(
@@ -65,7 +65,7 @@ function find(name: string, matchers: string): Series[] {
 }
 
 test.each(panels.flatMap(({ title, targets }) => targets.map((query): [string, Query] => [title, query])))(
-  "%s: %o",
+  "panel %s queries exported metrics: %o",
   (_, { expr, legendFormat }) => {
     const selectors = [...expr.matchAll(/(\w*)\{([^}]*)\}/g)];
     expect(selectors).not.toEqual([]);

@@ -18,7 +18,7 @@ afterAll(async () => {
   await broker.close();
 });
 
-/** As different parts of a program do, each with telemetry of its own. */
+/** Creates a client with a separate telemetry instance, as independent parts of an application do. */
 function newClient(): Danube {
   const danube = connect({
     brokers: broker.urls,
@@ -35,7 +35,7 @@ const labels = `{messaging_destination_subscription_name="${subscription}"}`;
 const partitions = (state: string) =>
   `messaging_danube_subscription_partitions{messaging_destination_subscription_name="${subscription}",messaging_danube_partition_state="${state}"}`;
 
-test("messages that wait, and those that are on their way", async () => {
+test("reports the number of queued and in-flight messages", async () => {
   const topic = "/default/outbox";
   const { send } = await newClient().createProducer({ topic });
   const stop = broker.fault({ rpc: "SendMessage", times: 1, delayMs: 1_000 });
@@ -52,7 +52,7 @@ test("messages that wait, and those that are on their way", async () => {
   });
 });
 
-test("only messages that went to a broker count as sent", async () => {
+test("does not count messages rejected by the client as sent", async () => {
   const topic = "/default/unsent";
   const { send } = await newClient().createProducer({ topic });
   await expect(send("x".repeat(5_000_000))).rejects.toThrow();
@@ -61,7 +61,7 @@ test("only messages that went to a broker count as sent", async () => {
   expect(metrics.filter((name) => name.includes('error_type="MESSAGE_TOO_LARGE"'))).not.toEqual([]);
 });
 
-test("clients of a program are added up, and what they have counted stays when they are closed", async () => {
+test("sums metrics across clients and keeps counter values after a client closes", async () => {
   const topic = "/default/troubles";
   const options = { topic, subscription, create: { dispatch: "reliable" } } as const;
   const [first, second] = [newClient(), newClient()];
@@ -90,7 +90,7 @@ test("clients of a program are added up, and what they have counted stays when t
   });
 });
 
-test("the age of a message is recorded at its first attempt", async () => {
+test("records the age of a message on its first attempt only", async () => {
   const topic = "/default/lagging";
   const orders = await newClient().subscribe({ topic, subscription, create: { dispatch: "reliable" } });
   const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 600_000);
@@ -102,7 +102,7 @@ test("the age of a message is recorded at its first attempt", async () => {
   expect([age("count"), age("sum")]).toEqual([1, expect.closeTo(600, -2)]);
 });
 
-test("a stall counts 1 while it lasts, and then 0", () => {
+test("reports 1 for an active stall and 0 after it ends", () => {
   const stall = { code: "RUN_FAILED", topic: "/default/orders", subscription, message: "" };
   const stalls = [stall];
   const readings = new ClientReadings({ status: () => ({ counters: {}, stalls }) } as unknown as Danube);

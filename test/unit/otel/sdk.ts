@@ -13,17 +13,17 @@ interface PlainSpan {
 }
 
 interface Sdk {
-  /** The spans of an operation on a topic that have ended. */
+  /** Returns the finished spans of an operation on a topic. */
   ended(operation: string, topic: string): PlainSpan[];
-  /** What the Prometheus exporter says of a topic: values by name and labels. */
+  /** Returns the Prometheus metrics of a topic, keyed by name and labels. */
   metrics(topic: string): Promise<Record<string, number>>;
-  /** All that it says, as Prometheus gets it. */
+  /** Returns the full Prometheus exposition text. */
   exported(): Promise<string>;
   /** All spans. */
   everything(): string;
 }
 
-/** OpenTelemetry's SDK, of which a process has one, with its defaults for Node. */
+/** Starts the process-wide OpenTelemetry SDK with its defaults for Node. */
 export function startSdk(): Sdk {
   const spans = new InMemorySpanExporter();
   const prometheus = new PrometheusExporter({ preventServerStart: true });
@@ -78,7 +78,7 @@ function plain(span: ReadableSpan): PlainSpan {
   };
 }
 
-/** The span that is current, as `plain` names it. */
+/** Returns the ID of the active span, in the format that `plain` uses. */
 export function activeSpan(): string | undefined {
   const context = api.trace.getActiveSpan()?.spanContext();
   return context && named(context);

@@ -25,7 +25,7 @@ const newTopic = () => `/default/otel-${++topics}-end`;
 const port = () => Number(new URL(broker.urls[0] as string).port);
 const server = () => ({ "server.address": "127.0.0.1", "server.port": port() });
 
-// As another client writes it.
+// A trace context from another client.
 const [traceId, spanId] = ["a".repeat(32), "b".repeat(16)];
 const foreign = `${traceId}-${spanId}`;
 const traceparent = `00-${foreign}-01`;
@@ -41,7 +41,7 @@ async function subscribed(...texts: string[]) {
 }
 
 describe("send", () => {
-  test("a span, a child of what is active, goes with the message beside the user's attributes", async () => {
+  test("creates a child of the active span and adds its context to the message attributes", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic, name: "web", partitions: 1 });
     let around: string | undefined;
@@ -68,14 +68,14 @@ describe("send", () => {
     expect(broker.messages(`${topic}-part-0`)[0]?.attributes).toEqual(attributes);
   });
 
-  test("a context of the user's is not replaced, but linked to", async () => {
+  test("links to a user-supplied trace context instead of replacing it", async () => {
     const topic = newTopic();
     await (await danube.createProducer({ topic })).send("a", { attributes: { traceparent } });
     expect(broker.messages(topic)[0]?.attributes).toEqual({ traceparent });
     expect(sdk.ended("send", topic)).toMatchObject([{ kind: "CLIENT", links: [foreign] }]);
   });
 
-  test("a message that is sent again has one span, which says how often", async () => {
+  test("records one span with the resend count for a retried send", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", code: 14 });
@@ -83,7 +83,7 @@ describe("send", () => {
     expect(sdk.ended("send", topic)).toMatchObject([{ attributes: { "messaging.danube.message.resend_count": 1 } }]);
   });
 
-  test("a failure is told by its code and outcome, and is the caller's as before", async () => {
+  test("records the error code and outcome of a failed send, and still rejects", async () => {
     const topic = newTopic();
     const producer = await danube.createProducer({ topic });
     await expect(producer.send("x".repeat(5_000_000))).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
@@ -95,7 +95,7 @@ describe("send", () => {
     expect(sdk.ended("send", topic)).toHaveLength(1);
   });
 
-  test("streams are told of, too; whoever awaits a message goes on before whoever awaits the flush", async () => {
+  test("traces writable() and resolves send() before flush()", async () => {
     const topic = newTopic();
     const { send, flush, writable } = await danube.createProducer({ topic });
     const writer = writable().getWriter();
@@ -110,7 +110,7 @@ describe("send", () => {
 });
 
 describe("process and ack", () => {
-  test("a handler runs in the span of its message, which belongs to the trace that it was sent in", async () => {
+  test("runs the handler in a process span that continues the producer's trace", async () => {
     const { topic, orders } = await subscribed("abc");
     const inside: unknown[] = [];
     await orders.run(({ id }) => inside.push(activeSpan(), id), { limit: 1 });
@@ -136,7 +136,7 @@ describe("process and ack", () => {
     expect(settled).toMatchObject({ kind: "CLIENT", parent: processed?.own, attributes: server() });
   });
 
-  test("a message of another client belongs to the trace that it names, and one that names none begins its own", async () => {
+  test("continues another client's trace, or starts a new one if traceparent is invalid", async () => {
     const { topic, orders } = await subscribed();
     await using other = connect(broker.urls[0] as string);
     const { send } = await other.createProducer({ topic });
@@ -149,7 +149,7 @@ describe("process and ack", () => {
     ]);
   });
 
-  test("within another span, processing is a part of that, and linked to the message's", async () => {
+  test("uses the active span as the parent and links to the send span", async () => {
     const { topic, orders } = await subscribed("a", "b");
     let around: string | undefined;
     await api.trace.getTracer("test").startActiveSpan("a job", async (span) => {
@@ -164,7 +164,7 @@ describe("process and ack", () => {
     expect(sdk.ended("process", topic)).toMatchObject(links);
   });
 
-  test("each attempt of a handler is one, and the message was delivered once", async () => {
+  test("records a span per handler attempt but counts the message as consumed once", async () => {
     const { topic, orders } = await subscribed("a");
     const handler = async ({ attempt }: { attempt: number }) => {
       if (attempt === 1) {
@@ -180,7 +180,7 @@ describe("process and ack", () => {
     expect(counts).toEqual([[expect.stringContaining('server_address="127.0.0.1"'), 1]]);
   });
 
-  test("a batch is linked to all of its messages", async () => {
+  test("links a batch span to all of its messages", async () => {
     const { topic, orders } = await subscribed("a", "b");
     for await (const batch of orders.batches()) {
       expect(batch).toHaveLength(2);
@@ -197,8 +197,8 @@ describe("process and ack", () => {
   });
 });
 
-describe("a loop", () => {
-  test("goes on in the context of each message, from its first line to its end", async () => {
+describe("a message loop", () => {
+  test("runs each iteration in the context of its message", async () => {
     const { topic, orders } = await subscribed("a", "b", "c");
     const spans: unknown[] = [];
     async function loop() {
@@ -219,14 +219,14 @@ describe("a loop", () => {
       expect(activeSpan()).toBeUndefined();
     }
     const running = loop();
-    // Whoever calls the function with the loop stays outside.
+    // The context does not leak to the caller.
     expect(activeSpan()).toBeUndefined();
     await running;
     expect(activeSpan()).toBeUndefined();
     expect(sdk.ended("process", topic).map(({ own }) => own)).toEqual(spans);
   });
 
-  test("what it begins and does not await stays in the context of its message", async () => {
+  test("keeps the message context in work that the loop starts without awaiting", async () => {
     const { orders } = await subscribed("a", "b");
     const begun: Promise<[unknown, unknown]>[] = [];
     for await (const _ of orders.messages({ limit: 2 })) {
@@ -241,7 +241,7 @@ describe("a loop", () => {
   });
 });
 
-test("no payload, token or attribute of the user's is told", async () => {
+test("does not record payloads, tokens or user attributes", async () => {
   const [secret, topic] = ["hunter2", newTopic()];
   const watched = connect({
     brokers: broker.urls,
@@ -261,7 +261,7 @@ test("no payload, token or attribute of the user's is told", async () => {
   await expect(strict.send(secret)).rejects.toThrow(secret);
   const checked = await watched.createProducer({ topic: newTopic(), schema });
   await expect(checked.send({ password: secret })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
-  // The error quotes what it was to parse.
+  // The SyntaxError quotes the payload.
   await orders.run((message) => message.json(), { limit: 1, retries: 0 });
   await watched.close();
   expect(sdk.ended("process", topic)).toMatchObject([{ attributes: { "error.type": "SyntaxError" } }]);
@@ -270,7 +270,7 @@ test("no payload, token or attribute of the user's is told", async () => {
   expect(JSON.stringify(await sdk.metrics(topic))).not.toContain(secret);
 });
 
-test("what fails in the telemetry disturbs no message", async () => {
+test("sends and consumes messages even if telemetry hooks throw", async () => {
   const fail = () => {
     throw new Error("no");
   };
@@ -290,12 +290,12 @@ test("what fails in the telemetry disturbs no message", async () => {
   expect(complaints).toEqual(Array(2).fill("danube: telemetry failed"));
 });
 
-test("connect() wants telemetry, or none", async () => {
+test("connect() accepts undefined telemetry and rejects an invalid object", async () => {
   await connect({ brokers: broker.urls, telemetry: undefined }).close();
   expect(() => connect({ brokers: broker.urls, telemetry: {} as never })).toThrow(/"telemetry" must/);
 });
 
-test("a loop has a span for its wait; all spans of a message have its id, and the broker from their beginning", async () => {
+test("records a receive span for loops, and the message ID and broker address on every span", async () => {
   const { topic, orders } = await subscribed("first");
   await orders.run(() => {}, { limit: 1 });
   await orders.flush();

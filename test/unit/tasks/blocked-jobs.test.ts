@@ -6,7 +6,7 @@ import { warningsOf, world } from "../support/world.ts";
 const topic = "/default/jobs";
 const workers = { topic, subscription: "workers", create: { intent: "task_queue" } } as const;
 
-/** The next message of a subscription, whose handler ends with `finish`. */
+/** Resolves with the next message of a subscription. Its handler stays pending until `finish` is called. */
 function hold(jobs: Subscription): Promise<{ message: Message; finish: () => Promise<unknown> } & HandlerContext> {
   return new Promise((resolve) => {
     const running = jobs.run(
@@ -65,10 +65,7 @@ describe.concurrent("a subscription that another worker's acknowledgement has bl
     expect(broker.calls("ReportProgress")).toBe(before + 2);
   });
 
-  test("lets cancel() resolve with a warning, and abort the handlers of this process", async ({
-    expect,
-    onTestFinished,
-  }) => {
+  test("lets cancel() resolve with a warning and abort local handlers", async ({ expect, onTestFinished }) => {
     const { client, job, task } = await blocked(onTestFinished);
     const canceller = client();
     await canceller.cancel({ topics: [topic], task });

@@ -95,7 +95,7 @@ const operations: Record<ControlOperation, (context: Awaited<ReturnType<typeof w
   };
 
 describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) => {
-  test("keeps the application's attributes, and the control attributes of its column", async () => {
+  test("keeps application attributes and only the control attributes listed for the operation", async () => {
     const context = await withRequest();
     const attributes = await operations[operation](context);
     const kept = Object.entries(marks).flatMap(([kind, name]) => (name in attributes ? [kind] : []));
@@ -104,7 +104,7 @@ describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) =
   });
 });
 
-test("docs/tasks.md has the same table", () => {
+test("the control attribute table in docs/tasks.md matches the implementation", () => {
   const [, section = ""] = readFileSync("docs/tasks.md", "utf8").split("## Control attributes");
   const rows = section.split("\n").filter((line) => /\| (kept|dropped) \|/.test(line));
   const columns = Object.values(keptOn);
@@ -119,13 +119,13 @@ test("docs/tasks.md has the same table", () => {
 });
 
 describe("without controlAttributes", () => {
-  test("forwarded attributes are sent, with one warning", async () => {
+  test("sends forwarded control attributes and warns once", async () => {
     const { forward, danube } = await withRequest();
     expect(await forward(() => ({}))).toHaveProperty([marks.deadline]);
     expect(warningsOf(danube)).toEqual(["ATTRIBUTES_FORWARDED"]);
   });
 
-  test("attributes that are set by hand cause no warning, even after they were received", async () => {
+  test("does not warn about manually set attributes, even after receiving them", async () => {
     const { danube } = await world();
     const orders = await danube.subscribe(service);
     const { send } = await danube.createProducer({ topic });
@@ -141,7 +141,7 @@ describe("without controlAttributes", () => {
     expect(warningsOf(danube)).toEqual([]);
   });
 
-  test("a reply that is written by hand causes no warning", async () => {
+  test("does not warn about a manually constructed reply", async () => {
     const { forward, danube } = await withRequest();
     await forward(({ attributes }) => ({
       attributes: { [marks.correlation]: attributes[marks.correlation] as string },
@@ -150,7 +150,7 @@ describe("without controlAttributes", () => {
   });
 });
 
-test('"drop" leaves the message its own time to live and parent', async () => {
+test('"drop" does not affect the ttlMs and parent options', async () => {
   const { forward, broker } = await withRequest();
   const attributes = await forward((parent) => ({ controlAttributes: "drop", ttlMs: 600_000, parent }));
   expect(Number(attributes[marks.deadline])).toBeGreaterThan(Date.now() + 500_000);
@@ -183,7 +183,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     expect(all.slice(3)).toEqual(all.slice(0, 3));
   });
 
-  test("keeps the order of letters with and without keys, and counts none that it may not publish", async () => {
+  test("keeps the order of keyed and unkeyed dead letters, and reports progress on failure", async () => {
     const { admin, broker } = await world(options);
     await Promise.all([topic, dead].map((name) => broker.createTopic(name)));
     const keys = [undefined, undefined, "a", undefined, "b"];
@@ -194,13 +194,13 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
       admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead, from });
     broker.fault({ rpc: "CreateProducer", ...denied, times: 1 });
     await expect(replay(0)).rejects.toMatchObject(
-      failure("PERMISSION_DENIED", /2 dead letters were replayed, and the next has offset 2/),
+      failure("PERMISSION_DENIED", /replayed 2 dead letters, next offset is 2/),
     );
     await replay(2);
     expect(broker.messages(topic).map(({ key }) => key)).toEqual(keys);
   });
 
-  test("a letter of the broker gets its key back, and loses its deadline", async () => {
+  test("restores the key and removes the deadline of a broker-side dead letter", async () => {
     const { danube, admin, broker } = await world({ ...options, redeliveryMs: 50 });
     await danube.subscribe({ ...service, create: { intent: "task_queue" } });
     await (await danube.createProducer({ topic })).send("job", { key: "k", ttlMs: 60_000 });
@@ -210,7 +210,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     expect([replayed?.key, replayed?.attributes[marks.deadline]]).toEqual(["k", undefined]);
   });
 
-  test("a letter that does not name its schema gets the only version, and is rejected if there are several", async () => {
+  test("uses the only schema version for a dead letter without one, and rejects if there are several", async () => {
     const { danube, admin, broker } = await world(options);
     await danube.createProducer({ topic, name: "old", dispatch: "reliable", schema: schemaOf("a") });
     await broker.createTopic(dead);
@@ -218,7 +218,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     const replay = () => admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead });
     await replay();
     await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") });
-    await expect(replay()).rejects.toMatchObject(failure("SCHEMA_MISMATCH", /0 dead letters were replayed/));
+    await expect(replay()).rejects.toMatchObject(failure("SCHEMA_MISMATCH", /replayed 0 dead letters/));
     expect(broker.messages(topic)).toMatchObject([{ schemaVersion: 1 }]);
   });
 });

@@ -11,7 +11,7 @@ const service = { topic, subscription: "service", create: { dispatch: "reliable"
 const echo = ({ reply, text }: Message) => reply(text());
 const never = new Promise<never>(() => {});
 
-test("services that are down leave room for requests to another one", async () => {
+test("unresponsive services do not block requests to another service", async () => {
   const { danube } = await world();
   void (await danube.subscribe(service)).run(echo);
   for (const name of ["a", "b", "c"]) {
@@ -37,16 +37,16 @@ test("a free slot goes to the topic with the fewest requests in flight", async (
   expect(started).toEqual(["c"]);
 });
 
-describe("a requester does not stop the service", () => {
+describe("a misbehaving requester", () => {
   const request = (replyTo: string) => ({ "x-danube-reply-to": replyTo, "x-danube-correlation-id": "1" });
 
   test.each([
     ["a missing reply topic", request("/default/gone"), 12],
     ["an invalid reply topic", request("no topic"), 12],
-    ["the service's own topic for replies", request(topic), 12],
-    ["only a missing reply topic", { "x-danube-reply-to": "/default/gone" }, 12],
-    ["malformed requests, and no way to receive errors", { ...request(replies), malformed: "yes" }, 24],
-  ])("with %s", async (_, attributes, attempts) => {
+    ["the request topic as the reply topic", request(topic), 12],
+    ["a missing reply topic and no correlation ID", { "x-danube-reply-to": "/default/gone" }, 12],
+    ["malformed requests that cannot receive error replies", { ...request(replies), malformed: "yes" }, 24],
+  ])("does not block the service with %s", async (_, attributes, attempts) => {
     const { danube, broker } = await world();
     const prices = await danube.subscribe(service);
     const requester = await danube.createRequester({ topic });
@@ -70,7 +70,7 @@ describe("a requester does not stop the service", () => {
     await broker.acknowledged(topic, "service");
   });
 
-  test("and its request goes to the dead letters, if there are any", async () => {
+  test("dead-letters a request that cannot be replied to if deadLetter is set", async () => {
     const { danube, broker } = await world();
     const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
     await broker.publish(topic, "sku", { attributes: request("/default/gone") });
@@ -78,7 +78,7 @@ describe("a requester does not stop the service", () => {
     expect([broker.messages("/default/dead").length, warningsOf(danube)]).toEqual([1, ["DEAD_LETTERED"]]);
   });
 
-  test("but a failed job that only names a topic for its result is kept", async () => {
+  test("parks a failed job that has a reply topic but no correlation ID", async () => {
     const { danube, broker } = await world();
     const prices = await danube.subscribe(service);
     await broker.publish(topic, "job", { attributes: { "x-danube-reply-to": replies } });
@@ -87,7 +87,7 @@ describe("a requester does not stop the service", () => {
   });
 });
 
-describe("beside a busy neighbour", () => {
+describe("on a reply topic shared with a busy client", () => {
   const distant: Interceptor = (next) => (request) => sleep(150).then(() => next(request));
 
   async function behind(replySubscription?: string) {
@@ -103,7 +103,7 @@ describe("beside a busy neighbour", () => {
     return { ...context, far, request };
   }
 
-  test("a client skips the replies for others, and leaves no subscription behind", async () => {
+  test("skips replies for other clients and leaves no subscription behind", async () => {
     const { far, request, admin } = await behind();
     expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
     expect(warningsOf(far)).toEqual(["REPLIES_BEHIND"]);
@@ -111,10 +111,10 @@ describe("beside a busy neighbour", () => {
     expect(await admin.subscriptions.list(replies)).toEqual([]);
   });
 
-  test("a client with a named subscription is pointed to replyTopic", async () => {
+  test("suggests replyTopic when a request with a named reply subscription times out", async () => {
     const { request } = await behind("pod-1");
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
-      failure("TIMEOUT", /_replies; set a "replyTopic"/),
+      failure("TIMEOUT", /_replies; set a dedicated "replyTopic"/),
     );
   });
 });
@@ -132,7 +132,7 @@ describe("while the broker does not respond", () => {
     return { danube, prices };
   }
 
-  test("a reply ends with the request's deadline", async () => {
+  test("abandons a reply at the request's deadline", async () => {
     const { prices } = await stuck(3_000);
     expect(await prices.run(echo, { limit: 1, forMs: 30_000 })).toMatchObject({ handled: 1, reason: "limit" });
   });
@@ -141,7 +141,7 @@ describe("while the broker does not respond", () => {
     ["a reply", echo],
     ["a checkpoint", (_, checkpoint) => checkpoint(1)],
     ["an error reply and a dead letter", () => Promise.reject(new Error("no"))],
-  ])("%s ends with the timeout of stop()", { timeout: 30_000 }, async (_, call) => {
+  ])("abandons %s when stop() times out", { timeout: 30_000 }, async (_, call) => {
     const { danube, prices } = await stuck(600_000);
     const running = prices.run(
       (message, { checkpoint }) => {
@@ -188,7 +188,7 @@ test("a request that is resent is handled once", async () => {
   expect(prices.status()).toMatchObject({ handled: 1, duplicates: 1 });
 });
 
-test("a subscription with replies: false neither answers nor fails a request", async () => {
+test("a subscription with replies: false sends neither replies nor error replies", async () => {
   const { danube } = await world();
   const audit = await danube.subscribe({ ...service, subscription: "audit", replies: false });
   const prices = await danube.subscribe(service);

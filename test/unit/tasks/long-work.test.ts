@@ -12,7 +12,7 @@ const held = (jobs: Subscription) =>
   new Promise<[Message, HandlerContext]>((resolve) => jobs.run((...given) => new Promise(() => resolve(given))));
 
 describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
-  test("a retry finds the latest checkpoint, which is refused beyond 64 KiB", async () => {
+  test("a retry receives the latest checkpoint, and checkpoints over 64 KiB are rejected", async () => {
     const { danube, broker } = await world({ generation });
     const jobs = await danube.subscribe(workers);
     await broker.publish(topic, "job");
@@ -50,7 +50,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
     expect((await held(await next()))[0].checkpoint?.text()).toBe("two");
   });
 
-  test("work that has begun goes on past its deadline, and messages behind it are skipped and counted", async () => {
+  test("continues a started job past its deadline, and skips and counts expired queued messages", async () => {
     const { danube, broker } = await world({ generation });
     const jobs = await danube.subscribe(workers);
     const { send } = await danube.createProducer({ topic });
@@ -86,7 +86,7 @@ test("a checkpoint waits for the topic's next owner", async () => {
   expect((await held(await client().subscribe(workers)))[0].checkpoint?.text()).toBe("moved");
 });
 
-test("on a non-reliable topic a task is not taken for cancelled, and its checkpoint stays in the process", async () => {
+test("does not abort a task on a non-reliable topic, and keeps its checkpoint in the process", async () => {
   const { danube } = await world();
   const { send } = await danube.createProducer({ topic });
   const first = held(await danube.subscribe({ topic, subscription: "workers" }));
@@ -97,7 +97,7 @@ test("on a non-reliable topic a task is not taken for cancelled, and its checkpo
   expect([signal.aborted, warningsOf(danube)]).toEqual([false, ["CHECKPOINT_NOT_KEPT"]]);
 });
 
-test("the clock of a producer may be behind by a little, and a dead letter has no deadline", async () => {
+test("tolerates small producer clock skew and removes the deadline from dead letters", async () => {
   const { danube, broker } = await world({ generation: "0.15" });
   const jobs = await danube.subscribe({ ...workers, deadLetter: "/default/failed" });
   const { send } = await danube.createProducer({ topic });
@@ -116,7 +116,7 @@ test.each([
   ["0.17", "exclusive"],
   ["0.19", "shared"],
   ["0.19", "key-shared"],
-] as const)("Danube %s, %s: cancel ends a task with its children, and no other", async (generation, type) => {
+] as const)("Danube %s, %s: cancel() cancels only the task and its children", async (generation, type) => {
   const { danube, client, broker } = await world({ generation, brokers: 3 });
   const steps = await danube.createProducer({
     topic: "/default/steps",
@@ -146,7 +146,7 @@ test.each([
   ]);
 });
 
-test("messages without a task cost no calls", async () => {
+test("does not poll for cancellation of messages without a task", async () => {
   const { danube, broker } = await world();
   const jobs = await danube.subscribe(workers);
   await broker.publish(topic, "job");
@@ -155,7 +155,7 @@ test("messages without a task cost no calls", async () => {
   expect(broker.calls("ExtendVisibility")).toBe(0);
 });
 
-test("what cannot be done is refused", async () => {
+test("rejects cancel() on old brokers or unknown topics, and invalid task options", async () => {
   const { danube } = await world({ generation: "0.15" });
   const { send } = await danube.createProducer({ topic });
   await expect(danube.cancel({ topics: [topic], task: "t" })).rejects.toMatchObject(failure("UNSUPPORTED", /0\.17/));

@@ -13,7 +13,7 @@ const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 
 test.each(["0.15", "0.17", "0.19"] as const)(
-  "Danube %s with its faults: of a burst 200 are under way, and all are answered",
+  "Danube %s with its known bugs: limits a burst to 200 in-flight requests and completes all",
   async (generation) => {
     const { danube, client, broker, admin } = await world({
       generation,
@@ -34,7 +34,7 @@ test.each(["0.15", "0.17", "0.19"] as const)(
   },
 );
 
-test("replies of several schemas share the topic", async () => {
+test("supports replies with different schemas on one reply topic", async () => {
   const { danube } = await world();
   const price = avro<{ price: number }>("price", {
     encoding: "datum",
@@ -54,14 +54,14 @@ test("replies of several schemas share the topic", async () => {
   await expect(other.request({ sku: 1 })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
 });
 
-test("a request ends by its time, its signal and close(), and late or second replies are dropped", async () => {
+test("rejects a request on timeout, abort or close(), and drops late and duplicate replies", async () => {
   const { danube, broker } = await world({ generation: "0.15" });
   const { request, close } = await danube.createRequester({ topic });
   await expect(request("late", { timeoutMs: 500 })).rejects.toMatchObject({ code: "TIMEOUT" });
   await expect(request("never", { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: "CANCELED" });
   const asked = request("now");
   await expect.poll(() => broker.messages(topic).map(({ text }) => text), soon).toEqual(["late", "now"]);
-  // As a responder in Rust does.
+  // Reply as a Rust responder does.
   for (const {
     text,
     attributes: { "x-danube-reply-to": to = "", "x-danube-correlation-id": id = "" },
@@ -74,7 +74,7 @@ test("a request ends by its time, its signal and close(), and late or second rep
   await expect(request("closed")).rejects.toMatchObject({ code: "CLOSED" });
 });
 
-test("a requester in Rust gets its reply and no error, and no topic is created for one", async () => {
+test("replies to a Rust requester without sending error replies or creating its reply topic", async () => {
   const { danube, broker, admin } = await world({ brokers: 3 });
   const theirs = "/default/theirs";
   const prices = await danube.subscribe(service);
@@ -99,7 +99,7 @@ test("a requester in Rust gets its reply and no error, and no topic is created f
   expect(broker.topics()).toHaveLength(1);
 });
 
-test("requests that fail do not stop the service", async () => {
+test("failed requests do not block the service", async () => {
   const { danube, broker } = await world();
   void (await danube.subscribe(service)).run(() => Promise.reject(new Error("no such sku")), { retries: 0 });
   const { request } = await danube.createRequester({ topic });
@@ -109,7 +109,7 @@ test("requests that fail do not stop the service", async () => {
   await broker.acknowledged(topic, "service");
 });
 
-test("a handler gets its reply while the client is closed", async () => {
+test("a handler still receives its reply while the client is closing", async () => {
   const { danube, client, broker } = await world();
   const { request } = await danube.createRequester({ topic });
   const orders = await danube.subscribe({ ...service, topic: "/default/orders" });
@@ -122,14 +122,14 @@ test("a handler gets its reply while the client is closed", async () => {
   expect(await orders.run(() => request("?"))).toMatchObject({ handled: 1 });
 });
 
-test("the reply topic is never mistaken for that of the requests", async () => {
+test("does not allow the reply topic name to overlap the request topic name", async () => {
   const { danube, broker } = await world();
   await danube.createRequester({ topic: "/default/_re" });
   expect(broker.topics().map((one) => one.topic)).toEqual(["/default/_re", "/default/0-replies"]);
   await expect(danube.createRequester({ topic, replyTopic: `${topic}-replies` })).rejects.toThrow(TypeError);
 });
 
-test("request, handler and reply are one trace, also for an error", async () => {
+test("records request, handler and reply in one trace, even if the handler fails", async () => {
   const sdk = startSdk();
   const danube = (await world()).client({ telemetry: openTelemetry(api) });
   void (await danube.subscribe(service)).run(({ reply, json }) => reply(json()), { retries: 0 });
