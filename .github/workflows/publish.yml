@@ -1,5 +1,5 @@
-# Publishes what a tag v* names to npm and JSR, which both know this file by its name. docs/contributing/releasing.md says
-# what has to be set there once.
+# Publishes a v* tag to npm and JSR. Both trust this workflow by its file name: see the one-time setup in
+# docs/contributing/releasing.md.
 name: Publish
 
 on:
@@ -33,7 +33,7 @@ jobs:
     runs-on: ubuntu-latest
     permissions: &publishing
       contents: read
-      # What npm and JSR know the workflow by, in the place of a token; npm's provenance is signed with it, too.
+      # npm and JSR authenticate the workflow with OIDC instead of a token. It also signs the npm provenance.
       id-token: write
     steps:
       - *checkout
@@ -52,7 +52,7 @@ jobs:
       - *checkout
       - *node
       - run: npm ci
-      # It has a version of its own, which may be there already.
+      # This package is versioned separately, so its version may already be published.
       - run: test -n "$(npm view "@danube-messaging/nestjs@$(node -p 'require("./package.json").version')" version)" || npm publish
         working-directory: packages/nestjs
 
