@@ -26,7 +26,8 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
     const before = deaths();
     return faults.around(rpc, index, exchange, () => {
       if (deaths() > before) {
-        // In-flight calls die with the broker. Otherwise it might load a topic that is being reassigned.
+        // Abort calls that were in flight when the broker was killed, so that it does not load a topic that is being
+        // reassigned.
         throw new ConnectError("the broker was killed", Code.Aborted);
       }
       // Clients call Authenticate to obtain a token, so it cannot require one.
@@ -38,7 +39,10 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
   };
 }
 
-/** Emulates a panic in the real broker: the call's stream is reset, and the connection stays open. */
+/**
+ * Runs an RPC handler. If it throws an emulated panic, resets the stream and leaves the connection open, as real
+ * brokers do.
+ */
 async function answered<T>(exchange: Exchange, work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();

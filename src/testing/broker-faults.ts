@@ -26,13 +26,16 @@ export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
   "cold-reads-give-up": { from: "0.17" },
 };
 
-/** These bugs are part of the protocol, so the `generation` option enables them. */
+/** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
 const ofGeneration: readonly BrokerFault[] = [
   "ack-timeout-is-fixed",
   "replay-goes-to-first-stream",
   "subscribe-counts-as-connected",
 ];
-/** A version in `faults` does not enable these: users' tests rely on their absence, or they depend on the storage. */
+/**
+ * Bugs that are not enabled by passing a version as `faults`, because users' tests rely on their absence or because
+ * they depend on the storage backend.
+ */
 const byNameOnly: readonly BrokerFault[] = [
   ...ofGeneration,
   "key-shared-name-expires",

@@ -32,12 +32,12 @@ export function createBroker(index: number, shared: Shared): Broker {
   const dispatchCompared = has(version, "dispatchCompared");
   const softDispatch = has(version, "softDispatch");
   const ofTopic = has(version, "producerOfTopic");
-  // Brokers with reliable options use an older wording.
+  // Versions whose CreateProducer request has `reliableOptions` use an older error message.
   const elsewhere = has(version, "reliableOptions")
     ? "The topic exist on the namespace but it is served by another broker, redo the Lookup request"
     : "The topic exists but is served by another broker, redo the Lookup request";
   const loaded = new Map<string, Topic>();
-  // Indexed by ID across all loaded topics, as in real brokers.
+  // The topic of each producer and consumer ID. As in real brokers, IDs are looked up across all loaded topics.
   const producers = new Map<bigint, Topic>();
   const consumers = new Map<bigint, Topic>();
 
@@ -54,7 +54,7 @@ export function createBroker(index: number, shared: Shared): Broker {
     return here ?? (record && !standalone && metadata.findBroker(name) === index ? load(record) : undefined);
   }
 
-  /** Finds the topic. If it does not exist, a producer creates it. */
+  /** Returns a topic that this broker serves. A missing topic is created only for a producer request (`wanted`). */
   function topicFor(name: string, wanted: RequestedProducer | undefined): Topic {
     const topic = localTopic(name);
     if (topic) {
@@ -79,7 +79,7 @@ export function createBroker(index: number, shared: Shared): Broker {
     );
   }
 
-  /** The first producer that specifies a schema assigns it to the topic. */
+  /** Checks a producer's schema subject against the topic's, or assigns it if the topic has none yet. */
   function agreeOnSchema({ record: { name }, schema }: Topic, subject: string): void {
     if (schema.subject === subject) {
       return;

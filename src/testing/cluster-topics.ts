@@ -13,13 +13,13 @@ export interface ServedTopic {
 
 /** Topic lookup for the methods of `EmbeddedBroker`. */
 export interface ClusterTopics {
-  /** The names of a topic's partitions, or of the topic itself. */
+  /** Returns the names of a topic's partitions, or the topic's name if it is not partitioned. */
   names(topic: string): string[];
   /** Waits until a broker serves the topic. */
   served(name: string): Promise<ServedTopic>;
 }
 
-/** Long enough for a failover, unless `failoverMs` is raised. */
+/** Maximum time to wait for a broker to serve a topic. Long enough for a failover, unless `failoverMs` is raised. */
 const longestWaitMs = 10_000;
 
 export function createClusterTopics(

@@ -7,7 +7,7 @@ import { type Exchange, headerOf, mostBodyBytes, type RequestHandler } from "./h
 /** Handles RPCs with Connect. `missing` is called with the name of any RPC that has no handler. */
 export function connectCalls(routes: (router: ConnectRouter) => void, missing: (call: string) => void): RequestHandler {
   const router = createConnectRouter({
-    // Above the broker's limit, so that an oversized message gets the broker's error instead of Connect's.
+    // Set above the broker's limit, so that an oversized message gets the broker's error instead of Connect's.
     readMaxBytes: mostBodyBytes,
     // Real brokers support only uncompressed gRPC.
     acceptCompression: [],

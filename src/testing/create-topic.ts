@@ -42,14 +42,14 @@ export function partitionsOf(topic: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${topic}-part-${i}`);
 }
 
-/** The admin API requires fully qualified topic names. */
+/** Throws unless the topic name is fully qualified, as the admin API requires. */
 export function checkFullName({ topicNames, failures }: Shared, topic: string): void {
   if (topicNames(topic) !== topic) {
     throw failures.invalidName(topic);
   }
 }
 
-/** Adds a topic without a producer. */
+/** Adds a topic to the cluster metadata without creating a producer. */
 export function addTopic(shared: Shared, topic: string, reliable: boolean, intent?: IntentSettings): TopicRecord {
   const asked = {
     requestId: 0n,

@@ -52,7 +52,7 @@ function topicFor(shared: Shared, topic: string): TopicRecord | undefined {
   return metadata.topics.get(topic);
 }
 
-/** The default failure policy of a new subscription, derived from the topic's intent if it has one. */
+/** Returns the default failure policy of a new subscription, derived from the topic's intent if it has one. */
 export function usualPolicy(shared: Shared, { name, intent }: TopicRecord, subscription: string): KnownPolicy {
   const { redelivery } = shared.dispatch;
   const usual = defaultPolicy(redelivery);

@@ -3,7 +3,7 @@ import { Code, ConnectError, encodeBinaryHeader } from "@connectrpc/connect";
 import { ErrorMessageSchema, ErrorType } from "../../gen/danube_0_4/danube_api_pb.ts";
 import { has, type Version } from "../protocol/features.ts";
 
-/** Creates the errors that older brokers report twice: in the status, and with an error type in a trailer. */
+/** Creates broker errors. Older brokers repeat the status message in a trailer, together with an error type. */
 export interface Failures {
   of(message: string, code: Code, kind?: ErrorType): ConnectError;
   invalidName(topic: string): ConnectError;

@@ -21,7 +21,7 @@ export function watchTimers(): () => void {
       );
     }
   }, everyMs);
-  // A test that forgets to close its broker must not be kept alive by this timer.
+  // This timer must not keep the process alive if a test forgets to close its broker.
   unrefTimer(timer);
   return () => clearInterval(timer);
 }

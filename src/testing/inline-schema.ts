@@ -16,7 +16,7 @@ const names: Partial<Record<Type, NonNullable<TopicState["schema"]>["type"]>> = 
   [Type.JSON]: "json",
 };
 
-/** Real brokers panic on an unknown schema type. */
+/** Returns the schema if its type is known. Otherwise emulates the panic of a real broker. */
 export function known(schema: TopicInlineSchema): TopicInlineSchema {
   return schema.type in names ? schema : panic("Invalid type schema");
 }

@@ -20,7 +20,10 @@ export interface MessageCallsOptions {
   around: Around;
 }
 
-/** Handlers for the per-message RPCs, by path. They bypass Connect, which would dominate the cost of a message. */
+/**
+ * Creates the handlers for the per-message RPCs, keyed by path. They bypass Connect, whose overhead would dominate the
+ * cost of a message.
+ */
 export function messageCalls({ broker, shared, around }: MessageCallsOptions): ReadonlyMap<string, RequestHandler> {
   const readMessage = messageReader(shared.version);
   const findMessage = messageFinder(broker, shared);
@@ -63,7 +66,7 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
   ]);
 }
 
-/** Drops the message fields that were introduced after `version`. */
+/** Returns a function that drops the message fields introduced after `version`. */
 function messageReader(version: Version): (message: StreamMessage) => StreamMessage {
   const registry = has(version, "registry");
   const routingKey = has(version, "routingKey");

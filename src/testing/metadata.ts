@@ -17,37 +17,39 @@ export interface Log {
 export interface TopicRecord {
   readonly name: string;
   readonly reliable: boolean;
-  /** The schema it was created with, on brokers that store one per topic. */
+  /** The schema that the topic was created with. Set only on brokers that store one per topic. */
   readonly schema: TopicInlineSchema | undefined;
   readonly retention: TopicRetention | undefined;
   readonly intent: IntentSettings | undefined;
-  /** The index of the broker it is assigned to. */
+  /** Index of the broker that the topic is assigned to. */
   owner: number | undefined;
-  /** The log, while no broker has the topic loaded. */
+  /** The topic's log. Set only while no broker has the topic loaded. */
   log: Log | undefined;
   readonly accepted: AcceptedMessage[];
   /** Failure policies by subscription: those set explicitly, and the defaults of subscriptions that had a consumer. */
   readonly policies: Map<string, KnownPolicy>;
-  /** The cursors in the cluster's metadata, which lag behind those of the log, and survive it. */
+  /**
+   * The cursors persisted in the cluster metadata. They lag behind the log's cursors but survive the loss of the log.
+   */
   readonly storedCursors: Map<string, bigint>;
   /** The subscriptions whose checkpoints were stored at an unload. They stay listed after their deletion. */
   readonly storedCheckpoints: Set<string>;
-  /** The subscriptions that ever had a consumer or a position, and were not deleted. */
+  /** The existing subscriptions that have had a consumer or a cursor at some point. */
   readonly consumed: Set<string>;
 }
 
-/** The cluster's shared records; brokers replicate theirs through raft. */
+/** The metadata shared by all brokers of a cluster. Real brokers replicate it with Raft. */
 export interface ClusterMetadata {
   readonly topics: Map<string, TopicRecord>;
   /** Deleted topics that their owner still serves, because the wrong broker was notified of the deletion. */
   readonly forgotten: Set<TopicRecord>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
-  /** The broker that brokers believe to serve `topic`. */
+  /** Looks up the index of a topic's broker as real brokers do, which can return the broker of another topic. */
   findBroker(topic: string): number | undefined;
-  /** The topic names that start with `topic`. */
+  /** Returns the sorted names of all topics that start with `topic`. */
   namesFrom(topic: string): string[];
-  /** The partitions that brokers report for `topic`: the topic if it exists, else all topics with that prefix. */
+  /** Returns the partitions that brokers report: `topic` itself if it exists, or else all topics with that prefix. */
   partitionsOf(topic: string): string[];
 }
 

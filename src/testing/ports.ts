@@ -6,9 +6,9 @@ const patienceMs = 10_000;
 const tries = 20;
 
 /**
- * A range below the ephemeral ports, which start at 32,768 on Linux and 49,152 elsewhere. Each process claims a part of
- * it by listening on that part's first port. This keeps other processes off the port of a stopped server, so that the
- * server can restart on it.
+ * The range from which free ports are selected. It lies below the ephemeral ports, which start at 32,768 on Linux and
+ * 49,152 elsewhere. Each process claims a part of the range by listening on that part's first port. This keeps other
+ * processes off the port of a stopped server, so that the server can restart on it.
  */
 const range = { first: 20_000, parts: 60, partSize: 200 };
 

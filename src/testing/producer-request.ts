@@ -12,7 +12,7 @@ export interface RequestedProducer {
   readonly name: string;
   readonly topic: string;
   readonly exclusive: boolean;
-  /** `"unknown"` if the strategy is not a valid enum value. */
+  /** The requested dispatch strategy, or `"missing"` or `"unknown"` if the request has no valid one. */
   readonly dispatch: WantedDispatch | "missing" | "unknown";
   /** The inline schema to store with a new topic. */
   readonly schema: TopicInlineSchema | undefined;

@@ -26,7 +26,7 @@ function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undef
     const [number, actual] = reader.tag();
     const field = schema.fields.find((candidate) => candidate.number === number);
     const expected = field ? wireTypeOf(field) : actual;
-    // The fields of a oneof are one field to prost.
+    // prost reports the name of a oneof instead of the name of its field.
     const path = `${schema.name}.${field?.oneof?.name ?? field?.name}: `;
     if (actual !== expected) {
       return { path, what: `invalid wire type: ${nameOf(actual)} (expected ${nameOf(expected)})` };
@@ -43,7 +43,9 @@ function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undef
   return undefined;
 }
 
-/** Covers only the field types used in requests: no repeated or floating-point fields. */
+/**
+ * Returns a field's expected wire type. Requests have no repeated or floating-point fields, so those are not covered.
+ */
 function wireTypeOf(field: DescField): WireType {
   const isText = field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES;
   return isText || field.fieldKind === "message" ? WireType.LengthDelimited : WireType.Varint;

@@ -9,7 +9,7 @@ import { listenAgain, listenAnywhere } from "./ports.ts";
 
 /** An HTTP/2 server that can be stopped abruptly and restarted on the same address. */
 export interface Server {
-  /** The port it listens on, which is kept across restarts. */
+  /** Returns the port that the server listens on. It stays the same across restarts. */
   port(): number;
   listening(): boolean;
   start(): Promise<void>;

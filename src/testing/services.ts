@@ -19,7 +19,7 @@ import type { Shared } from "./shared.ts";
 export interface Advertised {
   connectUrl: string;
   brokerUrl: string;
-  /** The host and the port that it listens on. */
+  /** The `host:port` address that the broker listens on. */
   listening: string;
 }
 

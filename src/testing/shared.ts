@@ -6,7 +6,7 @@ import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
 import type { TopicNames } from "./topic-names.ts";
 import type { BrokerOptions, PublishOptions } from "./types.ts";
 
-/** Shared by the brokers of a cluster. */
+/** The state and services shared by the brokers of a cluster. */
 export interface Shared {
   readonly metadata: ClusterMetadata;
   readonly options: BrokerOptions;
@@ -19,6 +19,6 @@ export interface Shared {
   readonly dispatch: Dispatch;
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
   serve(record: TopicRecord): void;
-  /** Publishes without a producer. Resolves when the message is accepted. */
+  /** Publishes a message without a producer. Resolves when the message is accepted. */
   publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;
 }

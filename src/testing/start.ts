@@ -38,7 +38,7 @@ import type { WebServer } from "./web/server.ts";
 /** How long a topic rejects messages before it is unloaded. */
 const drainMs = 20;
 
-/** One broker and the server in front of it. */
+/** A broker together with its servers and lifecycle state. */
 interface Node {
   readonly broker: Broker;
   readonly server: Server;
@@ -145,7 +145,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     });
   }
 
-  /** Finds a running broker that has the topic loaded, preferring the owner to brokers that only believe they are. */
+  /** Finds a running broker that has the topic loaded. Prefers the owner to brokers that wrongly assume ownership. */
   function servedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
     const holders = nodes.filter(({ broker, server }) => server.listening() && broker.loaded.has(name));
     const { broker } = holders.find((node) => node.broker.index === owner) ?? holders[0] ?? {};
@@ -246,7 +246,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     await proxy?.server.start();
     web = await startWeb();
   } catch (error) {
-    // If one port is in use, release the others.
+    // Stop the servers that have already started, for example if a later port is in use.
     await close();
     throw error;
   }

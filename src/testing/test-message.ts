@@ -5,7 +5,7 @@ import { utf8 } from "../lib/utf8.ts";
 
 /** A message created by {@link createTestMessage}. It records the handler's `ack()`, `nack()` and `reply()` calls. */
 export interface TestMessage<T = Uint8Array> extends Message<T> {
-  /** Which of `ack()` and `nack()` was called first, if any. */
+  /** The method that the handler called first, `ack()` or `nack()`, or `undefined` if it called neither. */
   readonly outcome: "ack" | "nack" | undefined;
   /** The options passed to `nack()`, if `outcome` is `"nack"`. */
   readonly nackOptions: NackOptions | undefined;

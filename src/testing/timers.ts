@@ -1,6 +1,8 @@
 import { delay } from "../lib/sleep.ts";
 
-/** The timers of an embedded cluster. None outlives it, or test runners would report a leak. */
+/**
+ * The timers of an embedded cluster. All are cancelled when it closes, because test runners would report them as leaks.
+ */
 export interface Timers {
   /** Runs `work` after `ms` milliseconds, unless the cluster is closed by then. Returns a function that cancels it. */
   after(ms: number, work: () => void): () => void;

@@ -18,7 +18,7 @@ export function createTopicNames(version: Version, failures: Failures): TopicNam
   };
 }
 
-/** Checks only the number of parts and their characters, so parts may be empty. */
+/** Returns the name if it has three slash-separated parts with valid characters. Parts may be empty. */
 function ofThreeParts(given: string): string | undefined {
   const parts = given.split("/");
   return parts.length === 3 && parts.every((part) => word.test(part)) ? given : undefined;

@@ -19,7 +19,7 @@ export interface KnownProducer {
   readonly exclusive: boolean;
 }
 
-/** A topic while a broker has it loaded. */
+/** The runtime state of a topic that a broker has loaded. */
 export interface Topic {
   readonly record: TopicRecord;
   readonly producers: Map<bigint, KnownProducer>;
@@ -27,7 +27,10 @@ export interface Topic {
   readonly schema: StoredTopicSchema;
   /** Whether the topic is about to be unloaded and rejects messages. */
   draining: boolean;
-  /** Resolves when every subscription has accepted the message. A consumer that does not read can delay this. */
+  /**
+   * Publishes a message, and resolves when every subscription has accepted it. A consumer that does not read its stream
+   * can delay this.
+   */
   publish(message: StreamMessage, broker: number): Promise<unknown> | undefined;
   /** Creates a subscription. */
   subscribe(name: string, type: SubscriptionType): Subscription;
@@ -37,16 +40,16 @@ export interface Topic {
   readonly log: readonly Stored[];
   /** Sets a subscription's cursor and removes its consumers. */
   seek(name: string, offset: bigint): void;
-  /** Keeps Subscribe waiting until `call` has settled, as the lock on a real topic's subscriptions does. */
+  /** Blocks Subscribe until `call` has settled. This emulates the real broker's lock on a topic's subscriptions. */
   holdSubscriptions<T>(call: Promise<T>): Promise<T>;
-  /** Resolves when no call holds the subscriptions. */
+  /** Resolves when all calls currently held by `holdSubscriptions()` have settled. */
   subscriptionsReleased(): Promise<unknown>;
-  /** Skips a task's messages in all subscriptions. Returns the number that were in flight. */
+  /** Cancels a task in all subscriptions. Returns the number of in-flight messages that were evicted. */
   cancelTask(id: string): Promise<number>;
   /** Returns a subscription's unacknowledged messages, even if it has had no consumer since the topic was loaded. */
   missing(subscription: string): Stored[] | undefined;
   findConsumer(id: bigint): KnownConsumer | undefined;
-  /** Ends the consumers' streams and returns the log to the cluster. A killed broker persists nothing. */
+  /** Closes the subscriptions and saves the log in the topic's record. A killed broker does not persist its cursors. */
   unload(how?: "killed"): void;
 }
 
@@ -135,7 +138,7 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
     subscriptionsReleased: () => Promise.allSettled(holding),
     async cancelTask(id) {
       skipped?.cancel(id);
-      // A subscription that waits for a publish delays those after it.
+      // Subscriptions are processed sequentially, so one that is stalled until the next publish delays the rest.
       let count = 0;
       for (const subscription of [...subscriptions.values()]) {
         count += await subscription.skip();

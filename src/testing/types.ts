@@ -2,7 +2,7 @@ import type { BinaryData } from "../schema/plain.ts";
 import type { AdminRpc } from "./admin/rpc.ts";
 import type { BrokerGeneration } from "./generations.ts";
 
-/** Options for {@link startBroker}. The defaults match Danube 0.15.1. */
+/** Options for {@link startBroker}. By default, the broker emulates Danube 0.15.1. */
 export interface BrokerOptions {
   /**
    * Danube version to emulate: `"0.4"` (0.4.0), `"0.5"` (0.5.2), `"0.6"` (0.6.0), `"0.7"` (0.7.2), `"0.15"` (0.15.1,
@@ -35,7 +35,7 @@ export interface BrokerOptions {
    * address.
    */
   host?: string | undefined;
-  /** Host that the brokers advertise to clients, each with its port. Defaults to the host in the broker URLs. */
+  /** Host name or IP address that the brokers advertise to clients. Defaults to the host in the broker URLs. */
   advertisedHost?: string | undefined;
   /**
    * Rejects a producer that would share a topic with an exclusive producer. Default `false`, because Danube 0.15.1 and
@@ -286,7 +286,7 @@ export interface TopicState {
   retention?: TopicRetention | undefined;
   /** Index of the broker that the topic is assigned to, or `undefined` if it is unassigned. */
   owner: number | undefined;
-  /** Indexes of the brokers that serve the topic. Can include brokers that wrongly assume they own it. */
+  /** Indexes of the brokers that serve the topic. Can include brokers that wrongly assume ownership. */
   servedBy: number[];
   /** The topic's registered producers, each with the index of its broker. */
   producers: { name: string; access: "shared" | "exclusive"; broker: number }[];

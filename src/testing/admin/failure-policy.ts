@@ -14,7 +14,7 @@ export interface KnownPolicy {
   readonly redelivery: Redelivery;
 }
 
-/** The policy assigned when a subscription without one gets its first consumer. */
+/** Returns the failure policy that a subscription without an explicit policy gets when its first consumer joins. */
 export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
   const { ackTimeoutMs, maxDeliveries, delayMs } = redelivery;
   const policy = create(SubscriptionFailurePolicySchema, {

@@ -13,7 +13,7 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
   const { method } = TopicAdmin;
   const logOf = (topic: string) => broker.loaded.get(topic)?.log ?? [];
   const { faults } = shared.dispatch;
-  /** The messages at which an earlier read started. */
+  /** The first message of each earlier read. Later reads that start at one of them are not cold reads. */
   const cached = new WeakSet<Stored>();
 
   function read(topic: string, from: bigint | number, count: number): Stored[] {
@@ -26,7 +26,10 @@ export function registerStoredMessages(router: ConnectRouter, { broker, shared, 
     return log.slice(Number(from), Number(from) + count);
   }
 
-  /** Searches as 0.17 does: page by page, ignoring time units, and returning the end of the log on an empty page. */
+  /**
+   * Finds the offset of the first message published at or after `time`. Like Danube 0.17, it searches page by page,
+   * ignores time units, and returns the end of the log if a page is empty.
+   */
   function offsetAt(topic: string, time: bigint): bigint {
     for (let from = 0; ; from += seekPageSize) {
       const page = read(topic, from, seekPageSize);

@@ -11,7 +11,10 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
 
   const listsOnce = has(shared.version, "adminWithClients");
 
-  /** Real brokers truncate names at a slash. Before 0.17, they repeat a name for each of its metadata records. */
+  /**
+   * Lists a topic's subscription names as real brokers do: truncated at the first slash and, before 0.17, repeated for
+   * each metadata record of the subscription.
+   */
   function listed(name: string): string[] {
     const record = metadata.topics.get(name);
     const all = record ? [...record.policies.keys(), ...record.consumed, ...record.storedCheckpoints] : [];
@@ -28,7 +31,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
     return Math.max(0, topic.log.length - (stored === undefined ? 0 : Math.max(1, Number(stored))));
   }
 
-  /** Omits the real broker's human-readable suggestions. */
+  /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
   function explained(name: string, subscription: string) {
     if (!listed(name).includes(subscription)) {
       return { status: "subscription_not_found", diagnosis: "The topic has no subscription of this name." };

@@ -9,7 +9,7 @@ import type { AdminServiceOptions } from "./cluster.ts";
 import { registerStoredMessages } from "./stored-messages.ts";
 import { registerSubscriptions } from "./subscriptions.ts";
 
-/** tonic's descriptions of status codes. */
+/** The status code descriptions that tonic includes in error messages. */
 const codeWords: { readonly [code in Code]?: string } = {
   [Code.InvalidArgument]: "Client specified an invalid argument",
   [Code.AlreadyExists]: "Some entity that we attempted to create already exists",
@@ -63,7 +63,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         `Cannot delete individual partition '${name}'. Delete the base topic instead (e.g., if partition is '/default/mytopic-part-0', delete '/default/mytopic').`,
       );
     }
-    // Also matches the partitions of other topics with this name as a prefix.
+    // The prefix match also finds the partitions of other topics whose names start with this name.
     const partitions = metadata.namesFrom(name).filter((one) => one !== name && one.includes("-part-"));
     if (partitions.length === 0 && metadata.findBroker(name) === undefined) {
       throw new Error(`Unable to find topic: ${name}`);
@@ -80,7 +80,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   const { method } = TopicAdmin;
   router.rpc(method.listNamespaceTopics, ({ name }, context) =>
     around("ListNamespaceTopics", context, () => {
-      // Also matches other namespaces with this name as a prefix.
+      // The prefix match also finds topics in other namespaces whose names start with this name.
       const records = metadata.namesFrom(`/${name}`).map((topic) => metadata.topics.get(topic) as TopicRecord);
       return { topics: records.map((record) => infoOf(record)) };
     }),

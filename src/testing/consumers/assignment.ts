@@ -35,7 +35,10 @@ function oneAtATime(): Assign {
   };
 }
 
-/** Round-robin. With `attachedFirst`, consumers without a stream receive messages only if no consumer has one. */
+/**
+ * Assigns messages round-robin. With `attachedFirst`, consumers without an open stream receive messages only if no
+ * consumer has one.
+ */
 function inTurn(attachedFirst: boolean): Assign {
   let turn = 0;
   return (_key, consumers) => {
@@ -62,7 +65,7 @@ function byKey(keepKeysMs: number, namesExpire: boolean): Assign {
   };
 }
 
-/** Tests whether a pattern matches the key. `*` matches any string, and `?` matches one byte. */
+/** Returns a predicate that tests a pattern against `key`. `*` matches any string, and `?` matches one byte. */
 function matches(key: string): (pattern: string) => boolean {
   const bytes = (text: string) => String.fromCharCode(...utf8.encode(text));
   return (pattern) => {

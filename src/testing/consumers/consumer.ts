@@ -7,9 +7,12 @@ export interface Consumer {
   readonly name: string;
   /** Key patterns of a KeyShared consumer. An empty list matches all keys. */
   readonly keyFilters: readonly string[];
-  /** True from Subscribe (0.17 or later: from opening a stream) until the client closes the stream. */
+  /**
+   * Whether the consumer counts as connected: from Subscribe (in 0.17 or later, from the opening of its stream) until
+   * the client closes the stream.
+   */
   isActive(): boolean;
-  /** Whether a stream is open. */
+  /** Whether the consumer has an open ReceiveMessages stream. */
   isAttached(): boolean;
   /** Milliseconds since the client disconnected, or 0 while the consumer is active. */
   awayMs(): number;
@@ -19,13 +22,13 @@ export interface Consumer {
   offer(stored: Stored, capacity: number): boolean;
   /** Resolves when a message is read or the client disconnects. */
   changed(): Promise<void>;
-  /** Number of unread messages. */
+  /** Number of queued messages that the stream has not read yet. */
   unread(): number;
   /** Whether the message at `offset` of a reliable topic is queued and unread. */
   hasUnread(offset: bigint): boolean;
-  /** Number of messages read. */
+  /** Number of reads from the consumer's queue so far. */
   readCount(): number;
-  /** Discards all but the `oldest` unread messages. */
+  /** Truncates the queue of unread messages, keeping the first `oldest` entries. */
   keep(oldest: number): void;
   /** Handles a repeated Subscribe, which ends any open stream. */
   resume(): void;
@@ -37,13 +40,13 @@ export interface Consumer {
 
 /** The consumer's side of a ReceiveMessages call. */
 export interface Attachment {
-  /** The next message, or `undefined` at the end. */
+  /** Resolves to the next message, or to `undefined` when the stream has ended. */
   next(): Promise<Stored | undefined>;
   /** Handles a client disconnect. Returns whether this was still the consumer's current stream. */
   detach(): boolean;
 }
 
-/** With `presentByStream`, the consumer is inactive until its stream is open. */
+/** Creates a consumer. With `presentByStream`, the consumer is inactive until its stream is open. */
 export function createConsumer(
   id: bigint,
   name: string,

@@ -15,7 +15,10 @@ import type { KnownConsumer } from "./subscription.ts";
 export function deliveries(broker: Broker, version: Version, around: Around): RequestHandler {
   const rightsOfKnown = has(version, "rightsOfKnown");
 
-  /** These versions look up the consumer first, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED. */
+  /**
+   * Selects the error for a failed call. Versions with `rightsOfKnown` look up the consumer before they check
+   * permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
+   */
   function failureOf(exchange: Exchange, reason: unknown): unknown {
     if (rightsOfKnown && ConnectError.from(reason).code === Code.PermissionDenied) {
       try {
@@ -47,7 +50,8 @@ function findConsumer(broker: Broker, exchange: Exchange): KnownConsumer {
 
 function openStream(broker: Broker, exchange: Exchange): Attachment {
   if (exchange.isOver()) {
-    // As with Subscribe: the client would not read this stream, and attaching it would end any newer one.
+    // Discard the request, as Subscribe does. The client would not read this stream, and attaching it would end any
+    // newer one.
     throw new ConnectError("the client has gone", Code.Aborted);
   }
   const { consumer, subscription } = findConsumer(broker, exchange);

@@ -4,7 +4,9 @@ import type { Consumer } from "./consumer.ts";
 import { watchReading } from "./read-watch.ts";
 import type { Dispatch, Subscription } from "./subscription.ts";
 
-/** Dispatches each message to one of the currently connected consumers. Unread messages are lost. */
+/**
+ * Creates a subscription that dispatches each message to one currently connected consumer. Unread messages are lost.
+ */
 export function nonReliableSubscription(
   name: string,
   type: SubscriptionType,

@@ -8,7 +8,7 @@ export interface OpenMessage {
   readonly stored: Stored;
   readonly key: string;
   deliveries: number;
-  /** `"dead"` if the message has exhausted its deliveries. */
+  /** Delivery state. A message is `"dead"` once it has exhausted its delivery attempts. */
   state: "unsent" | "sent" | "dead";
   /** The earliest time to send an unsent message, or the ack deadline of a sent one. */
   dueAt: number;
@@ -37,7 +37,9 @@ export interface OpenMessages {
   release(consumer: Consumer | undefined): void;
 }
 
-/** A message is dead if it fails after `maxDeliveries` deliveries. */
+/**
+ * Creates a tracker for unacknowledged messages. A message that fails after `maxDeliveries` deliveries becomes dead.
+ */
 export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number): OpenMessages {
   const messages = new Map<bigint, OpenMessage>();
   const counts = { unsent: 0, sent: 0, dead: 0 };

@@ -3,11 +3,15 @@ import type { Consumer } from "./consumer.ts";
 
 /**
  * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 4 before the stream opens and
- * 8 while it is open, so even slightly slow clients lose messages. Here, only clients that have stopped reading do.
+ * 8 while it is open, so even slightly slow clients lose messages. The embedded broker applies the limit of 8 only to
+ * clients that have stopped reading.
  */
 const capacity = { detached: 4, stopped: 8, reading: 1_000 };
 
-/** Consecutive checks without a read before a consumer counts as stopped. A single one may be due to a busy process. */
+/**
+ * Number of consecutive checks without a read before a consumer counts as stopped. One check is not enough, because the
+ * process may just be busy.
+ */
 const checks = 5;
 const checkMs = 20;
 

@@ -7,19 +7,24 @@ export interface Redelivery {
   readonly checkMs: number;
   /** How long a KeyShared consumer keeps its keys after its client disconnects. */
   readonly keepKeysMs: number;
-  /** Backoff before the next delivery. `wantedMs` is the delay that the consumer requested. */
+  /** Returns the backoff before the next delivery. `wantedMs` is the delay that the consumer requested. */
   delayMs(deliveries: number, wantedMs: number): number;
-  /** After this many failed deliveries, a message is either settled or blocks the subscription. */
+  /** Number of failed deliveries after which a message is dropped, is dead-lettered or blocks the subscription. */
   readonly maxDeliveries: number;
-  /** Whether an unsettled message blocks the subscription even without `sixth-delivery-stops-subscription`. */
+  /**
+   * Whether a message that exhausts its deliveries blocks the subscription even if the
+   * `sixth-delivery-stops-subscription` fault is disabled.
+   */
   readonly stops?: boolean;
-  /** Drops or dead-letters a message, and returns whether that succeeded. If omitted, no message is settled. */
+  /** Drops or dead-letters a message, and returns whether that succeeded. Omitted if the policy does neither. */
   isSettled?(stored: Stored, deliveries: number, reason: string | undefined): boolean;
 }
 
 const longestDelayMs = 60_000;
 
-/** Returns a real broker's timings, scaled by the ratio of `ackTimeoutMs` to its default of 30 s. */
+/**
+ * Returns a real broker's redelivery settings, with the timings scaled by `ackTimeoutMs` relative to its 30 s default.
+ */
 export function createRedelivery(ackTimeoutMs: number): Redelivery {
   const firstDelayMs = ackTimeoutMs / 30;
   return {

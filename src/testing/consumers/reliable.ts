@@ -18,8 +18,8 @@ import { createWorkQueue } from "./work-queue.ts";
 const maxUnread = 4;
 
 /**
- * Real brokers process a subscription's work sequentially, including the work caused by SendMessage and Ack. If a
- * consumer stops reading and this many items are queued, those RPCs block too.
+ * Maximum number of queued work items per subscription. Real brokers process a subscription's work sequentially,
+ * including that of SendMessage and Ack, so those RPCs block once a consumer that does not read has filled the queue.
  */
 const maxWaiting = 32;
 const maxWaitingKeyShared = 128;
@@ -32,7 +32,7 @@ export interface ReliableOptions extends Dispatch {
   readonly type: SubscriptionType;
   /** The topic's messages, by offset. */
   readonly log: readonly Stored[];
-  /** The offset to begin with. */
+  /** Offset of the first message to deliver. */
   readonly start: bigint;
   /** Whether the subscription existed before the topic was loaded. */
   readonly isResumed: boolean;
@@ -43,7 +43,7 @@ export interface ReliableOptions extends Dispatch {
   storeCursor(cursor: bigint): void;
 }
 
-/** Delivers each message of a reliable topic until it is acknowledged. */
+/** Creates a subscription that delivers each message of a reliable topic until it is acknowledged. */
 export function reliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
   const { checkpoints, skipped, timers, storeCursor } = options;
@@ -109,7 +109,10 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     checkLater();
   }
 
-  /** Real brokers believe that the subscription is behind, and wait for a message that the log does not have yet. */
+  /**
+   * Checks whether dispatch must stall until the next publish. This emulates real brokers, which can wrongly conclude
+   * that the subscription is behind and wait for a message that is not in the log yet.
+   */
   function waitsForPublish(): boolean {
     if (hasRead) {
       return faults.has("redelivery-waits-for-publish") && !keyShared && isTakenForBehind();
@@ -151,13 +154,16 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     return checkpoint === undefined ? stored : withCheckpoint(stored, checkpoint);
   }
 
-  /** Real brokers measure lag from the newest unacknowledged message, then wait for a message that does not exist. */
+  /**
+   * Checks whether a real broker would wrongly consider the subscription to be behind. It measures lag from the newest
+   * unacknowledged message, and then waits for a message that does not exist.
+   */
   function isTakenForBehind(): boolean {
     const hasCapacity = open.count() > 0 && open.count() < maxUnacked && !open.hasDead();
     return hasCapacity && reader.isAtEnd() && !open.get(BigInt(log.length - 1));
   }
 
-  /** Returns whether the message was handled: sent, skipped, or filtered out by every consumer. */
+  /** Tries to deliver a message. Returns whether it was handled: sent, skipped, or filtered out by every consumer. */
   async function send(message: OpenMessage): Promise<boolean> {
     const isLost = losesOpen && (message.consumer?.awayMs() ?? 0) >= redelivery.keepKeysMs;
     if (isLost || (message.deliveries === 0 && skipped?.includes(message.stored))) {
@@ -183,7 +189,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     return false;
   }
 
-  /** Only one message per key is in flight at a time. */
+  /** Checks whether an earlier message with the same key is unacknowledged. Only one per key may be in flight. */
   function isBehindItsKey({ stored, key }: OpenMessage): boolean {
     for (const other of open.all()) {
       if (other.key === key) {
@@ -243,7 +249,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       publishing++;
       await (unreadBlocksTopic ? work.add(dispatch) : wake());
       if (mayStop) {
-        // Messages that an application sends concurrently arrive in quick succession.
+        // Keep this publish pending briefly, so that messages that the application sends concurrently overlap with it.
         await sleep(1);
       }
       publishing--;

@@ -1,7 +1,7 @@
 import { now } from "../../lib/time.ts";
 import type { Stored } from "./stored.ts";
 
-/** Real brokers remember this many cancelled tasks, each for an hour. */
+/** Maximum number of cancelled tasks that real brokers remember. Each entry expires after an hour. */
 const maxTasks = 10_000;
 const taskMs = 3_600_000;
 

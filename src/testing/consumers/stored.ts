@@ -19,7 +19,7 @@ export function withCheckpoint({ offset, message }: Stored, checkpoint: string):
   return { offset, message: { ...message, attributes } };
 }
 
-/** The key by which KeyShared subscriptions distribute messages. */
+/** Returns the key by which KeyShared subscriptions distribute messages: the routing key, or else the producer name. */
 export function keyOf({ message: { routingKey, producerName } }: Stored): string {
   return routingKey ?? producerName;
 }

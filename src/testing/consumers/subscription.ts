@@ -5,7 +5,7 @@ import type { Consumer } from "./consumer.ts";
 import type { Redelivery } from "./redelivery.ts";
 import type { Stored } from "./stored.ts";
 
-/** How a broker dispatches messages. */
+/** The settings that control how a broker dispatches messages. */
 export interface Dispatch {
   readonly timers: Timers;
   /** Whether messages can have deadlines and belong to cancellable tasks. */
@@ -24,14 +24,14 @@ export interface KnownConsumer {
 /** A subscription of a loaded topic. Each promise resolves when a real broker would respond to the matching RPC. */
 export interface Subscription {
   readonly name: string;
-  /** Determined by the first consumer. */
+  /** The subscription type, which is determined by the first consumer. */
   readonly type: SubscriptionType;
   readonly consumers: Consumer[];
-  /** A message was published. */
+  /** Called when a message is published to the topic. */
   publish(stored: Stored): Promise<void> | undefined;
   /** Redelivers a consumer's unacknowledged messages after its client connects or disconnects. */
   redeliver(consumer: Consumer): Promise<void>;
-  /** A consumer has opened a stream. */
+  /** Called when a consumer opens its stream. */
   attached(consumer: Consumer): void;
   ack(offset: bigint): Promise<void>;
   nack(offset: bigint, delayMs: number, reason: string | undefined): Promise<void>;
@@ -39,12 +39,12 @@ export interface Subscription {
   extend(offset: bigint, extensionMs: number): Promise<boolean>;
   /** Stores a checkpoint for the message's next delivery. Returns whether the message is unacknowledged. */
   report(offset: bigint, checkpoint: Uint8Array): Promise<boolean>;
-  /** Evicts the unacknowledged messages that are now skipped, and returns their number. */
+  /** Evicts the unacknowledged messages that are cancelled or past their deadline, and returns their count. */
   skip(): Promise<number>;
-  /** Everything before this offset is acknowledged. */
+  /** Returns the offset before which all messages are acknowledged. */
   cursor(): bigint;
   /** Returns the unacknowledged messages published since the subscription was created. */
   missing(): Stored[];
-  /** The topic is unloaded. */
+  /** Stops dispatching and disconnects the consumers, for example when the topic is unloaded. */
   close(): void;
 }

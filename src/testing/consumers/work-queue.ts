@@ -1,6 +1,6 @@
 /** A queue that runs its work items sequentially. */
 export interface WorkQueue {
-  /** Resolves when the work is queued, which is immediately unless `limit` items are waiting. */
+  /** Queues work. Resolves once it is queued, which is immediately unless `limit` items are already waiting. */
   add(work: () => void | Promise<void>): Promise<void>;
   /** Queues work and resolves to its result. Rejects if the queue ends first. */
   ask<T>(work: () => T): Promise<T>;

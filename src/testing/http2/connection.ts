@@ -35,7 +35,7 @@ export interface ServerConnectionOptions {
   /** Closes the connection immediately. */
   cut(): void;
   handler: RequestHandler;
-  /** Frequently used response headers to encode in advance. They are matched by array identity. */
+  /** Frequently used response headers, which are encoded in advance and matched by array identity. */
   usual: readonly HeaderFields[];
 }
 
@@ -135,8 +135,8 @@ export function createServerConnection(options: ServerConnectionOptions): Server
   }
 
   /**
-   * §3.4: checks the connection preface and returns the bytes after it. A client that uses another protocol also gets a
-   * response, from which a TLS client can detect that the server is plaintext.
+   * Checks the connection preface (RFC 9113 §3.4) and returns the bytes after it. A client that uses another protocol
+   * still gets a response, so that a TLS client can detect that the server is plaintext.
    */
   function greet(chunk: Uint8Array): Uint8Array {
     let at = 0;

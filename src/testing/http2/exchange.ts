@@ -27,7 +27,7 @@ export interface Exchange {
 
 export type RequestHandler = (exchange: Exchange) => void;
 
-/** Larger than any message that brokers accept. */
+/** Maximum size of a buffered request body. It is larger than any message that brokers accept. */
 export const mostBodyBytes: number = 64 * 1024 * 1024;
 
 /** Returns the value of a request header. */

@@ -27,7 +27,7 @@ export interface RequestsOptions extends ControlOptions {
   /** Decodes header blocks, in order of arrival. Throws {@link ConnectionError} or {@link StreamError}. */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
   maxHeaderBytes: number;
-  /** §6.9: the flow-control window sizes. */
+  /** Initial flow-control window size of each stream, in bytes (RFC 9113 §6.9). */
   streamWindow: number;
   connectionWindow: number;
   /** Called when a request has been fully received. */
@@ -38,7 +38,7 @@ export interface RequestsOptions extends ControlOptions {
 
 /** The receiving half of a server connection, which handles each frame type (RFC 9113 §6). */
 export interface Requests {
-  /** Throws {@link ConnectionError}. */
+  /** Handles a received frame. Throws {@link ConnectionError} on a connection-level protocol violation. */
   readonly onFrame: OnFrame;
   /** The highest stream ID that the client has opened. */
   lastStreamId(): number;
@@ -59,7 +59,7 @@ export function createRequests(options: RequestsOptions): Requests {
     options.onRequest(stream, parts.length === 1 ? (parts[0] as Uint8Array) : concat(parts));
   }
 
-  /** §5.1.1: client-initiated streams have odd IDs. */
+  /** Throws unless the client has opened the stream. Client-initiated streams have odd IDs (RFC 9113 §5.1.1). */
   function refuseIdle(streamId: number): void {
     if (streamId === 0 || streamId % 2 === 0 || streamId > lastStreamId) {
       throw new ConnectionError(ErrorCode.protocolError, `received a frame on idle stream ${streamId}`);
@@ -92,7 +92,7 @@ export function createRequests(options: RequestsOptions): Requests {
       guard();
       return;
     }
-    // §8.1: trailers, which gRPC requests do not use.
+    // §8.1: a second header block contains trailers. gRPC requests do not use them, so they are only validated.
     if (!endStream || stream.head.isWhole) {
       throw new StreamError(ErrorCode.protocolError, "unexpected HEADERS frame after the request headers");
     }
@@ -100,7 +100,7 @@ export function createRequests(options: RequestsOptions): Requests {
     finish(stream);
   }
 
-  /** §6.1. */
+  /** Handles a DATA frame (RFC 9113 §6.1). */
   function onData(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void {
     const from = contentStart(flags, bytes, start, length);
     const to = contentEnd(flags, bytes, start, length);
@@ -139,7 +139,7 @@ export function createRequests(options: RequestsOptions): Requests {
     }
   }
 
-  /** §6.9. */
+  /** Handles a WINDOW_UPDATE frame (RFC 9113 §6.9). */
   function onWindowUpdate(streamId: number, bytes: Uint8Array, start: number, length: number): void {
     size(length === 4, "WINDOW_UPDATE");
     const increment = readUint32(bytes, start) & 0x7f_ff_ff_ff;
@@ -170,7 +170,7 @@ export function createRequests(options: RequestsOptions): Requests {
       throw new ConnectionError(ErrorCode.protocolError, "expected SETTINGS as the first frame");
     }
     began = true;
-    // §6.10.
+    // §6.10: only CONTINUATION frames may follow an incomplete header block.
     if (blocks.unfinished() && type !== FrameType.continuation) {
       throw new ConnectionError(ErrorCode.protocolError, "expected CONTINUATION to complete the header block");
     }
@@ -235,7 +235,10 @@ export function createRequests(options: RequestsOptions): Requests {
   };
 }
 
-/** §8.3.1: `:method` and `:path` are required, and precede the regular headers. Throws {@link StreamError}. */
+/**
+ * Validates request headers: `:method` and `:path` are required and must precede the regular headers (RFC 9113 §8.3.1).
+ * Throws {@link StreamError}.
+ */
 function checkRequest(fields: HeaderFields): void {
   let missing = 2;
   let at = 0;

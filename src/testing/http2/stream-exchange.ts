@@ -12,7 +12,7 @@ export interface ExchangeConnection {
   cut(): void;
 }
 
-/** A class instead of closures, because one instance is allocated per message. */
+/** An exchange on an HTTP/2 stream. It uses a class instead of closures, because one is allocated per message. */
 export class StreamExchange implements Exchange, Http2StreamListener {
   readonly path: string;
   readonly fields: HeaderFields;

@@ -33,12 +33,14 @@ export function reads(reader: Json, writer: Json): boolean {
   return part !== undefined && reads(reader[part] as Json, writer[part] as Json);
 }
 
-/** A union field is optional if it includes null, regardless of its default. */
+/** Checks whether a record field is optional: a union if it includes null, and any other type if it has a default. */
 function isOptional({ type, default: fallback }: JsonObject): boolean {
   return Array.isArray(type) ? type.some((variant) => kindOf(variant) === "null") : fallback !== undefined;
 }
 
-/** An equality key that mirrors real brokers, which compare the types of a record's fields but not their names. */
+/**
+ * Returns a key for comparing schemas. As in real brokers, it includes a record's field types but not the field names.
+ */
 function shape(schema: Json): string {
   if (Array.isArray(schema)) {
     return JSON.stringify(schema.map(shape));
@@ -49,7 +51,7 @@ function shape(schema: Json): string {
   return JSON.stringify([kindOf(schema), nameOf(own), inner, symbols, size, precision, scale]);
 }
 
-/** Returns the logical type, the type, `union`, or the name of a type defined elsewhere. */
+/** Returns a schema's kind: its logical type, its type, `union`, or the name of the type that it references. */
 function kindOf(schema: Json): string {
   if (Array.isArray(schema)) {
     return "union";

@@ -5,7 +5,9 @@ import { type AvroLibrary, avroContainers } from "../../schema/avro/container.ts
 import { forAvsc, otherDefaults } from "../../schema/avro/definition.ts";
 import { canonical, type Json } from "./json.ts";
 
-/** The import must be directly inside a `try`, so that bundlers tolerate a missing package. */
+/**
+ * Loads the optional avsc package. The import must be directly inside a `try`, so that bundlers tolerate its absence.
+ */
 export async function loadAvroLibrary(): Promise<AvroLibrary> {
   try {
     return (await import("avsc")).default;
@@ -33,7 +35,7 @@ function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
   return (schema) => {
     const definition = forAvsc(schema, false);
     const options = { noAnonymousTypes: true, registry: { long } };
-    // Throws for invalid defaults.
+    // Validate the schema's default values. This throws if one is invalid.
     otherDefaults(library.Type.forSchema(definition.plain, { ...options, wrapUnions: true }), definition);
     return library.Type.forSchema(definition.plain, { ...options, registry: { long } });
   };

@@ -13,9 +13,12 @@ export interface ParsedSchema {
   readonly fingerprint: string;
   /** The definition that GetSchema returns: the schema wrapped in the broker's internal record. */
   readonly definition: Json;
-  /** The input for compatibility checks. Absent for types that are always compatible. */
+  /** The parsed schema that compatibility checks compare. Absent for types that are always compatible. */
   readonly json?: Json;
-  /** Throws the real broker's error for an invalid payload. Built in advance, because it must be synchronous. */
+  /**
+   * Validates a payload, and throws the real broker's error if it is invalid. The validator is built in advance,
+   * because validation must be synchronous.
+   */
   check(payload: Uint8Array): void;
 }
 

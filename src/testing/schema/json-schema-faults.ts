@@ -30,7 +30,10 @@ function isCount(value: Json): boolean {
   return Number.isInteger(value) && Number(value) >= 0;
 }
 
-/** In draft 4, `exclusiveMinimum` and `exclusiveMaximum` are booleans. */
+/**
+ * Checks the value of a numeric limit keyword. Draft 4 also allows booleans, for `exclusiveMinimum` and
+ * `exclusiveMaximum`.
+ */
 function isLimit(value: Json, draft: string): boolean {
   return typeof value === "number" || (typeof value === "boolean" && draft.includes("draft-04"));
 }

@@ -80,7 +80,7 @@ export function registerSchemaService(router: ConnectRouter, { broker, shared, a
       ),
     deleteSchemaVersion: ({ subject, version }, context) =>
       around("DeleteSchemaVersion", context, () => {
-        // Succeeds even if the version does not exist.
+        // The call succeeds even if the version does not exist.
         schemas.deleteVersion(subject, version);
         return { success: true, message: `Deleted version ${version} for subject ${subject}` };
       }),

@@ -36,16 +36,19 @@ export interface SchemaStore {
   register(name: string, schema: ParsedSchema, notes: SchemaNotes): { id: bigint; version: number; isNew: boolean };
   subject(name: string): Subject;
   latest(name: string): StoredVersion;
-  /** The name of the subject with this id. */
+  /** Returns the name of the subject with the given ID. */
   nameOf(id: bigint): string | undefined;
   version(name: string, version: number): StoredVersion;
   versions(name: string): StoredVersion[];
   deleteVersion(name: string, version: number): void;
   setMode(name: string, mode: CompatibilityMode): void;
   subjects(): Subject[];
-  /** Settings by topic name. They survive a topic's deletion and apply to the next topic with that name. */
+  /** Schema settings by topic name. They survive a topic's deletion and apply to the next topic with that name. */
   readonly topicConfigs: Map<string, StoredTopicConfig>;
-  /** Topics use a separate lookup, which does not find empty names or names that start or end with a slash. */
+  /**
+   * Checks whether a subject can be assigned to a topic. Real brokers use a separate lookup for this, which does not
+   * find empty names or names that start or end with a slash.
+   */
   isKnownToTopics(name: string): boolean;
 }
 

@@ -7,7 +7,7 @@ export interface StoredTopicSchema {
   readonly subject: string | undefined;
   readonly policy: StoredValidationPolicy;
   readonly checksPayload: boolean;
-  /** Throws the real broker's error if the subject is not registered. */
+  /** Assigns a subject to the topic. Throws the real broker's error if the subject is not registered. */
   assign(subject: string): void;
   setPolicy(policy: StoredValidationPolicy, checksPayload: boolean): void;
   /** Returns the real broker's reason for rejecting the message, or `undefined` if it is accepted. */

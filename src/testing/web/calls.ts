@@ -68,7 +68,10 @@ function registerMethods(router: ConnectRouter, route: Route): void {
     return fromBinary(EmptySchema, response);
   }
 
-  /** Connect holds the headers back until the first message, but clients need them to know that the stream is open. */
+  /**
+   * Forwards a server-streaming call and sends the response headers early. Connect would delay them until the first
+   * message, but clients need them to know that the stream is open.
+   */
   async function* stream(request: Empty, context: HandlerContext): AsyncGenerator<Empty> {
     const response = context.values.get(responseKey);
     const sendHeaders = () => {
@@ -81,7 +84,7 @@ function registerMethods(router: ConnectRouter, route: Route): void {
         yield fromBinary(EmptySchema, message);
       }
     } catch (error) {
-      // For the same reason, the status of a rejected stream goes in the headers.
+      // Clients treat headers without a status as an open stream, so a rejected stream's status goes in the headers.
       setTrailerStatus(context.responseHeader, ConnectError.from(error));
       throw error;
     }
@@ -98,7 +101,10 @@ function registerMethods(router: ConnectRouter, route: Route): void {
   }
 }
 
-/** Emulates `--connect-url` for the gateway's clients only. Other clients still connect directly. */
+/**
+ * Rewrites a lookup response to advertise the gateway, like `--connect-url`. Clients that do not use the gateway still
+ * connect directly.
+ */
 function advertiseGateway(lookupResponse: Uint8Array, gatewayUrl: string): Uint8Array {
   const found = fromBinary(TopicLookupResponseSchema, lookupResponse);
   return toBinary(TopicLookupResponseSchema, { ...found, connectUrl: gatewayUrl, proxy: true });

@@ -7,7 +7,7 @@ import type { HeaderFields } from "../../transport/http2/fields.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
 import { brokerUnreachable } from "../proxy.ts";
 
-/** A running broker, as the gateway reaches it. */
+/** A running broker that the gateway can forward calls to. */
 export interface Upstream {
   readonly handler: RequestHandler;
   /** Aborts when the broker is killed. */
@@ -24,7 +24,7 @@ export interface ForwardedRequest {
   onOpen?(): void;
 }
 
-/** Makes a gRPC call to a broker of this process, and yields its response messages. Fails with a `ConnectError`. */
+/** Makes a gRPC call to an in-process broker and yields the response messages. Throws a `ConnectError` on failure. */
 export async function* forwardCall(
   upstream: Upstream | undefined,
   request: ForwardedRequest,
@@ -100,7 +100,10 @@ class ForwardedExchange implements Exchange {
     }
   }
 
-  /** Always makes the broker wait for `onSent`, so that a slow client applies backpressure. */
+  /**
+   * Buffers a body chunk. Always returns `false`, so that the broker waits for `onSent` and a slow client applies
+   * backpressure.
+   */
   write(bytes: Uint8Array): boolean {
     if (!this.isOver()) {
       this.#splitter.push(bytes);
@@ -133,7 +136,7 @@ class ForwardedExchange implements Exchange {
 function errorIn(trailers: Headers): ConnectError | undefined {
   const code = Number(trailers.get("grpc-status") ?? Code.Internal);
   const message = decodeURIComponent(trailers.get("grpc-message") ?? "");
-  // A response without a body has its headers among the trailers.
+  // A trailers-only response also contains the regular response headers.
   trailers.delete("content-type");
   return code === 0 ? undefined : new ConnectError(message, code, trailers);
 }

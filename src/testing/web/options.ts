@@ -23,7 +23,7 @@ export function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undef
   return { port: web.port, origins: web.origins?.map(normalizeOrigin) };
 }
 
-/** Returns the origin as browsers send it: in lower case, without a default port or a final slash. */
+/** Returns the origin as browsers send it: in lowercase, without a default port or a trailing slash. */
 function normalizeOrigin(given: string): string {
   const url = URL.canParse(given) ? new URL(given) : undefined;
   if (!url || url.href !== `${url.origin}/` || url.hostname.includes("*")) {

@@ -18,7 +18,9 @@ export interface WebServer {
   stop(): void;
 }
 
-/** Starts a gRPC-Web gateway in front of the brokers. It uses HTTP/1.1, because browsers have HTTP/2 only with TLS. */
+/**
+ * Starts a gRPC-Web gateway in front of the brokers. It uses HTTP/1.1, because browsers support HTTP/2 only over TLS.
+ */
 export async function startWebServer({ host, port = 0, origins, tls, route }: WebServerOptions): Promise<WebServer> {
   const serveCall = createWebCalls(route);
 
@@ -31,7 +33,7 @@ export async function startWebServer({ host, port = 0, origins, tls, route }: We
 
   function listen(at: number): Promise<Server> {
     const server = tls ? createTlsServer({ ...tls, requestCert: Boolean(tls.ca) }, serve) : createServer(serve);
-    // A client that reuses a connection just as it times out would see a failed call.
+    // Disable the idle timeout, because a call would fail if a client reused a connection just as it timed out.
     server.keepAliveTimeout = 0;
     return new Promise((resolve, reject) => {
       server.once("error", reject);
