@@ -3,7 +3,7 @@
 
 import { runtimeVersion } from "../lib/runtime-version.ts";
 
-/** Bun 1.3.14 crashes after `AsyncLocalStorage.enterWith` in a top-level `for await` loop. */
+/** Whether `AsyncLocalStorage.enterWith` is safe. Bun 1.3.14 crashes after a call in a top-level `for await` loop. */
 export const canEnterContexts: boolean = !(runtimeVersion.Bun?.startsWith("1.3.14") ?? false);
 
 /** A handler invocation or a loop, and the messages that it is processing. */
@@ -29,7 +29,7 @@ const runtime = found?.versions?.node ? found : undefined;
 const hooks = runtime?.getBuiltinModule?.("node:async_hooks");
 const storage = hooks && new hooks.AsyncLocalStorage();
 const callers = () => storage?.getStore() ?? [];
-/** Callers nest, because a handler may read another subscription. Loops without a message have finished. */
+/** Appends a caller to the current ones, dropping finished loops. Callers nest if a handler reads a subscription. */
 const and = (caller: Caller) => [...callers().filter(({ messages }) => messages.length > 0), caller];
 
 /** Calls a handler in a separate async context, so that any context it enters does not leak into the next handler. */
@@ -40,8 +40,9 @@ export function callAs<T>(caller: Caller, handler: () => T): T {
 }
 
 /**
- * Enters the loop's async context when `value` is read. The function that contains the loop reads it, whereas a wrapper
- * may have called `next()`. A class instance costs a tenth of an object literal with a getter.
+ * An iterator result that enters the loop's async context when `value` is read. The function that contains the loop
+ * reads `value`, whereas `next()` may be called by a wrapper. A class instance costs a tenth as much as an object
+ * literal with a getter.
  */
 export class LoopResult<V> implements IteratorYieldResult<V> {
   readonly done = false;

@@ -19,7 +19,7 @@ import { watchUnsubscribedTopics } from "./unsubscribed-topics.ts";
 /** The subscriptions of one client. */
 export interface Consumers {
   readonly subscribe: Subscribe;
-  /** Absent in the publish-only entry points. */
+  /** The hooks through which producers set up subscriptions. Absent in the publish-only entry points. */
   readonly subscriptionHooks?: SubscriptionHooks;
   readonly open: Iterable<TrackedSubscription>;
   /** Pending `subscribe` calls. */
@@ -29,9 +29,9 @@ export interface Consumers {
 }
 
 export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposable"> {
-  /** Loads the code for the `admin` option. Only on runtimes that have the admin API. */
+  /** Loads the code for the `admin` option. Set only on runtimes that support the admin API. */
   readonly loadRepairs?: () => Promise<Pick<SubscriptionContext, "createRepairedConsumer">>;
-  /** For dead letters, and for topics that `subscribe` creates. */
+  /** Creates dead-letter producers, and topics for the `create` option of `subscribe`. */
   readonly producers: Producers;
   /** Creates reply producers, so that telemetry records replies like the application's other messages. */
   readonly createTracedProducer: CreateProducer;
@@ -42,7 +42,7 @@ export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposabl
 
 /** How long `close` waits for background work by default. */
 const defaultCleanupMs = 5_000;
-/** The minimum wait for background work, even with a shorter timeout. */
+/** The minimum time that `close` waits for background work, even if its timeout is shorter. */
 const minCleanupMs = 1_000;
 
 export function createConsumers(client: ClientContext, options: ConsumersOptions): Consumers {

@@ -28,10 +28,10 @@ export interface DeadLetter {
   readonly schema?: { readonly schemaId: bigint; readonly version: number } | undefined;
 }
 
-/** Long enough to identify the error, but short because the message may already be near the broker's size limit. */
+/** Maximum length of the failure reason. Kept short because the message may already be near the broker's size limit. */
 const maxReasonLength = 1_000;
 
-/** The attributes of the dead letter of a message. */
+/** Returns the attributes for a dead letter: those of the original message, plus its origin and failure reason. */
 export function deadLetterAttributes(delivery: Delivery, subscription: string, error: unknown): Record<string, string> {
   const { message, attempts } = delivery;
   const { topicName = "", producerId = 0n } = message.msgId ?? {};

@@ -15,14 +15,14 @@ import type { Subscribe } from "./subscription.ts";
 
 /** Implements the `deadLetter` option. */
 export interface DeadLetters<T> {
-  /** Rejects if the message could not be dead-lettered. */
+  /** Dead-letters a message. Throws or rejects on failure. */
   take(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown;
   close?(): Promise<void>;
 }
 
 /** The subscription that retains dead letters. Brokers retain no messages for a subscription created later. */
 const readers = "dead-letters";
-/** The consumer that creates that subscription. The name is fixed because brokers never remove consumer names. */
+/** The name of the consumer that creates the dead-letter subscription. Fixed, because brokers never remove names. */
 const keeper = "danube-js";
 const countEveryMs = 60_000;
 

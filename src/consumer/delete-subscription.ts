@@ -12,7 +12,7 @@ export const deletion: NewFeature = {
   instead: 'alternatively, pass "admin" to subscribe()',
 };
 const limitMs = 2_000;
-/** Brokers delete a subscription only after they notice that its consumer has disconnected. */
+/** Delay before the deletion, which brokers reject until they notice that the consumer has disconnected. */
 const goneMs = 50;
 
 type Named = { topic: string; subscription: string; admin?: Admin | undefined };

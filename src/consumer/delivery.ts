@@ -1,20 +1,20 @@
 import type { LinkedItem } from "../lib/linked-list.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
-/** A message from its arrival to its acknowledgement. Only its ledger changes the fields that are read-only here. */
+/** A received message, tracked until it is acknowledged. Only its ledger modifies the read-only fields. */
 export interface Delivery extends LinkedItem<Delivery> {
-  /** Stable across redeliveries. */
+  /** The message ID, stable across redeliveries. */
   readonly id: string;
-  /** Stable across the retries of a producer with `deduplicate`. */
+  /** The ID assigned by a producer with `deduplicate`, stable across send retries. */
   readonly sentId: string | undefined;
-  /** The `deduplicationId` of `send`. */
+  /** The `deduplicationId` passed to `send`. */
   readonly givenId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
   /** When the broker last delivered the message, which starts its ack timeout. */
   readonly sentAt: number;
   readonly isHandled: boolean;
-  /** The message has been, or will be, reassigned to another consumer. */
+  /** Whether the message has been, or will be, reassigned to another consumer. */
   readonly isLost: boolean;
   /** Number of times the dispatcher has passed the message to the application. */
   attempts: number;
@@ -24,7 +24,7 @@ export interface Delivery extends LinkedItem<Delivery> {
 
 /** The dispatcher's view of a partition's ledger. */
 export interface DeliverySource {
-  /** The topic, without the partition. */
+  /** The topic name, without the partition suffix. */
   readonly topic: string;
   readonly partition: number | undefined;
   readonly subscription: string;

@@ -30,7 +30,7 @@ export interface DispatcherHost<T> {
   readonly tasks: Tasks;
   readonly options: { readonly topic: string; readonly ack: "auto" | "manual" };
   readonly deadLetters?: DeadLetters<T> | undefined;
-  /** Called when a reader starts. `isAgain`: it resumes after `stop()`. Throws if reading is not allowed. */
+  /** Called when a reader starts, with `isAgain` set if it resumes after `stop()`. Throws if reading is not allowed. */
   onBegin(isAgain: boolean): void;
 }
 
@@ -43,8 +43,8 @@ export class Dispatcher<T> implements InFlightListener<T> {
   decode: InFlightListener<T>["decode"];
   reader: Reader | undefined;
   /**
-   * `"pending"`: the stop ends the current reader, or the next one if none is active. `"spent"`: it has ended a reader.
-   * `"draining"` and `"drained"`: see `drain`.
+   * The state of a stop request. A `"pending"` stop ends the current reader, or the next one if none is active. A
+   * `"spent"` stop has already ended a reader. See `drain` for `"draining"` and `"drained"`.
    */
   #stop: "pending" | "spent" | "draining" | "drained" | undefined;
   #stopping = new EndSignal();
@@ -109,7 +109,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     return this.reader;
   }
 
-  /** `hasFailed`: the reader reports an error instead of its reason. */
+  /** Releases the current reader. Set `hasFailed` if it throws an error instead of reporting why it ended. */
   end(hasFailed = false): void {
     const { reason, cleanups = [] } = this.reader ?? {};
     for (const cleanup of cleanups) {
@@ -193,7 +193,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
         this.tellFailed(delivery, error, "dead-lettered");
         this.onAck(one, "deadLettered");
       } else if (request) {
-        // If they were parked, one caller's failing requests could fill the window and block all other callers.
+        // Acknowledge instead of parking, so that one requester's failures cannot fill the window and block others.
         delivery.source.handled(delivery);
         if (request === "unanswered") {
           const problem = `request ${publicId(delivery)} failed (${errorText(error)}) and was dropped without notifying the requester`;
@@ -233,7 +233,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     }
   }
 
-  /** Ends the reader. `isAsked`: the application requested the stop, so it ends the next reader if none is active. */
+  /** Ends the current reader. If none is active and the application requested the stop (`isAsked`), ends the next. */
   stop(isAsked = true): void {
     this.#stop = isAsked || this.#stop !== "spent" ? "pending" : "spent";
     this.#stopping.end();

@@ -16,7 +16,7 @@ export class Duplicates {
   /** Number of duplicates discarded. */
   count = 0;
   readonly waiting: Delivery[] = [];
-  /** While the application is not reading, the subscription claims no messages. */
+  /** Whether the application has stopped reading. A paused subscription claims no messages. */
   isPaused = false;
   readonly #options: ResolvedSubscribeOptions;
   readonly #handled: HandledIds;
@@ -32,7 +32,7 @@ export class Duplicates {
 
   admit(delivery: Delivery): void {
     const { source, message } = delivery;
-    // Otherwise, forwarding these attributes would mark another message as a duplicate of this one.
+    // Remove the deduplication IDs, so that a message that forwards these attributes is not treated as a duplicate.
     if (attribute.sentId in message.attributes) {
       delete message.attributes[attribute.sentId];
     }

@@ -3,9 +3,12 @@ import { epochOf } from "../protocol/subscription-epochs.ts";
 import type { Delivery } from "./delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
 
-/** Covers 16 million messages from one producer, or 1,000 each from 16,384. Uses 2 MiB, plus as much for the keys. */
+/**
+ * Handled IDs assigned by `deduplicate`. Holds 16 million messages from one producer, or 1,000 each from 16,384
+ * producers. Uses 2 MiB, plus as much for the keys.
+ */
 const sentIds = createSequenceSet(16_384);
-/** At most twice as many are kept: about 10 MiB of UUIDs. */
+/** Handled `deduplicationId` values. Keeps between 50,000 and 100,000 recent ones, or up to about 10 MiB of UUIDs. */
 const givenIds = new RecentSet<string>(50_000);
 
 /** The deduplication IDs of messages that same-named subscriptions have handled in this process. */

@@ -18,8 +18,8 @@ export class InFlightMessage<T> implements Attempt<T> {
   readonly message: Message<T>;
   readonly handedAt: number = now();
   /**
-   * `"left"`: a loop exited with `break` or an error, and the message can still be acknowledged. `"failed"`: `run`
-   * decides whether to retry it.
+   * The result of the attempt, once known. `"left"` means that a loop exited with `break` or an error, and the message
+   * can still be acknowledged. `"failed"` means that `run` decides whether to retry it.
    */
   outcome: "ack" | "left" | "failed" | NackOptions | undefined;
   /**

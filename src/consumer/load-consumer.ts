@@ -6,7 +6,7 @@ interface ConsumerCode {
   readonly createTasks: typeof createTasks;
 }
 
-/** Caches the result rather than the promise, because a Worker must not await a promise from another request. */
+/** The loaded code. The promise is not cached, because a Worker must not await a promise from another request. */
 let loaded: ConsumerCode | undefined;
 
 /** Loads the code behind `subscribe`. It is a third of the client, and scripts that only publish do not need it. */

@@ -8,7 +8,7 @@ import type { Message } from "./message.ts";
 import { checkReadOptions, type Reader } from "./reader.ts";
 import type { BatchOptions, ReadOptions } from "./subscription.ts";
 
-/** A batch is yielded after this long without a new message, because brokers send available messages immediately. */
+/** Idle time after which a partial batch is yielded. Short, because brokers send available messages immediately. */
 const quietMs = 25;
 /**
  * Matches callers that read ahead: `pipeline`, `Readable.from` and `ReadableStream.from`. Only the stack trace
@@ -49,7 +49,10 @@ export function batchesOf<T>(
 /** Fills a batch that already contains its first message. */
 type Gather = (batch: Delivery[], reader: Reader) => Promise<void>;
 
-/** Yielded messages count as handled when the next value is requested, and are requeued if the loop exits early. */
+/**
+ * An async iterator over messages or batches. Yielded messages count as handled when the next value is requested, and
+ * are requeued if the loop exits early.
+ */
 class Loop<T, V> implements AsyncIterableIterator<V> {
   readonly #dispatcher: Dispatcher<T>;
   readonly #iterator: AsyncGenerator<V, void>;

@@ -41,7 +41,7 @@ import type { Tasks } from "./tasks/tasks.ts";
 import { TemporarySubscription } from "./temporary-subscription.ts";
 import { TopicConsumers } from "./topic-consumers.ts";
 
-/** The parts that the subscriptions of a client share. */
+/** The state and services shared by all subscriptions of a client. */
 export interface SubscriptionContext
   extends Pick<PartitionOptions, "lock" | "clientClosing" | "onAcknowledge" | "isDisposable"> {
   readonly cluster: Cluster;
@@ -53,7 +53,7 @@ export interface SubscriptionContext
   readonly open: Set<TrackedSubscription>;
   /** Keeps the client's connections open until `work` has settled. */
   keepOpenUntil(work: Promise<unknown>): void;
-  /** Only on runtimes that have the admin API. */
+  /** Creates a consumer for the `admin` option. Set only on runtimes that support the admin API. */
   readonly createRepairedConsumer?: typeof createRepairedConsumer | undefined;
 }
 
@@ -88,7 +88,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   #cancels: CancelWatch | undefined;
   #arrived = 0;
   #missed = 0;
-  /** Set from `stop()` until the application resumes reading. */
+  /** Exists while the subscription is stopped. Aborted when the application resumes reading, or on close. */
   #pause: AbortController | undefined;
   #closed: Promise<void> | undefined;
 
@@ -288,7 +288,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     await this.#closed;
   }
 
-  /** Created lazily, because applications may have thousands of subscriptions that are idle for hours. */
+  /** Returns the duplicate filter. Created lazily, because applications may have thousands of idle subscriptions. */
   #withDuplicates(): Duplicates {
     this.#duplicates ??= new Duplicates(this.options, this.context.clusterName, (delivery) =>
       this.#dispatcher.push(delivery),
@@ -320,8 +320,8 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   }
 
   /**
-   * No other consumer receives a key-shared consumer's messages. The application therefore handles them first, and the
-   * consumer then disconnects before more arrive.
+   * Lets the application handle a key-shared consumer's remaining messages, which no other consumer would receive, then
+   * disconnects before more arrive.
    */
   async #drain(left: Promise<void>): Promise<void> {
     this.#consumers.following.end();
@@ -333,7 +333,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     await this.#consumers.close();
   }
 
-  /** Waits for handlers and acknowledgements before ending the streams, because brokers ignore later ones. */
+  /** Waits for handlers and acknowledgements, then ends the streams. Brokers ignore acknowledgements after that. */
   async #finish(timeoutMs: number): Promise<void> {
     const endsAt = now() + timeoutMs;
     const stopAborting = expireAfter(Math.max(timeoutMs - stepMs, 0.9 * timeoutMs), () => this.#dispatcher.abort());

@@ -129,7 +129,7 @@ export interface SubscribeOptions<T = Uint8Array> {
 
 type Defaulted = "type" | "name" | "ack" | "sharedStorage" | "createTimeoutMs";
 
-/** {@link SubscribeOptions} with their defaults. `isNameUnique`: no other consumer subscribes under this name. */
+/** {@link SubscribeOptions} with defaults applied. `isNameUnique` is set if no other consumer can share the name. */
 export type ResolvedSubscribeOptions = SubscribeOptions<unknown> & {
   [K in Defaulted]-?: NonNullable<SubscribeOptions[K]>;
 } & { isNameUnique: boolean };

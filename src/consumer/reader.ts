@@ -6,11 +6,11 @@ import type { ReadOptions, RunResult } from "./subscription.ts";
 
 /** The lifetime of one loop or `run`. */
 export class Reader {
-  /** Set when the reader must stop taking messages. */
+  /** Why the reader must stop taking messages, or `undefined` while it is active. */
   reason: RunResult["reason"] | undefined;
   /** Cleanup functions for the reader's timers and listeners. The dispatcher calls them. */
   readonly cleanups: ((() => void) | undefined)[];
-  /** `run` only: the messages queued behind an earlier one with the same key while a handler slot is idle. */
+  /** Returns the messages queued behind one with the same key while a handler slot is idle. Set only by `run`. */
   waitingForKey: (() => Delivery[]) | undefined;
   readonly #onEnd: () => void;
 

@@ -13,7 +13,7 @@ import type { Tasks } from "./tasks/tasks.ts";
 /** The in-flight attempt that receives the application's `ack` and `nack` calls. */
 export interface Attempt<T> {
   readonly delivery: Delivery;
-  /** If `undefined`, the payload is the raw bytes. */
+  /** Decodes the payload. If `undefined`, the payload is the raw bytes. */
   readonly decode: DecodePayload<T> | undefined;
   readonly tasks: Tasks;
   readonly controller: AbortController;
@@ -30,7 +30,7 @@ const strict = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
  */
 export class ReceivedMessage<T> implements Message<T> {
   static {
-    // `console.log` of Node, Bun and Deno shows the text instead of bytes.
+    // Make `console.log` show the payload as text instead of bytes on Node, Bun and Deno.
     for (const name of ["nodejs.util.inspect.custom", "Deno.customInspect"]) {
       Object.defineProperty(ReceivedMessage.prototype, Symbol.for(name), { value: ReceivedMessage.prototype.toJSON });
     }
@@ -68,7 +68,7 @@ export class ReceivedMessage<T> implements Message<T> {
     this.bytes = message.payload.slice();
     const checkpoint = checkpointOf(delivery);
     if (checkpoint) {
-      // Otherwise, forwarding the attributes would attach this checkpoint to another message.
+      // Remove the checkpoint attribute, so that forwarding the attributes does not attach it to another message.
       this.checkpoint = checkpoint;
       this.attributes = attributesOn("forward", this.attributes);
     }

@@ -81,7 +81,7 @@ export async function run<T>(
       one.finish("failed");
       dispatcher.tellFailed(delivery, error);
       if (delivery.isLost || (reader.reason && one.controller.signal.aborted)) {
-        // The message is not at fault.
+        // The attempt was interrupted, so do not retry or dead-letter the message.
         break;
       }
       // Another attempt would repeat the work, and fail at the same reply.

@@ -6,12 +6,12 @@ export interface SequenceSet {
   add(session: string, sequence: number): void;
 }
 
-/** A session's sequence numbers are dense, so bitmap blocks of this size store them compactly. */
+/** Number of sequence numbers per bitmap block. Bitmaps are compact because a session's sequence numbers are dense. */
 const blockLength = 1_024;
 const wordBits = 32;
 const wordShift = 5;
 
-/** Keeps the `maxBlocks` most recently used blocks. Each holds 1,024 sequence numbers of one session in 128 bytes. */
+/** Creates a set that keeps the `maxBlocks` most recently used blocks of 1,024 sequence numbers (128 bytes each). */
 export function createSequenceSet(maxBlocks: number): SequenceSet {
   // Ordered from least to most recently used.
   const blocks = new Map<string, Uint32Array>();

@@ -77,7 +77,10 @@ export async function startAtBeginning(
   });
 }
 
-/** Just after loading a topic, a broker reports a subscription with a backlog like one with only a failure policy. */
+/**
+ * Checks whether the subscription is known not to exist. Just after loading a topic, a broker reports a subscription
+ * that has a backlog in the same way as one that has only a failure policy.
+ */
 async function isCertainlyNew(ask: Ask, topic: string, subscription: string): Promise<boolean> {
   const { hasPolicy, isListed } = await recordOf(ask, topic, subscription);
   if (hasPolicy || !isListed) {

@@ -21,13 +21,13 @@ import { beginSubscription } from "./begin-subscription.ts";
 import { judgeConsumer } from "./consumer-errors.ts";
 import type { Subscribe } from "./subscription.ts";
 
-// The `subscriptions` option of `createProducer`.
+// Implements the `subscriptions` option of `createProducer`.
 
 export interface SubscriptionSetupContext extends ClientContext {
   readonly subscribe: Subscribe;
 }
 
-/** The error for a shared subscription on brokers before 0.10. */
+/** Creates the error for a shared subscription on brokers before 0.10, which retain no messages without a consumer. */
 export function keepsNothing(subscription: string): DanubeError {
   const message = `Danube versions before 0.10 do not retain messages for shared subscription ${subscription} while it has no consumer; use type "exclusive"`;
   return new DanubeError("UNSUPPORTED", message);
@@ -39,8 +39,9 @@ const pollMs = 100;
 const lookup: NewFeature = { name: '"subscriptions"', instead: 'alternatively, pass "admin" to createProducer()' };
 
 /**
- * Rejects if creating the topic would be useless, because the client may not consume or the brokers would retain
- * nothing. Resolves with the subscriptions found on the seed broker, which has some only if it serves the topic.
+ * Checks that the requested subscriptions can be created. Rejects if the client may not consume or the brokers would
+ * retain no messages. Resolves with the subscriptions found on the seed broker, which has some only if it serves the
+ * topic.
  */
 export async function checkSubscriptionSupport(
   { cluster, closing }: SubscriptionSetupContext,
@@ -92,7 +93,7 @@ export async function createMissingSubscriptions(
   }
   const names = namesAtBrokers(topic, partitions);
 
-  /** Resolves with `undefined` if the result cannot be determined. */
+  /** Checks whether the subscription is missing from a topic or partition. Resolves with `undefined` if unknown. */
   async function isMissing(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
     const ask = <T>(question: (target: Target) => Promise<T>) =>
       atOwner(cluster, {

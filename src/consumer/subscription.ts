@@ -307,5 +307,5 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** `Danube.subscribe`, for the parts of a client that use it. */
+/** The signature of `Danube.subscribe`, for internal components that open subscriptions. */
 export type Subscribe = <T = Uint8Array>(options: SubscribeOptions<T>) => Promise<Subscription<T>>;

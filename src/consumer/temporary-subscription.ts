@@ -10,7 +10,7 @@ export class TemporarySubscription {
   readonly #cluster: Cluster;
   readonly #options: ResolvedSubscribeOptions;
   readonly #created: { topic: string }[] = [];
-  /** Why the subscription is not deleted from some partition. */
+  /** The reason the subscription must be kept in at least one partition, if any. */
   #reasonToKeep: string | undefined;
 
   constructor(cluster: Cluster, options: ResolvedSubscribeOptions) {
@@ -18,7 +18,7 @@ export class TemporarySubscription {
     this.#options = options;
   }
 
-  /** Call before anything creates the subscription in a partition. Never rejects. */
+  /** Marks a partition for cleanup unless the subscription already exists. Call before subscribing. Never rejects. */
   async claim(partition: string, signal: AbortSignal): Promise<void> {
     try {
       if (await this.#exists(partition, signal)) {
@@ -33,7 +33,7 @@ export class TemporarySubscription {
     }
   }
 
-  /** Takes over a partition that was added later, if the subscription is ours in all others. */
+  /** Marks a newly added partition for cleanup, if this client created the subscription in all other partitions. */
   claimAdded(partition: string): void {
     if (this.#reasonToKeep === undefined) {
       this.#created.push({ topic: partition });

@@ -17,13 +17,13 @@ import type { TemporarySubscription } from "./temporary-subscription.ts";
 
 /** How often a subscription checks whether its missing topic exists. */
 const missingPollMs = 500;
-/** How often it checks for added partitions. */
+/** How often a subscription checks for added partitions. */
 const partitionsPollMs = 60_000;
-/** A broker that has just been started may not know its topics yet. */
+/** How long a topic must be missing before that is trusted. A broker that just started may not know its topics yet. */
 const sureAfterMs = 1_000;
-/** Creation gets slightly less than the full timeout, so that the caller learns why it failed. */
+/** The fraction of the timeout allowed for topic creation. Below 1, so that the caller learns why creation failed. */
 const createShare = 0.95;
-/** A three-broker cluster leaves some topics without an owner when 1,000 are created concurrently. */
+/** Maximum number of concurrent topic creations. With 1,000, a three-broker cluster leaves some topics unassigned. */
 const maxCreations = 20;
 let creations = 0;
 
@@ -123,7 +123,7 @@ export class TopicConsumers {
     let missingSince: number | undefined;
     do {
       const shape = await findShape(cluster, topic, signal).catch((error: DanubeError) => {
-        // If the deadline interrupts a poll, the previous response still stands.
+        // If the deadline interrupts a poll, report the topic as missing, as the previous poll found.
         if (missingSince === undefined || !signal.aborted || error.retryable) {
           throw error;
         }
@@ -170,7 +170,7 @@ export class TopicConsumers {
   }
 }
 
-/** Throws for partitions that do not exist, because the subscription would otherwise wait for them silently. */
+/** Returns the selected partitions. Throws if one does not exist, instead of waiting for it silently. */
 function wantedOf(shape: TopicShape, { topic, partitions }: ResolvedSubscribeOptions): (number | undefined)[] {
   if (shape.kind !== "partitioned") {
     if (partitions) {

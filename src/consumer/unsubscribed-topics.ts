@@ -9,12 +9,12 @@ import { subscriptionsOf } from "../protocol/subscription-queries.ts";
  */
 export interface UnsubscribedTopics {
   add(topic: string, partitions: number): void;
-  /** Call when the topic has a subscription, which persists even after its consumer is closed. */
+  /** Stops tracking a topic. Call when it has a subscription, which persists even after its consumer is closed. */
   delete(topic: string): void;
   onSend(topic: string): void;
 }
 
-/** The limit for applications that create topics and send nothing to them. */
+/** Maximum number of tracked topics. Bounds memory if an application creates topics without sending to them. */
 const maxTopics = 1_000;
 const listTimeoutMs = 1_000;
 

@@ -15,7 +15,10 @@ export interface DispatcherCall {
   readonly signal: AbortSignal;
 }
 
-/** Runs such a call with a short timeout. Resolves with `"blocked"` if it times out but the broker still responds. */
+/**
+ * Runs a subscription command with a short timeout. Resolves with `"blocked"` if it times out while the broker still
+ * responds to other calls.
+ */
 export async function unlessBlocked<T>(
   { brokers, attemptTimeoutMs }: Cluster,
   { target, topic, signal }: DispatcherCall,
@@ -33,7 +36,7 @@ export async function unlessBlocked<T>(
   }
 }
 
-/** The broker may enforce the deadline before the client does. */
+/** Whether a call timed out. Also checks the status, because the broker may enforce the deadline before the client. */
 export function isTimeout(reason: unknown): boolean {
   return (
     reason instanceof CallFailure &&

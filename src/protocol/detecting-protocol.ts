@@ -14,7 +14,7 @@ export interface DetectingProtocolOptions {
   dialects: Readonly<Record<Generation, Dialect>>;
   brokers: BrokerClient;
   events: EventLog;
-  /** Default: the newest. */
+  /** Holds the assumed protocol version. Defaults to the newest version. */
   protocolState?: ProtocolState | undefined;
   attemptTimeoutMs: number;
 }

@@ -10,22 +10,22 @@ export interface Retention {
   readonly segmentSizeMb: number;
   readonly retention: "until-acknowledged" | "until-expired";
   readonly retentionSeconds: number;
-  /** Whether any option was given. */
+  /** Whether any retention option was set explicitly. */
   readonly chosen: boolean;
 }
 
 /** The requested settings of a producer. */
 export interface WantedProducer {
-  /** The topic, or the partition. */
+  /** The name of the topic or partition. */
   readonly topic: string;
   readonly name: string;
   readonly access: "shared" | "exclusive";
   readonly dispatch: "reliable" | "non-reliable";
   /** Whether the topic is known to have this dispatch, so that no detection is needed. */
   readonly dispatchIsKnown: boolean;
-  /** `undefined`: the default. */
+  /** The retention settings, or `undefined` for the defaults. */
   readonly retention: Retention | undefined;
-  /** Whether the last lookup did not find the topic, so that this call may create it. */
+  /** Whether the topic was missing in the last lookup, so that this call may create it. */
   readonly isNew: boolean;
 }
 
@@ -35,14 +35,14 @@ export interface CreatedProducer {
   /** The topic's dispatch, which may differ from the requested one. `undefined` if the broker does not report it. */
   readonly dispatch: WantedProducer["dispatch"] | undefined;
   readonly codec: Codec;
-  /** `undefined` if messages carry no schema ID. */
+  /** The schema ID and version to attach to messages, or `undefined` if they carry none. */
   readonly mark: SchemaMark | undefined;
 }
 
 /** Call options with a required signal. */
 export type Limits = CallOptions & { signal: AbortSignal };
 
-/** A producer with its schema. */
+/** The settings and schema of a producer to create. */
 interface ProducerRequest extends WantedProducer {
   readonly schema: Schema<never, unknown> & Codec;
   /** The schema's subject and version in the registry. */
@@ -62,8 +62,10 @@ export interface TopicSchema {
 /** The calls that differ between protocol versions. */
 export interface Dialect {
   readonly generation: Generation;
-  /** Rejects with `CallFailure` or `DanubeError`. */
+  /** Creates a producer on the broker. Rejects with `CallFailure` or `DanubeError`. */
   createProducer(target: Target, request: ProducerRequest, limits: Limits): Promise<CreatedProducer>;
-  /** For brokers without a registry: the schema of a non-partitioned topic, from its owner. `undefined` if none. */
+  /**
+   * Fetches the schema of a non-partitioned topic from its owner, if it has one. Only for brokers without a registry.
+   */
   topicSchema?(target: Target, topic: string, limits: Limits): Promise<TopicSchema | undefined>;
 }

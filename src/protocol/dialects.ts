@@ -26,7 +26,7 @@ function createDialects(options: RegistryDialectOptions): Readonly<Record<Genera
   };
 }
 
-/** Supports all protocol versions. */
+/** Creates a protocol layer that supports all protocol versions. */
 export const everyGeneration: CreateProtocol = (options) => {
   const { told } = options;
   const dialects = createDialects(options);

@@ -5,7 +5,7 @@ import { isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
-/** The result of an extension: granted, the message is no longer pending, or the broker extends no leases at all. */
+/** The result of a lease extension. `"gone"` means that the message is no longer pending on the broker. */
 export type LeaseAnswer = "extended" | "gone" | "unsupported";
 
 /** Transient statuses. A broker that is about to lose the topic also returns INTERNAL. */

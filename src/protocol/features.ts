@@ -136,7 +136,7 @@ export function isWithin(version: Version, { from, to }: Range): boolean {
   return (from === undefined || compare(version, from) >= 0) && (to === undefined || compare(version, to) <= 0);
 }
 
-/** `"0.4"` as a bound means all of 0.4: only as many parts are compared as both have. */
+/** Compares two versions on the components that both have, so a bound of `"0.4"` covers every 0.4.x release. */
 function compare(a: Version, b: Version): number {
   const left = a.split(".").map(Number);
   const right = b.split(".").map(Number);

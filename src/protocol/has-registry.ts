@@ -19,7 +19,10 @@ const inconclusive: readonly (number | undefined)[] = [
   Code.Unauthenticated,
 ];
 
-/** Whether a failure comes from a broker. An intermediary does not mention topics, or does not respond with gRPC. */
+/**
+ * Whether a failure comes from a broker rather than a proxy. Proxies return plain HTTP errors, or generic gRPC statuses
+ * that do not mention a topic.
+ */
 export function isTelling(failure: CallFailure): boolean {
   return !isHttpAnswer(failure) && (!inconclusive.includes(failure.status) || /topic/i.test(failure.message));
 }

@@ -163,7 +163,7 @@ function createLine() {
   let busyUntil = 0;
 
   async function begin<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    // The next call does the waiting, so that no timer runs while the queue is empty.
+    // Wait at the start of the next call, so that no timer runs while the queue is empty.
     const busyMs = busyUntil - now();
     if (busyMs > 0) {
       await sleep(busyMs, signal);

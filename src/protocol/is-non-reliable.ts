@@ -3,7 +3,7 @@ import type { BrokerClient, CallOptions } from "../cluster/broker-client.ts";
 import type { Target } from "../cluster/connection-pool.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 
-/** No subject of a schema registry has this name. */
+/** A subject name that never exists in a schema registry. */
 const subject = "danube-js: no schema";
 
 /**
@@ -22,7 +22,7 @@ export async function isNonReliable(
     topicName,
     producerAccessMode: ProducerAccessMode.Shared,
     dispatchStrategy: DispatchStrategy.Reliable,
-    // 0.5 would accept any subject as a schema. It reads the version's field as the definition, and so fails.
+    // Danube 0.5 would accept any subject as a schema. It reads the version field as the definition, which fails.
     schemaRef: { subject, pinnedVersion: 1 },
   };
   try {

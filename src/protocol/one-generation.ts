@@ -6,7 +6,7 @@ import type { Dialect } from "./dialect.ts";
 import { isForeign, isUnknownCall, onlyLater } from "./other-generation.ts";
 import type { Protocol } from "./protocol.ts";
 
-/** A fixed protocol version, without detection. `why` completes the message "the broker does not understand". */
+/** Creates a protocol layer with a fixed version. `why` completes the message "the broker does not understand". */
 export function createOneGeneration(dialect: Dialect, why: string): Protocol {
   return {
     async speak(_, work) {

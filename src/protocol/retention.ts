@@ -4,7 +4,7 @@ import type { Retention } from "./dialect.ts";
 /** The retention that is sent to 0.4 brokers by default. */
 export const defaultRetention: Retention = {
   segmentSizeMb: 20,
-  // So that unread messages do not expire.
+  // Keep unread messages from expiring.
   retention: "until-acknowledged",
   retentionSeconds: 86_400,
   chosen: false,

@@ -13,9 +13,9 @@ const retryMs = 100;
 export interface StoredRange {
   /** The offset that the next message gets. 0 if there is no message. */
   end: number;
-  /** 0 if the broker could not read the oldest message. */
+  /** The offset of the oldest message, or 0 if the broker could not read it. */
   first: number;
-  /** `undefined` if there is no message, or the broker could not read it. */
+  /** The publish time of the oldest message. `undefined` if there is none, or the broker could not read it. */
   firstAt: number | undefined;
   lastAt: number | undefined;
 }

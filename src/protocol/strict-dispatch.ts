@@ -10,10 +10,10 @@ import { knowsExtendVisibility } from "./knows-extend-visibility.ts";
  */
 export type IsStrict = (target: Target, limits: Limits) => Promise<boolean>;
 
-/** Brokers get upgraded, and a proxy may route to another one. */
+/** How long a probe result is cached. It expires because brokers get upgraded, and a proxy may route to another one. */
 const trustMs = 60_000;
 
-/** Probes each broker at most once a minute. */
+/** Creates an {@link IsStrict} check that probes each broker at most once a minute. */
 export function createStrictness(brokers: BrokerClient): IsStrict {
   const known = new WeakMap<Target, { readonly until: number; readonly answer: Promise<boolean> }>();
   return (target, limits) => {

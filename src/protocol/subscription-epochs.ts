@@ -3,9 +3,9 @@
 
 import { setNewest } from "../lib/bounded-map.ts";
 
-/** An eviction starts a new epoch too, which can only cause duplicates. */
+/** Maximum number of tracked subscriptions. An eviction starts a new epoch, which at worst causes duplicates. */
 const maxSubscriptions = 16_384;
-/** The least recently used entry comes first. */
+/** Epochs by topic and subscription, ordered from least to most recently used. */
 const epochs = new Map<string, number>();
 let latest = 0;
 
@@ -17,7 +17,7 @@ export function epochOf(topic: string, subscription: string): number {
   return epoch;
 }
 
-/** `topic` may be a partition. */
+/** Ends the current epoch of a subscription. `topic` may include a partition suffix. */
 export function forgetSubscription(topic: string, subscription: string): void {
   epochs.delete(`${topic.replace(/-part-\d+$/, "")} ${subscription}`);
 }

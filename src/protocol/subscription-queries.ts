@@ -7,7 +7,7 @@ import type { Ask } from "../wire/rpc.ts";
 import { storedRangeOf } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 
-/** The statuses of a broker that does not have the query, or denies it: it requires the permission ManageTopic. */
+/** Statuses that mean the broker does not implement a query, or the client lacks the ManageTopic permission. */
 const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
 
 /**

@@ -20,7 +20,7 @@ export function isListed(listed: readonly string[], subscription: string): boole
 
 /** The metadata that brokers have stored for a subscription. */
 export interface SubscriptionRecord {
-  /** Every subscription that has had a consumer has a failure policy, but an administrator may set one before that. */
+  /** Whether a failure policy is stored. The first consumer creates one, but an administrator may set it earlier. */
   readonly hasPolicy: boolean;
   /** See {@link isListed}. */
   readonly isListed: boolean | undefined;
@@ -39,7 +39,7 @@ export async function recordOf(ask: Ask, topic: string, subscription: string): P
  * Always `false` for an empty log.
  */
 export async function hasStoredCursor(ask: Ask, topic: string, subscription: string): Promise<boolean> {
-  // In this order, so that a message that is published meanwhile does not look acknowledged.
+  // Read the end offset first, so that a message published between the two calls does not look acknowledged.
   const { end } = await storedRangeOf(ask, topic);
   const { backlog } = await ask(explainConsumerStall, { topic, subscription });
   return backlog < end;

@@ -56,7 +56,10 @@ export async function cancel(
   return task;
 }
 
-/** The broker records the cancellation first, so queued messages are skipped even if a subscription is blocked. */
+/**
+ * Cancels a task in one topic or partition. The broker records the cancellation first, so queued messages are skipped
+ * even if a subscription is blocked.
+ */
 async function cancelAt(cluster: Cluster, topic: string, task: string, signal: AbortSignal): Promise<void> {
   noteCancelled(topic, task);
   const response = await askOwner(cluster, feature, topic, signal, (ask, target) =>

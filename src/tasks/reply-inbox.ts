@@ -8,7 +8,7 @@ import { attribute } from "../wire/attributes.ts";
 import { ReplyLag } from "./reply-lag.ts";
 import { RequestSlots } from "./request-slots.ts";
 
-/** Danube 0.17 and earlier lose the messages of a subscription that is further behind. */
+/** The largest safe backlog. Danube 0.17 and earlier lose messages if a subscription falls further behind. */
 const maxBacklog = 256;
 
 interface PendingRequest {
@@ -48,7 +48,7 @@ export class ReplyInbox {
   readonly #slots = new RequestSlots();
   readonly #closing = new AbortController();
   #current: ReplyReader;
-  /** The subscription before a skip, and the requests whose replies may be in its backlog. */
+  /** The subscription that was replaced to skip its backlog, and the requests whose replies may still be in it. */
   #previous: { reader: ReplyReader; requests: Set<string>; removed?: Promise<unknown> } | undefined;
   /** Pending until the subscription that skips the backlog is open. */
   #skipping: Promise<unknown> | undefined;
@@ -64,7 +64,9 @@ export class ReplyInbox {
     this.opened = this.#current.opened;
   }
 
-  /** Shared, since an exclusive subscription would warn of the late replies that brokers skip. */
+  /**
+   * Subscribes to the reply topic. Uses a shared subscription, since an exclusive one would warn of skipped replies.
+   */
   #open(name: string = `${this.#options.subscription}-${crypto.randomUUID().slice(0, 8)}`): Promise<Subscription> {
     const { topic } = this.#options;
     return this.#subscribe({
@@ -151,7 +153,7 @@ export class ReplyInbox {
     }
   }
 
-  /** A new subscription begins after the backlog. */
+  /** Skips the backlog by switching to a new subscription, which starts at the end of the topic. */
   async #skipBacklog(): Promise<void> {
     const earlier = [...this.#pending.keys()];
     const opening = this.#open();
@@ -177,7 +179,10 @@ export class ReplyInbox {
     }
   }
 
-  /** Never rejects. Without Danube 0.17 or later and the ManageTopic permission, the subscription is left behind. */
+  /**
+   * Closes and deletes a reply subscription, and resolves with the deletion error, if any. Deletion requires Danube
+   * 0.17 or later and the ManageTopic permission.
+   */
   async #remove({ opened }: ReplyReader): Promise<Error | undefined> {
     const subscription = await opened.catch(() => undefined);
     await subscription?.close();

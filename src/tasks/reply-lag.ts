@@ -1,6 +1,6 @@
 import { now } from "../lib/time.ts";
 
-/** A backlog is `minStreak` consecutive replies for other clients, with a lag of `minLagMs` over the baseline. */
+/** Backlog thresholds: the number of consecutive replies for other clients, and the lag over the baseline. */
 const minStreak = 20;
 const minLagMs = 1_000;
 
@@ -20,7 +20,7 @@ export class ReplyLag {
     this.#readAt = now();
   }
 
-  /** A subscription that has received nothing lately has caught up. */
+  /** Whether the subscription has a backlog. One that has received nothing recently counts as caught up. */
   isBehind(): boolean {
     return this.#streak >= minStreak && this.#lagMs >= minLagMs && now() - this.#readAt < minLagMs;
   }

@@ -1,7 +1,9 @@
 // Danube 0.17 and earlier lose messages when a subscription lags by more than 256, so in-flight requests are limited.
 // Requests to an unavailable service hold their slots until they time out. The later tiers reserve capacity for others.
 
-/** A request may start if its topic has fewer than `ofTopic` in flight, and all topics fewer than `total`. */
+/**
+ * Concurrency tiers. A request may start if, in any tier, its topic is below `ofTopic` and the sum is below `total`.
+ */
 const tiers = [
   { ofTopic: 200, total: 200 },
   { ofTopic: 50, total: 250 },
@@ -14,7 +16,7 @@ interface TopicSlots {
   readonly waiting: Map<string, () => void>;
 }
 
-/** Limits the requests in flight of one reply subscription. */
+/** Limits the number of in-flight requests for one reply subscription. */
 export class RequestSlots {
   readonly #topics = new Map<string, TopicSlots>();
   #total = 0;
@@ -41,7 +43,7 @@ export class RequestSlots {
       this.#topics.delete(topic);
     }
     const waiting = [...this.#topics.values()].filter((one) => one.waiting.size > 0);
-    // The topic with the fewest in flight first.
+    // Serve the topic with the fewest in-flight requests first.
     for (const one of waiting.sort((a, b) => a.inFlight.size - b.inFlight.size)) {
       for (const [next, start] of one.waiting) {
         if (!this.#hasRoom(one)) {

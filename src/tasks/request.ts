@@ -15,7 +15,7 @@ import { attribute } from "../wire/attributes.ts";
 import type { ReplyInbox } from "./reply-inbox.ts";
 import type { Reply, RequestOptions } from "./requester.ts";
 
-/** The parts of a requester. */
+/** The components that a requester uses to send a request and receive its reply. */
 export interface RequestRoute<T, R> {
   readonly producer: Producer<T>;
   readonly inbox: ReplyInbox;
@@ -104,7 +104,10 @@ export async function request<T, R>(
   }
 }
 
-/** A request sets its own deadline and reply address, so only a forwarded task attribute warrants a warning. */
+/**
+ * Filters the caller's attributes. A request sets its own deadline and reply address, so only a forwarded task
+ * attribute triggers a warning.
+ */
 function inherited(options: RequestOptions, events: EventLog): SendOptions["attributes"] {
   const { [attribute.deadline]: _, [attribute.replyTo]: __, ...attributes } = options.attributes ?? {};
   return givenAttributes({ ...options, attributes }, events);

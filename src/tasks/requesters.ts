@@ -16,7 +16,7 @@ import type { Requester, RequesterOptions } from "./requester.ts";
 
 const anyValue: Schema<unknown, unknown> = { subject: undefined, encode: (value) => bytesOf("request", value) };
 
-/** Clusters look up topic owners by substring, so neither name may contain the other. */
+/** Chooses the reply topic. Clusters look up owners by substring, so neither topic name may contain the other. */
 function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "replyTopic">): string {
   const usual = ["_replies", "0-replies"].map((name) => `/${topic.split("/")[1]}/${name}`);
   const found = (replyTopic === undefined ? usual : [replyTopic]).find((name) => {
@@ -36,11 +36,14 @@ export interface Requesters {
   readonly create: <T, R>(options: RequesterOptions<T, R>) => Promise<Requester<T, R>>;
   /** Rejects the pending requests of a task that was cancelled. */
   readonly cancel: (task: string) => void;
-  /** Returns a promise only if there is something to wait for. */
+  /** Closes all requesters. Returns a promise only if there is something to wait for. */
   close(): Promise<unknown> | undefined;
 }
 
-/** `subscribe` opens the reply subscriptions, which outlive the application's subscriptions during `close()`. */
+/**
+ * Creates a client's requester registry. `subscribe` opens the reply subscriptions, which outlive the application's
+ * subscriptions during `close()`.
+ */
 export function createRequesters(
   client: ClientContext,
   createProducer: CreateProducer,

@@ -5,7 +5,7 @@ import type { PayloadDecoder, Schema, Warn } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import type { WriterSchemas } from "./writer-schemas.ts";
 
-/** `id` identifies the message in errors and warnings. */
+/** Decodes a payload. `id` identifies the message in errors and warnings. */
 export type DecodePayload<T> = (id: string, message: DeliveredMessage, bytes: Uint8Array) => T;
 
 /** Creates a decoder that throws `SCHEMA_REJECTED` for undecodable payloads. Returns `undefined` without a schema. */

@@ -22,7 +22,7 @@ export interface WriterSchemas {
 
 const patienceMs = 10_000;
 
-/** Returns `undefined` for schemas that can decode any version without the writer schema. */
+/** Creates the writer schema cache. Returns `undefined` if `schema` does not need writer schemas to decode. */
 export function createWriterSchemas(
   cluster: Cluster,
   schema: PayloadDecoder<unknown> | undefined,

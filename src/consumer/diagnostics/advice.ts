@@ -11,7 +11,7 @@ import type { RunOptions } from "../subscription.ts";
 const fewWaiting = 4;
 const askMs = 5_000;
 
-/** Another application may have created the topic as non-reliable, which is the default of `createProducer`. */
+/** Warns if the topic is non-reliable. Another application may have created it with the `createProducer` default. */
 export async function checkDispatch(cluster: Cluster, topic: string, topicName: string): Promise<void> {
   const { assigned, target } = await cluster.ownership.owner(topicName);
   if (assigned && (await isNonReliable(cluster.brokers, target, topicName, { timeoutMs: askMs }))) {
@@ -21,7 +21,10 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
   }
 }
 
-/** With the default `order` of "key", keyless messages are handled one at a time per partition. */
+/**
+ * Returns a callback that warns when keyless messages limit concurrency. With the default `order` of `"key"`, they are
+ * handled one at a time per partition.
+ */
 export function watchKeys(events: EventLog, partitions: number, options: RunOptions | undefined): OnTaken {
   const concurrency = options?.concurrency ?? 1;
   let isOver = options?.order !== undefined || concurrency <= partitions;

@@ -5,7 +5,7 @@ import type { PartitionConsumer } from "../partition/ports.ts";
 
 /** A client-side reason why the application is not receiving messages. */
 export interface Finding {
-  /** `health()` reports `"standby"` and `"degraded"` without failing, and omits `"note"`. */
+  /** The severity. `health()` reports `"standby"` and `"degraded"` without failing, and omits `"note"`. */
   readonly level: "dead" | "unready" | "degraded" | "standby" | "note";
   readonly text: string;
 }

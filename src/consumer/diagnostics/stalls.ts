@@ -29,7 +29,9 @@ export function stallsOf<T>(
     .map((one) => ({ ...one, topic, subscription }));
 }
 
-/** An application may call `run` again after a pause, or only log the error. */
+/**
+ * Detects a failed `run` that was not restarted. Allows a grace period, because applications may retry after a pause.
+ */
 function failedRun<T>({ runFailure, failure }: Dispatcher<T>, what: string): Found | undefined {
   if (!runFailure || now() - runFailure.at < stalledAfterMs) {
     return undefined;
@@ -39,7 +41,7 @@ function failedRun<T>({ runFailure, failure }: Dispatcher<T>, what: string): Fou
   return { code: "RUN_FAILED", level: "dead", message };
 }
 
-/** An application with `ack: "manual"` may forget to acknowledge in one code path. */
+/** Detects a delivery window filled by messages that an application with `ack: "manual"` did not acknowledge. */
 function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
   if (host.options.ack !== "manual") {
     return undefined;
@@ -59,7 +61,7 @@ function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
   return undefined;
 }
 
-/** A full window alone is not a stall, because long-running jobs also fill it. */
+/** Detects a delivery window blocked by retries or a stuck key. Long-running jobs also fill it, but are not a stall. */
 function blockedWindow<T>(
   dispatcher: Dispatcher<T>,
   consumer: PartitionConsumer,

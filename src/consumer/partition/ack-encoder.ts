@@ -5,8 +5,8 @@ import { prefixed } from "../../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../../wire/bytes.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
-// Every message needs an Ack, and a generic encoder would dominate its cost, so this one is specialized.
-// A unit test compares its output with protobuf-es.
+// A specialized encoder for Ack requests. Every message needs one, and generic encoding would dominate the cost. A unit
+// test compares the output with protobuf-es.
 
 /** The `msg_id` fields that a producer's messages share: all except the offset. */
 interface Origin {
@@ -15,7 +15,7 @@ interface Origin {
   readonly encoded: Uint8Array;
 }
 
-/** Most topics have few producers. */
+/** Maximum number of cached origins. Most topics have few producers. */
 const maxOrigins = 100;
 
 /** Returns a function that encodes the Ack request for a message, including the gRPC frame prefix. */

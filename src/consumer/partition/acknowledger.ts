@@ -15,7 +15,7 @@ import type { OnEnd } from "../hooks.ts";
 import { createAckEncoder } from "./ack-encoder.ts";
 import type { Session } from "./session.ts";
 
-/** Retries stop after the broker's default ack timeout, when it redelivers the message anyway. */
+/** How long an Ack is retried. Matches the broker's default ack timeout, after which the message is redelivered. */
 const giveUpMs = 30_000;
 const firstRetryMs = 100;
 const lastRetryMs = 2_000;
@@ -88,7 +88,7 @@ export class Acknowledger {
   }
 }
 
-/** Uses callbacks instead of promises, because one is allocated per message. */
+/** One Ack call. Uses callbacks instead of promises to reduce allocations per message. */
 class AckCall implements BrokerCallRequest<unknown> {
   readonly target: Target;
   readonly timeoutMs: number;

@@ -5,7 +5,10 @@ import { type Delivery, offsetOf } from "../delivery.ts";
 import { endedMs } from "./consumer-stream.ts";
 import type { SessionView } from "./ports.ts";
 
-/** Most applications close the subscription within this time, which releases all messages together and in order. */
+/**
+ * Polling interval, and delay before the first release. Most applications close the subscription within this time,
+ * which releases all messages together and in order.
+ */
 const lookMs = 250;
 /** Redelivery delays for the first, second and third Nack. The strictest built-in broker policy allows no more. */
 const delaysMs = [1_000, 2_000, 4_000];
@@ -39,9 +42,9 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
   }
 
   /**
-   * The broker dispatches round-robin, including to this consumer. The newest message must be released last
-   * (`redelivery-waits-for-publish`): alone, or behind the message that returned last, whose next turn goes to another
-   * consumer.
+   * Nacks messages in rounds, because the broker dispatches round-robin and returns some of them to this consumer. The
+   * newest message must be released last (`redelivery-waits-for-publish`): either alone, or after the most recently
+   * returned message, whose next delivery goes to another consumer.
    */
   async function refuseInRounds(rest: Delivery[]): Promise<void> {
     const { stream } = session;
@@ -89,7 +92,7 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
     }
   }
 
-  /** Messages still queued here must not overtake the nacked ones that the broker is delaying. */
+  /** Nacks the remaining queued messages, so that they do not overtake those that the broker is still delaying. */
   const refuseRest = async () => now() < dueAt && fresh().length > 0 && refuse(fresh(), dueAt - now());
   onAbort(resumed, refuseRest);
   void watch();

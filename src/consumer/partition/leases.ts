@@ -28,22 +28,22 @@ export interface LeasesOptions {
 }
 
 /**
- * Fractions of the ack timeout. With 30 s, the first extension is requested after 20 s, and further ones at intervals
- * of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request, which leaves time for retries. A
- * lease with 5 s left counts as expiring.
+ * The extension schedule, in fractions of the ack timeout. With 30 s, the first extension is requested after 20 s, and
+ * further ones at intervals of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request, which
+ * leaves time for retries. A lease with 5 s left counts as expiring.
  */
 const firstAfter = 2 / 3;
 const longestInterval = 4;
 const spare = 1 / 3;
 const atLast = 1 / 6;
-/** Limits concurrent requests, because a subscription may have 10,000 unacknowledged messages that arrived together. */
+/** Maximum number of concurrent extension requests. Up to 10,000 leases may become due at the same time. */
 const maxCalls = 64;
 const firstRetryMs = 250;
 const lastRetryMs = 2_000;
 
 /** The period during which the broker waits for the acknowledgement of one delivery. */
 interface Lease {
-  /** Identifies the delivery. A redelivery of the same message starts a new lease. */
+  /** The delivery time, which identifies the lease. A redelivery of the same message starts a new lease. */
   readonly sentAt: number;
   endsAt: number;
   askAt: number;
@@ -54,7 +54,7 @@ interface Lease {
 
 export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): Leases {
   const leases = new WeakMap<Delivery, Lease>();
-  /** `due`: the messages that the latest tick found due and that have not been extended yet. */
+  /** Per-stream state. `due` yields the messages that were due at the latest tick and still need an extension. */
   let stream: { isSupported?: boolean; firstAskedAt?: number; due?: Iterator<Delivery> } = {};
   let calls = 0;
 

@@ -8,7 +8,7 @@ import { type Delivery, type DeliverySource, offsetOf } from "../delivery.ts";
 export interface LedgerListener {
   /** Called for each new message that the application should receive. */
   onDelivery(delivery: Delivery): void;
-  /** The message was handled, or forgotten. */
+  /** Called when a message has been handled or discarded. */
   onSettled?(delivery: Delivery): void;
   /** Whether the acknowledgement must be delayed. Re-evaluated after each change. */
   holdsAck?(delivery: Delivery): boolean;
@@ -21,7 +21,10 @@ export interface LedgerListener {
   onRoom?(bytes: number): void;
 }
 
-/** A class, because V8 pretenures all later objects from a literal once some survive a garbage collection. */
+/**
+ * A ledger entry. Implemented as a class because V8 pretenures all later objects from an object literal once some of
+ * them survive a garbage collection.
+ */
 class Entry implements Delivery {
   readonly id: string;
   readonly sentId: string | undefined;
@@ -31,9 +34,9 @@ class Entry implements Delivery {
   sentAt: number = Number.NaN;
   isHandled = false;
   isLost = false;
-  /** Received on the current stream. For other messages, the broker runs no timeout and ignores acknowledgements. */
+  /** Whether the message arrived on the current stream. If not, the broker runs no ack timeout and ignores its Ack. */
   isCurrent = true;
-  /** Delivered once, with a new highest offset, right after an acknowledgement freed a slot in the window. */
+  /** Whether the message arrived with a new highest offset, right after an acknowledgement freed a window slot. */
   isRefill = false;
   bytes = 0;
   attempts = 0;
@@ -52,9 +55,9 @@ class Entry implements Delivery {
 
 /** The broker's default limit on unacknowledged messages. */
 const usualWindow = 10;
-/** Streams are read eagerly up to this limit, because a consumer that stops reading blocks other clients. */
+/** Maximum bytes of unhandled messages. Reading is eager up to this limit, because pausing blocks other clients. */
 const maxHeldBytes = 64 * 1024 * 1024;
-/** Brokers deliver a message within this time after it is published or a window slot becomes free. */
+/** The maximum expected delay between a publish, or a window slot becoming free, and the resulting delivery. */
 const promptMs = 1_000;
 
 /**
@@ -75,7 +78,10 @@ export class Ledger implements DeliverySource {
   /** Handled messages whose acknowledgement is being delayed. */
   readonly #held: Entry[] = [];
   readonly #acknowledged = new RecentSet<string>(1_000);
-  /** Acknowledged too late. Sized for the largest window, because redeliveries may follow many other messages. */
+  /**
+   * IDs of messages whose acknowledgement the broker may have missed or ignored. Sized for the largest window, because
+   * redeliveries may follow many other messages.
+   */
   readonly #uncertain = new RecentSet<string>(10_000);
   #acknowledgedAt = Number.NEGATIVE_INFINITY;
   #receivedAt = Number.NEGATIVE_INFINITY;
@@ -119,7 +125,7 @@ export class Ledger implements DeliverySource {
     }
   }
 
-  /** `keepsOpen`: the broker still expects acknowledgements for the previous stream and will not redeliver. */
+  /** Switches to a new stream. `keepsOpen` means that the broker still expects earlier Acks and will not redeliver. */
   nextStream(keepsOpen: boolean): void {
     this.#first = undefined;
     this.#owedBytes = 0;
@@ -162,7 +168,7 @@ export class Ledger implements DeliverySource {
 
   /** Sends any acknowledgements and flow-control credit that no longer need to be delayed. */
   release(): void {
-    // Latest first, because the others were waiting for it.
+    // Iterate in reverse, because earlier acknowledgements were waiting for the latest one.
     for (let i = this.#held.length - 1; i >= 0; i--) {
       const entry = this.#held[i] as Entry;
       if (!this.#isReliable || !this.#listener.holdsAck?.(entry)) {

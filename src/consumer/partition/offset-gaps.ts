@@ -1,6 +1,6 @@
 import { delay } from "../../lib/sleep.ts";
 
-/** Messages that are published concurrently may arrive out of order. */
+/** How long to wait for a gap to fill, because messages that are published concurrently may arrive out of order. */
 const lateMs = 1_000;
 
 /** Detects missed messages from gaps in the offsets. Valid only for a consumer that receives all messages. */
@@ -15,7 +15,10 @@ export class OffsetGaps {
     this.#onMissed = onMissed;
   }
 
-  /** Ignores gaps in the first `window` messages, which may be ones that another consumer left unacknowledged. */
+  /**
+   * Records a received offset. Ignores gaps among the first `window` messages, which may be redeliveries of messages
+   * that another consumer left unacknowledged.
+   */
   came(offset: number, window: number): void {
     for (const gap of this.#open) {
       gap.missed -= offset >= gap.first && offset <= gap.last ? 1 : 0;

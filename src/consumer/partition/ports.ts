@@ -19,14 +19,14 @@ import type { OffsetGaps } from "./offset-gaps.ts";
 
 /** The consumer of one partition or non-partitioned topic. Follows the topic across brokers. */
 export interface PartitionConsumer {
-  /** Resolves when the stream is open. After that it is kept open. */
+  /** Opens the stream, and reopens it as needed until `close`. Resolves when the first stream is open. */
   open(signal: AbortSignal): Promise<void>;
   status(): SubscribedPartition;
   /** Whether the delivery window appears to be full. */
   isFull(): boolean;
   /** Returns the messages that fill the window if it has been stalled for `ms`, otherwise an empty array. */
   blockingFor(ms: number): Delivery[];
-  /** Stalls or losses that a known broker issue may have caused. */
+  /** Returns the stalls or losses that a known broker issue may have caused. */
   suspicions(): Suspicion[];
   /** Resolves when pending acknowledgements have completed. */
   flush(): Promise<void>;
@@ -36,7 +36,7 @@ export interface PartitionConsumer {
   close(): Promise<void>;
 }
 
-/** A stall or a loss that the client cannot be sure of. */
+/** A suspected stall or message loss that the client cannot confirm. */
 export interface Suspicion {
   readonly code: "SUBSCRIPTION_SUSPECT" | "BACKLOG_SUSPECT";
   readonly message: string;
@@ -48,9 +48,9 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   subscription: string;
   type: SubscriptionType;
   name: string;
-  /** No other consumer subscribes under this name. */
+  /** Whether the consumer name is guaranteed to be unique. */
   isNameUnique?: boolean;
-  /** Its owner replaces the subscription with a new one if it fails with `isStranded`. */
+  /** Whether the caller replaces the subscription with a new one if it fails with `isStranded`. */
   isDisposable?: boolean | undefined;
   keys?: readonly string[] | undefined;
   /** Serializes stream opening among a client's consumers that share a name. */
@@ -72,7 +72,7 @@ export type PartitionEvent =
   | { type: "lost"; source: DeliverySource; isCertain: boolean }
   /** The broker skipped messages. */
   | { type: "missed"; count: number }
-  /** An attempt to open a stream failed. `"failed"` means that it will not be retried. */
+  /** An attempt to open a stream failed. `"retry"` is transient, and `"failed"` is permanent. */
   | { type: "retry" | "failed"; error: DanubeError };
 
 /** The two calls that a consumer makes to open a stream. */
@@ -81,7 +81,7 @@ export interface JoinCalls {
   receive(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream>;
 }
 
-/** All I/O of a session. Queries reject if no broker responds. */
+/** Performs all I/O for a session. Queries reject if no broker responds. */
 export interface Driver extends JoinCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
   /** Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry`. */
@@ -116,9 +116,9 @@ export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   readonly closing: EndSignal;
   /** The stream that was opened last. */
   readonly stream: ConsumerStream | undefined;
-  /** Created on the first message, because applications may have thousands of sessions that are idle for hours. */
+  /** Message tracking state. Created lazily, because applications may have thousands of idle sessions. */
   readonly messages: { ledger: Ledger; leases: Leases; gaps: OffsetGaps | undefined } | undefined;
-  /** Resolves with `undefined` if the broker does not respond. */
+  /** Runs a health check for the consumer. Resolves with `undefined` if the broker does not respond. */
   isAlive(consumer: ConsumerRef): Promise<boolean | undefined>;
   /** Replaces the current stream. */
   renew(): void;

@@ -16,9 +16,9 @@ import type { Rule } from "./rules/rule.ts";
 import { createMessages } from "./session-messages.ts";
 import { type Contest, onceSettled, standBy } from "./standby.ts";
 
-/** A stream that is lost within this time was taken by a competing consumer. */
+/** Stream lifetime below which a loss is attributed to a competing consumer. */
 const contestedMs = 1_000;
-/** All unacknowledged messages are redelivered within this time after a stream opens. */
+/** Time that the broker needs to redeliver all unacknowledged messages after a stream opens. */
 const copiesMs = 500;
 
 /**
@@ -156,7 +156,7 @@ export class Session implements PartitionConsumer, SessionView {
     }
   }
 
-  /** A stream may stay open when its topic moves (`moved-stream-stays-open`), or when its connection dies. */
+  /** Checks the stream's health. It may stay open after a topic move (`moved-stream-stays-open`) or connection loss. */
   async check(): Promise<void> {
     const kept = this.#kept as ConsumerStream;
     const isAlive = await this.isAlive(kept);
@@ -265,7 +265,7 @@ export class Session implements PartitionConsumer, SessionView {
     }
   }
 
-  /** Opens the successor of a stream that has ended. */
+  /** Opens a new stream to replace one that has ended. */
   async #after(before: ConsumerStream, end: StreamEnd, signal: AbortSignal): Promise<ConsumerStream> {
     const overlapping = await this.#overlapping;
     this.#overlapping = undefined;

@@ -10,13 +10,13 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type ConsumerRef, type ConsumerStream, type ConsumerStreamListener, endedMs } from "./consumer-stream.ts";
 import type { Driver } from "./ports.ts";
 
-/** A session that has lost its stream. */
+/** The state and actions available to a session that has lost its stream, possibly to a competing consumer. */
 export interface Contest {
   readonly consumer: ConsumerRef;
   readonly signal: AbortSignal;
-  /** The session is already on standby, and the application has been notified. */
+  /** Whether the session is already on standby and the application has been notified. */
   readonly isStandby: boolean;
-  /** Another consumer may have the stream. */
+  /** Whether another consumer may have taken the stream. */
   readonly mayBeTaken: boolean;
   /** Time since the application subscribed. */
   readonly ageMs: number;
@@ -36,13 +36,13 @@ const pollMs = 500;
 const returnMs = 2_000;
 /** How long another consumer may hold the stream when it is only probing for an active reader. */
 export const borrowedMs = 1_000;
-/** A standby takes over after this long without an open stream, which is longer than a probe lasts. */
+/** Time without an open stream after which a standby takes over. Longer than a probe lasts. */
 const goneMs = 3_000;
 /** Random jitter, so that standbys do not all take over together. */
 const spreadMs = 2_000;
 const about = (ms: number) => ms * (0.5 + Math.random());
 
-/** Resolves when the session should reopen its stream, with whether the broker knew its consumer. */
+/** Waits until the session should reopen its stream. Resolves with whether the broker knew its consumer. */
 export async function standBy(driver: Driver, contest: Contest): Promise<boolean> {
   const { consumer, signal } = contest;
   const isConnected = () => driver.isConnected(consumer.owner, signal);
@@ -106,15 +106,15 @@ const claims = 2;
 const claimsOfNew = 4;
 const newMs = 10_000;
 const laterMs = 1_000;
-/** When a standby first takes the stream to check whether the other consumer is still there. */
+/** Delay before a standby first takes the stream to check whether the active consumer is still alive. */
 const askFirstMs = 5_000;
 const askEveryMs = 60_000;
-/** How long it waits for the other consumer to react. */
+/** How long a probing standby waits for the active consumer to reclaim the stream. */
 const answerMs = 4_000;
-/** Each probe counts as two deliveries of unacknowledged messages, so probe less often during a long-running one. */
+/** Probe interval during a long-running message. Each probe counts as two deliveries of unacknowledged messages. */
 const askPatientlyMs = 300_000;
 
-/** Stands by without the ManageTopic permission, in which case the broker only reports if it knows the consumer. */
+/** Standby logic for clients without the ManageTopic permission, which can only query whether the consumer exists. */
 async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<boolean>): Promise<void> {
   const { consumer, isStandby, mayBeTaken, ageMs, losses, concede, take, signal } = contest;
   if (!isStandby) {

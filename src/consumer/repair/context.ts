@@ -11,7 +11,10 @@ export interface RepairContext {
   failed(what: string, error: unknown): void;
 }
 
-/** Danube 0.17 or later skips expired and cancelled messages, so neither an offset gap nor a probe proves a loss. */
+/**
+ * Checks whether the broker runs Danube 0.16 or earlier. Later versions skip expired and cancelled messages, so neither
+ * an offset gap nor a probe proves a loss there.
+ */
 export async function needsRepairs({ cluster, options }: RepairContext, signal: AbortSignal): Promise<boolean> {
   const { target } = await cluster.ownership.owner(options.topicName, signal);
   return !(await knowsExtendVisibility(cluster.brokers, target, { timeoutMs: cluster.attemptTimeoutMs, signal }));

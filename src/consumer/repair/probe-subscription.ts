@@ -14,9 +14,9 @@ export interface Probed {
   hasCome(id: string): boolean;
   /** How long the subscription has been able to receive a message without receiving one. */
   quietMs(): number;
-  /** Resolves when the broker has everything that the consumer has sent. Rejects if the broker is unreachable. */
+  /** Resolves when the broker has received all of the consumer's calls. Rejects if the broker is unreachable. */
   sync(): Promise<unknown>;
-  /** Called on a stall. The probe runs until this resolves. `missing`: the messages that only the probe received. */
+  /** Called on a stall. The probe runs until this resolves. `missing` returns the messages that only it received. */
   onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
@@ -24,14 +24,16 @@ export interface Probed {
 const lateMs = 2_000;
 const confirmMs = 1_000;
 const lookMs = 250;
-/** The subscription is considered healthy once it and the probe have both received this many messages. */
+/**
+ * Number of messages that both the subscription and the probe must receive for the subscription to count as healthy.
+ */
 const enough = 50;
-/** A slow consumer receives its messages long after the probe. */
+/** Maximum number of messages that the probe buffers. A slow consumer receives them long after the probe does. */
 const maxKept = 10_000;
 const maxKeptBytes = 16 * 1024 * 1024;
-/** In a shared subscription one or two messages may have gone to other consumers. */
+/** Missing messages needed to detect a stall in a shared subscription, where other consumers may take one or two. */
 const fewestOfShared = 3;
-/** Brokers take a moment to notice that a consumer has disconnected. */
+/** Maximum number of deletion attempts. Brokers take a moment to notice that a consumer has disconnected. */
 const deleteTries = 20;
 const deleteWaitMs = 100;
 
@@ -43,7 +45,7 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
   const name = `${prefix}${crypto.randomUUID()}`;
   let unseen: Delivery[] = [];
   let seen = 0;
-  /** Messages that did not fit into memory while the probed subscription was quiet. */
+  /** Number of messages evicted from the buffer that arrived while the probed subscription was idle. */
   let discarded = 0;
 
   function missing(): Delivery[] {
@@ -67,7 +69,7 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
     return alone[0] !== undefined && now() - alone[0].sentAt >= lateMs && isEnough;
   }
 
-  /** A repair deletes the backlog, and a connection that was frozen looks like a stall too. */
+  /** Rechecks a suspected stall, because a repair deletes the backlog and a frozen connection looks like a stall. */
   async function isConfirmed(): Promise<boolean> {
     const isSynced = await unlessAborted(probed.sync(), signal).then(
       () => true,

@@ -20,7 +20,7 @@ import { createSubscriptionWatcher } from "./subscription-watcher.ts";
 import { topicMover } from "./topic-mover.ts";
 
 const remembered = 10_000;
-/** The broker sends the messages for the probe in a single burst. */
+/** Idle time after which the probe is considered caught up. The broker sends its messages in a single burst. */
 const settleMs = 100;
 /** The time limit for recreating a deleted subscription while the application is shutting down. */
 const lastMs = 5_000;
@@ -45,9 +45,9 @@ export function createRepairedConsumer(
   const backfilled = new RecentSet<string>(remembered);
   /** Messages recovered by the probe. No broker expects acknowledgements for them. */
   const backfill = new Ledger(options, listener);
-  /** Messages of the new subscription, which wait for the backfill. */
+  /** Messages from the recreated subscription, held until the backfill has been delivered. */
   let early: Delivery[] | undefined;
-  /** The offset after the latest delivery. Not the highest one: after a move, delivery restarts at the cursor. */
+  /** The offset after the latest delivery. It can decrease, because delivery restarts at the cursor after a move. */
   let nextOffset: number | undefined;
   const onSettled = (delivery: Delivery) => backfilled.has(delivery.id) || listener.onSettled?.(delivery);
   const own: PartitionOptions = { ...options, listener: { onDelivery, onSettled, onEvent } };
@@ -135,8 +135,8 @@ export function createRepairedConsumer(
   }
 
   /**
-   * Returns whether a stream was opened. If the subscription was deleted (`isGone`), it is recreated even during
-   * shutdown, because the application would otherwise miss all messages until its next start.
+   * Opens a new consumer and resolves with whether that succeeded. If the subscription was deleted (`isGone`), it is
+   * recreated even during shutdown, because the application would otherwise miss all messages until its next start.
    */
   async function reopen(isGone: boolean): Promise<boolean> {
     if (closing.signal.aborted && !isGone) {

@@ -3,7 +3,7 @@ import type { RepairContext } from "./context.ts";
 interface Renewal {
   /** Number of messages that the probe has recovered. */
   readonly late: number;
-  /** Whether they continue exactly where the subscription stopped, so that it had no other backlog. */
+  /** Whether the recovered messages start exactly where the subscription stopped, so that no backlog was lost. */
   readonly isComplete: boolean;
 }
 

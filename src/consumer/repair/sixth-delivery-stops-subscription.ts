@@ -3,8 +3,8 @@ import { isDanubeError } from "../../errors.ts";
 import type { RepairContext } from "./context.ts";
 
 /**
- * In all Danube releases, the sixth failed delivery of a message stops its subscription. On 0.16 and earlier,
- * long-running handlers exhaust those deliveries unless the subscription has this policy.
+ * The failure policy for new subscriptions. By default, in all Danube releases, the sixth failed delivery of a message
+ * stops its subscription. On 0.16 and earlier, long-running handlers exhaust those deliveries.
  */
 const patient = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
 

@@ -12,16 +12,19 @@ import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
 const rememberedIds = 10_000;
 /** The minimum interval between repair attempts while other consumers prevent the subscription's deletion. */
 const tryAgainMs = 60_000;
-/** Messages published between a stall and the next probe are lost, but each probe costs the brokers two writes. */
+/**
+ * Idle time before the next probe. Messages published between a stall and that probe are lost, but each probe costs the
+ * brokers two writes.
+ */
 const probeAgainMs = 2_000;
 
-/** The subscription that is watched. */
+/** The watcher's view of a subscription. */
 interface WatchedSubscription {
-  /** Its current consumer. A repair replaces it. */
+  /** Returns the subscription's current consumer, which changes after a repair. */
   consumer(): PartitionConsumer;
-  /** The options of its consumers. The watcher sets the ack timeout of the failure policy. */
+  /** The options for new consumers. The watcher sets `ackTimeoutMs` from the failure policy. */
   readonly consumerOptions: { ackTimeoutMs?: number | undefined };
-  /** Called when the subscription has stalled. `missing`: the messages that only the probe has received. */
+  /** Called when the subscription has stalled. `missing` returns the messages that only the probe has received. */
   onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
@@ -29,9 +32,9 @@ interface WatchedSubscription {
 export interface SubscriptionWatcher {
   /** Reads the failure policy, or sets one. Resolves with whether the subscription existed before. */
   prepare(signal: AbortSignal): Promise<boolean>;
-  /** Starts over: the consumer has attached to a broker. */
+  /** Starts or restarts watching. Call when the consumer has attached to a broker. */
   start(): void;
-  /** Resolves when the probe has ended. */
+  /** Stops watching. Resolves when the probe has ended. */
   stop(): Promise<unknown>;
   onDelivery(delivery: Delivery): void;
   onRepair(hasSucceeded: boolean): void;
@@ -47,10 +50,10 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
   const received = new RecentSet<string>(rememberedIds);
   let activeAt = now();
   let repairFailedAt = Number.NEGATIVE_INFINITY;
-  /** The latest repair failed, and no message has arrived since. */
+  /** Whether the latest repair failed and no message has arrived since. */
   let isBeyondRepair = false;
   let pause: AbortSignal | undefined;
-  /** The subscription may have existed before its topic was loaded. */
+  /** Whether the subscription may have existed before its topic was loaded. */
   let mayBeResumed = false;
   let hasAttached = false;
   let isPrepared = false;
@@ -67,7 +70,7 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     return mayBeResumed;
   }
 
-  /** Retries, because the admin API may have gone down with the same broker whose failure stalled the subscription. */
+  /** Runs `watch` with retries, because the broker failure that caused a stall may also take down the admin API. */
   async function keepWatching(signal: AbortSignal): Promise<void> {
     for (let failures = 1; !signal.aborted; failures++) {
       try {
@@ -84,7 +87,7 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     }
   }
 
-  /** A subscription that resumed after a move can stall at any time, so it is probed again whenever it goes idle. */
+  /** Probes the subscription. One that resumed after a move can stall at any time, so it is reprobed whenever idle. */
   async function watch(signal: AbortSignal): Promise<void> {
     if (!isPrepared) {
       await unlessAborted(prepare(signal), signal);
@@ -155,7 +158,7 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
         const fix = "stop all of its consumers, then start one";
         return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
       }
-      // The probe knows better than the session whether the subscription is dead.
+      // An active probe detects stalls more reliably than the session, so suppress the session's suspicion.
       const all = consumer().suspicions();
       return isProbing ? all.filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT") : all;
     },

@@ -11,10 +11,10 @@ import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
 const askEveryMs = 2_000;
 const maxCalls = 64;
 
-/** Brokers do not notify consumers of cancelled tasks, so this polls each task message with a zero-length extension. */
+/** Detects cancelled tasks by polling each task message with a zero-length extension. Brokers send no notification. */
 export class CancelWatch {
   readonly #client: ClientContext;
-  /** The value is whether the broker reported the message as gone in the previous poll. */
+  /** The watched messages, each mapped to whether the broker reported it as gone in the previous poll. */
   readonly #open = new Map<Delivery, boolean>();
   #isRunning = false;
 

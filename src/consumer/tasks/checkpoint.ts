@@ -26,7 +26,7 @@ const feature: NewFeature = {
   permission: "Consume",
   instead: "without a checkpoint, a redelivered job restarts from the beginning",
 };
-/** Within this time after a stream opens, the broker has redelivered all messages that this consumer still owns. */
+/** Time that the broker needs, after a stream opens, to redeliver all messages that this consumer still owns. */
 const copiesMs = 3_000;
 const lookMs = 50;
 
@@ -68,7 +68,9 @@ export async function isUnkept(
 /** Why a checkpoint is kept only in this process. */
 type Unkept = "unsupported" | "blocked" | "expired";
 
-/** A blocked subscription queues only 32 commands, acknowledgements included, so it is not sent every checkpoint. */
+/**
+ * Minimum interval between checkpoints sent to a blocked subscription, which queues only 32 commands, including Acks.
+ */
 const blockedRetryMs = 10_000;
 
 /** See `HandlerContext.checkpoint`. */

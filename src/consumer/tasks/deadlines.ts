@@ -4,7 +4,7 @@ import { attribute } from "../../wire/attributes.ts";
 import type { Delivery } from "../delivery.ts";
 import { checkpointOf } from "./checkpoint.ts";
 
-/** How far this clock may be ahead of the producer's. */
+/** How far the local clock may be ahead of the producer's clock. */
 const skewMs = 2_000;
 
 /** Milliseconds until the deadline of a message has certainly passed. */

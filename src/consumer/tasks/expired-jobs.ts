@@ -6,7 +6,7 @@ import { type Delivery, publicId } from "../delivery.ts";
 // Danube 0.17 or later drops every expired unacknowledged message when any task on the topic is cancelled, and after a
 // topic move. No other consumer receives such a message, so its handler has to finish it.
 
-/** How far this clock may be behind the broker's. */
+/** How far the local clock may be behind the broker's clock. */
 const skewMs = 2_000;
 const dropped = new WeakSet<Delivery>();
 

@@ -21,13 +21,16 @@ const maxErrorLength = 1_000;
 export interface Replies {
   /** See `Message.reply`. */
   send<R>(request: Delivery, signal: AbortSignal, payload: R, options?: ReplyOptions<R>): Promise<void>;
-  /** Reports a permanent handler failure, if the requester accepts errors. `undefined`: no requester is waiting. */
+  /**
+   * Reports a permanent handler failure to the requester, if it accepts errors. Resolves with `undefined` if no
+   * requester is waiting.
+   */
   fail(request: Delivery, signal: AbortSignal, error: unknown): Promise<"notified" | "unanswered" | undefined>;
   /** Whether a reply to the request has failed permanently because of its reply topic. */
   isUnreachable(request: Delivery): boolean;
 }
 
-/** For subscriptions with `replies: false`. */
+/** A no-op implementation for subscriptions with `replies: false`. */
 export const noReplies: Replies = { send: async () => {}, fail: async () => undefined, isUnreachable: () => false };
 
 export function createReplies(createProducer: CreateProducer): Replies {
@@ -35,7 +38,7 @@ export function createReplies(createProducer: CreateProducer): Replies {
   const answered = new WeakSet<Delivery>();
   const unreachable = new WeakSet<Delivery>();
 
-  /** The schema is not registered: that would tie a topic with the replies of many services to one subject. */
+  /** Sends a reply. The schema is not registered, because that would bind a shared reply topic to one subject. */
   async function send<R>(
     request: Delivery,
     signal: AbortSignal,
@@ -125,7 +128,7 @@ export function createReplies(createProducer: CreateProducer): Replies {
   return { send, fail, isUnreachable: (request) => unreachable.has(request) };
 }
 
-/** `given` may be the request's attributes, whose reply address and task must not be copied to the reply. */
+/** Builds a reply's attributes. If `given` forwards the request's attributes, omits its reply address and task. */
 function replyAttributes({ message }: Delivery, given: Readonly<Record<string, string>> = {}): Record<string, string> {
   const { [attribute.correlation]: id, [attribute.deadline]: deadline } = message.attributes;
   const own = Object.entries(given).filter(
@@ -138,7 +141,7 @@ function replyAttributes({ message }: Delivery, given: Readonly<Record<string, s
   };
 }
 
-/** The reply topic is invalid, missing, forbidden, or rejects the reply. */
+/** Whether a reply failed because the reply topic is invalid, missing or forbidden, or rejected the message. */
 function isFaultOfRequester(error: unknown): boolean {
   return (
     !isDanubeError(error) ||

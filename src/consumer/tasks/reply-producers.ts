@@ -1,14 +1,14 @@
 import { unlessAborted } from "../../lib/single-flight.ts";
 import type { CreateProducer, Producer } from "../../producer/producer.ts";
 
-/** Requests can specify any number of reply topics. Producers that are in use are never evicted. */
+/** Maximum number of cached producers, since requests can specify any reply topic. Producers in use are not evicted. */
 const maxProducers = 100;
 
 type WithProducer = <T>(topic: string, signal: AbortSignal, use: (producer: Producer) => Promise<T>) => Promise<T>;
 
 /** Keeps a producer for each of the most recently used reply topics. It never creates a topic. */
 export function replyProducers(createProducer: CreateProducer): WithProducer {
-  /** The most recently used one comes last. */
+  /** Producers by reply topic, ordered from least to most recently used. */
   const entries = new Map<string, { readonly producer: Promise<Producer>; users: number }>();
 
   function closeIdle(): void {

@@ -9,7 +9,7 @@ import { createReplies, type Replies } from "./replies.ts";
 export interface Tasks {
   checkpoint(delivery: Delivery, signal: AbortSignal, value: unknown): Promise<void>;
   readonly replies: Replies;
-  /** Called once per subscription. */
+  /** Creates a watcher for cancelled tasks. Called once per subscription. */
   createCancelWatch(): CancelWatch;
 }
 

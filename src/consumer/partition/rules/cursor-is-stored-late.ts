@@ -8,11 +8,11 @@ import { offsetOf } from "../../delivery.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
 import { lossReportedMs, type Rule } from "./rule.ts";
 
-/** A subscription that has received nothing for this long after a failover is reported. */
+/** Idle time after a failover before the subscription is reported as possibly stalled. */
 const quietMs = 15_000;
-/** Brokers store the first cursor of a subscription after 10 s, or when they unload its topic. */
+/** Age at which a subscription may have a stored cursor. Brokers first store it after 10 s, or on topic unload. */
 const firstStoredMs = 8_000;
-/** Other consumers of a shared subscription may have the first messages of a new log. */
+/** Minimum offset that indicates a skip in a new log. Other consumers may have received the first few messages. */
 const minSkipped = 10;
 const ownerLost: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
 
@@ -28,9 +28,9 @@ export class CursorIsStoredLate implements Rule {
   #consumerId: bigint | undefined;
   #highest = -1;
   #mayHaveCursor = false;
-  /** Wall-clock time, for comparison with publish times. */
+  /** When the topic's owner became unreachable, in wall-clock time for comparison with publish times. */
   #ownerLostAt: number | undefined;
-  /** Set from the first stream on the new owner until its first message. */
+  /** The latest failover. Set from the first stream on the new owner until the first message arrives. */
   #failover: { readonly lostAt: number; checkAt: number } | undefined;
   #forgetAt = Number.POSITIVE_INFINITY;
 
@@ -105,7 +105,10 @@ export class CursorIsStoredLate implements Rule {
     }
   }
 
-  /** Danube 0.17 is indistinguishable from later versions, but their end offset can show that the log survived. */
+  /**
+   * Checks whether the cursor may be past the end of the log. Danube 0.17 is indistinguishable from later versions, so
+   * on those brokers the end offset is used to determine whether the log survived.
+   */
   async #mayBeStranded({ driver, messages }: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
     if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
       return false;

@@ -11,7 +11,7 @@ import type { Rule } from "./rule.ts";
 import { SubscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
 import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
 
-/** No other file imports these workarounds. To remove one, delete its file and its entry here. */
+/** Returns the workarounds for a subscription type. To remove one, delete its file and its entry here. */
 export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
   const common: Rule[] = [
     new UnreadStreamBlocksTopic(),

@@ -24,7 +24,7 @@ export class KeySharedLosesMessages implements Rule {
   #cameAt = Number.NEGATIVE_INFINITY;
   #hasWarned = false;
   #waiting: AbortController | undefined;
-  /** Acknowledgements from this offset on are held. */
+  /** The lowest offset whose acknowledgement is delayed. */
   #heldFrom = Number.POSITIVE_INFINITY;
 
   onMessage({ driver, options }: SessionView, message: DeliveredMessage): undefined {

@@ -5,15 +5,17 @@ import { offsetOf } from "../../delivery.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
 import { lossReportedMs, type Rule } from "./rule.ts";
 
-/** Brokers keep 256 messages. The tolerance allows for other consumers and for network latency. */
+/** The lag range that matches the broker's 256-message limit, with tolerance for other consumers and latency. */
 const keptLag = { min: 251, max: 290 };
-/** Other consumers of a shared subscription explain smaller jumps in the offsets. */
+/** The smallest offset jump that other consumers of a shared subscription do not explain. */
 const largeJump = 32;
-/** Small jumps count only if the lag is at the limit this many times in a row. */
+/** Number of consecutive measurements at the lag limit that are required to report a small jump. */
 const pinnedTimes = 3;
-/** A consumer that has been idle for this long has caught up. */
+/** Idle time after which a consumer is considered caught up. */
 const caughtUpMs = 2_000;
-/** Used while the lag is below the limit, because a pause of the process or the broker would hide a loss. */
+/**
+ * Idle time that ends a measurement below the lag limit. Long, so that a process or broker pause cannot hide a loss.
+ */
 const longestPauseMs = 15_000;
 
 /** Measures how many messages from `offset` onward had been published at wall-clock time `at`. */

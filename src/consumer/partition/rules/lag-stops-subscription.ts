@@ -4,9 +4,9 @@ import { offsetOf } from "../../delivery.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
-/** Nearly the 256 offsets that a subscription gets before it stops: other consumers may have the last ones. */
+/** Minimum offset span that triggers a check. Slightly below 256, because other consumers may get the last messages. */
 const minOffsets = 240;
-/** The first check comes after this long without a message. Each further one waits twice as long. */
+/** Idle time before the first check. The interval doubles after each check. */
 const quietMs = 15_000;
 
 /**
@@ -19,7 +19,7 @@ export class LagStopsSubscription implements Rule {
   #first: number | undefined;
   #highest = -1;
   #checkAfterMs = quietMs;
-  /** This client cannot query the position, or the broker is too old to have the bug. */
+  /** Whether to skip checks, because this client cannot query the position or the broker predates the bug. */
   #isUntold = false;
 
   onMessage(_: SessionView, message: DeliveredMessage): undefined {

@@ -12,25 +12,25 @@ export type Attach = (calls: JoinCalls, signal: AbortSignal) => Promise<Consumer
 /** How long a possible loss is reported as a stall. It expires because no later event can clear it. */
 export const lossReportedMs = 300_000;
 
-/** A workaround for one broker bug. A session also works without any. */
+/** A workaround for one broker bug. Sessions do not depend on any rule being present. */
 export interface Rule {
   /** The stall or loss that the bug may have caused, while it is worth reporting. */
   readonly suspicion?: Suspicion | undefined;
-  /** The name to subscribe as. */
+  /** Returns the consumer name to subscribe with. */
   name?(given: string): string;
   /** Wraps `attach`, which opens the session's stream. At most one rule may define this. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
-  /** Rejects to prevent the Subscribe. At most one rule may define this. */
+  /** Called before each Subscribe, which it can prevent by rejecting. At most one rule may define this. */
   beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
-  /** Resolves with whether the rule replaced the session's standby logic. At most one rule may define this. */
+  /** Overrides the standby logic, and resolves with whether it did so. At most one rule may define this. */
   standBy?(session: SessionView, contest: Contest): Promise<boolean>;
   onRetry?(session: SessionView, error: DanubeError): void;
   onOpen?(session: SessionView): void;
-  /** The broker is known to have had the consumer at time `at`. */
+  /** Called when the consumer is known to have existed on the broker at time `at`. */
   onAlive?(at: number): void;
   /** Called before the ledger receives the message. Returning `"skip"` discards it. */
   onMessage?(session: SessionView, message: DeliveredMessage): "skip" | undefined;
-  /** `isExpiring`: a message's lease is about to expire and could not be extended. */
+  /** Called periodically. `isExpiring` is set if a message's lease is about to expire and could not be extended. */
   onTick?(session: SessionView, isExpiring: boolean): void;
   holdsAck?(delivery: Delivery, ledger: Ledger): boolean;
   leave?(session: SessionView): Promise<void>;

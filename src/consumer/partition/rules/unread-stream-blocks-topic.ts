@@ -42,9 +42,9 @@ export class UnreadStreamBlocksTopic implements Rule {
 
 function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { mayBlock(): boolean } {
   const keyOf = ({ target }: Owner, name: string) => `${targetKey(target)} ${name}`;
-  /** A consumer that may exist on the broker without a stream. `answer` is its Subscribe, unless that failed. */
+  /** A consumer that may exist on the broker without a stream. `answer` is the Subscribe result, unless it failed. */
   let streamless: { key: string; name: string; answer?: Promise<ConsumerRef>; isTried?: boolean } | undefined;
-  /** A consumer that subscribes again under its name keeps its id. */
+  /** Consumer IDs by broker and name. A consumer that resubscribes under the same name keeps its ID. */
   const ids = new Map(stream && [[keyOf(stream.owner, options.name), stream.consumerId]]);
   let isHeard = false;
 
