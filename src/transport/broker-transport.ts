@@ -4,10 +4,10 @@ import type { BrokerTransportOptions } from "./transport-options.ts";
 /** Size of the prefix before each gRPC message: the compression flag and the length. */
 export const prefixBytes = 5;
 
-/** Size limit for responses, far above anything that a broker sends. */
+/** Maximum size of a response, in bytes. Far larger than any response that a broker sends. */
 export const maxReceiveBytes: number = 64 * 1024 * 1024;
 
-/** The `grpc-timeout` header holds at most eight digits. */
+/** Maximum call timeout in milliseconds. The `grpc-timeout` header holds at most eight digits. */
 export const maxTimeoutMs = 99_999_999;
 
 /**
@@ -52,7 +52,7 @@ export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs"> {
 
 /** Receives the events of a stream in order. A failure may be reported synchronously. Must not throw. */
 export interface StreamListener {
-  /** Called when the response starts. Some servers start it before they decide whether to reject the call. */
+  /** Called when the response headers arrive. Some servers send them before they decide whether to reject the call. */
   onOpen(): void;
   /** Called with each encoded message, including its prefix. */
   onMessage(message: Uint8Array): void;

@@ -75,7 +75,7 @@ export class CallFailure extends Error {
   }
 }
 
-/** Whether `reason` is a status from a broker, as opposed to a client or network failure. */
+/** Checks whether `reason` is a gRPC error status, as opposed to a client or network failure. */
 export function isAnswer(reason: unknown): reason is CallFailure {
   return reason instanceof CallFailure && reason.kind === "status";
 }

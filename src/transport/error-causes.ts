@@ -8,7 +8,7 @@ export function notHttp2Hint(url: string): string {
     : "check that it is a broker; if it requires TLS, use an https:// URL";
 }
 
-/** Whether the permission system of Deno or Node denied the connection. */
+/** Checks whether an error message indicates that the Deno or Node permission system denied the connection. */
 export function isForbidden(text: string): boolean {
   return /Requires net access|ERR_ACCESS_DENIED/.test(text);
 }

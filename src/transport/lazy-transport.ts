@@ -80,7 +80,10 @@ export function lazily(
   };
 }
 
-/** Browsers load code over the network, so a failure may be transient. A missing or throwing module is permanent. */
+/**
+ * Classifies a failed import. Browsers load code over the network, so the failure may be transient. It is permanent if
+ * the module is missing or throws.
+ */
 function loadFailure(url: string, cause: unknown): CallFailure {
   if (cause instanceof CallFailure) {
     return cause;

@@ -37,7 +37,7 @@ export interface TransportOptions {
 
 /** Options for connecting to brokers. */
 export interface DialOptions {
-  /** Resolved for each connection attempt. */
+  /** TLS settings, which are resolved for each connection attempt. */
   tls?: TlsSource | undefined;
   /** URL of the HTTP proxy for all connections. */
   proxy?: string | undefined;

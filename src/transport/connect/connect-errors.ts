@@ -4,8 +4,8 @@ import * as ErrorCode from "../http2/error-code.ts";
 import { StreamFailure } from "../http2/failures.ts";
 
 /**
- * Converts a failure for interceptors, using the status code that gRPC over HTTP/2 specifies. The failure becomes the
- * cause.
+ * Converts a failure to a `ConnectError` for interceptors, with the status code that gRPC over HTTP/2 specifies. The
+ * failure becomes the error's cause.
  */
 export function toConnectError(failure: CallFailure): ConnectError {
   return new ConnectError(failure.message, codeOf(failure), undefined, undefined, failure);

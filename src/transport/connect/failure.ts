@@ -49,7 +49,7 @@ export function toCallFailure(reason: unknown, facts: CallFacts): CallFailure {
   if (error.code === Code.DeadlineExceeded) {
     return new CallFailure("deadline", `${facts.url} did not respond in time`, { cause: reason });
   }
-  // Includes Bun's message for a stream that it could no longer open.
+  // The pattern also matches Bun's error for a stream that can no longer be opened.
   if (/REFUSED_STREAM|New streams cannot be created|ERR_HTTP2_GOAWAY_SESSION/.test(plainWords(reason))) {
     return new CallFailure("refused", `${facts.url} refused the call: ${text}`, { cause: reason });
   }
@@ -59,13 +59,13 @@ export function toCallFailure(reason: unknown, facts: CallFacts): CallFailure {
   if (/certificate|alert/i.test(plainWords(reason))) {
     return new CallFailure("untrusted", `TLS with ${facts.url} failed: ${plainWords(reason)}`, { cause: reason });
   }
-  // A lost connection fails its calls with the same message.
+  // Calls on a lost connection fail with the same message, so it indicates a reset only if the connection is open.
   if (facts.connected && /stream closed with error code/i.test(plainWords(reason))) {
     const failure = new CallFailure("reset", `${facts.url} reset the call: ${text}`, { cause: reason });
     // Node and connect-node report the code only as text. No other reset code affects recovery.
     return withDetails(failure, /INADEQUATE_SECURITY/.test(text) ? { resetCode: inadequateSecurity } : undefined);
   }
-  // Connect reports this as INVALID_ARGUMENT, which wrongly blames the caller.
+  // Connect reports a truncated message as INVALID_ARGUMENT, which wrongly blames the caller.
   if (facts.connected && text.includes("incomplete envelope")) {
     return new CallFailure("garbled", `the response from ${facts.url} has a truncated message`);
   }

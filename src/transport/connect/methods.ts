@@ -21,8 +21,8 @@ const byPath: ReadonlyMap<string, DescMethod> = new Map(
 );
 
 /**
- * A message without fields preserves all data as unknown fields. Protobuf's `Empty` would pull in all other well-known
- * types.
+ * Schema of a message without fields, which preserves all data as unknown fields. Protobuf's `Empty` would pull in all
+ * other well-known types.
  */
 const anything = ListSubjectsRequestSchema;
 

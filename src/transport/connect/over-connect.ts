@@ -17,8 +17,8 @@ export interface ConnectTransport extends Transport {
 }
 
 /**
- * Connect's timeout is this many milliseconds longer than ours, because in a stalled process it would fire before
- * pending responses are read. It remains as a fallback for transports that ignore the abort signal.
+ * Milliseconds added to the timeout that is passed to Connect, whose timer would fire in a stalled process before
+ * pending responses are read. Connect's timeout is only a fallback for transports that ignore the abort signal.
  */
 const laterMs = 10_000;
 
@@ -40,7 +40,7 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
         stopWaiting();
         ended.abort();
       }
-      /** Stops the timer and returns whether the caller still waits for the result. */
+      /** Stops the timer and returns whether the caller is still waiting for the result. */
       function end(): boolean {
         stopWaiting();
         return !over;
@@ -84,12 +84,12 @@ function later(timeoutMs: number): number {
   return Math.min(maxTimeoutMs, timeoutMs + laterMs);
 }
 
-/** Decodes from a copy, because interceptors can access the buffer and it also holds other messages. */
+/** Decodes a copy of the request, so that interceptors cannot access the shared buffer, which holds other messages. */
 function decoded<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
   return fromBinary(input, request.slice(prefixBytes));
 }
 
-/** A custom transport or an interceptor can return any value. */
+/** Encodes a response message. Throws if a custom transport or an interceptor returned an invalid value. */
 function encoded(output: DescMessage, answer: { message: unknown } | undefined): Uint8Array {
   try {
     return prefixed(toBinary(output, syncResult((answer as { message: MessageShape<DescMessage> }).message)));

@@ -2,7 +2,7 @@ import type { CommonTransportOptions, UniversalClientFn } from "@connectrpc/conn
 import { maxReceiveBytes } from "../broker-transport.ts";
 import type { BrokerTransportOptions } from "../transport-options.ts";
 
-/** Options for Connect's gRPC and gRPC-Web protocols over one of our HTTP clients: binary and uncompressed. */
+/** Returns the options for Connect's gRPC and gRPC-Web transports: binary format, without compression. */
 export function protocolOptions(
   baseUrl: string,
   httpClient: UniversalClientFn,

@@ -10,14 +10,14 @@ import { type ConnectTransport, overConnect } from "./over-connect.ts";
 
 /** The connection underneath a built-in Connect transport. */
 interface Connection {
-  /** See {@link CallFacts}. Omitted if unknown. */
+  /** Whether the broker has ever sent HTTP/2 data. Omitted if the transport cannot determine this. */
   spokeHttp2?(): boolean;
   connected?(): boolean;
   /** Ends all calls, including future ones. */
   close(): void;
 }
 
-/** Makes the calls of `transport` reject with {@link CallFailure}. */
+/** Wraps `transport` so that its calls reject with a {@link CallFailure}. */
 export function withCallFailures(transport: Transport, url: string, connection: Connection): ConnectTransport {
   let closed = false;
 

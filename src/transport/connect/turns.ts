@@ -6,8 +6,8 @@ import { CallFailure } from "../call-failure.ts";
 const atFirst = 100;
 
 /**
- * Queues calls until the server's concurrent stream limit allows them. Otherwise they would queue invisibly below
- * Connect, and the wait would count against the broker's response timeout.
+ * Queues unary calls until the server's concurrent stream limit allows them. Otherwise they would queue in the HTTP/2
+ * layer underneath Connect, and the wait would count toward the response timeout.
  */
 export function inTurns(create: CreateStreamingTransport): CreateStreamingTransport {
   return (url, options) => {

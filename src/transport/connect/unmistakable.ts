@@ -3,8 +3,8 @@ import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 
 /**
- * CreateProducer sets two fields of the version oneof, so that 0.5 brokers cannot misread it
- * (registry/registry-client.ts). protobuf-es keeps only the last field, so this function restores the first.
+ * Restores the field that protobuf-es drops when it decodes a CreateProducer request. The request sets two fields of
+ * the version oneof so that 0.5 brokers cannot misread it (registry/registry-client.ts), and only the last is kept.
  */
 export function unmistakable<M extends Message>(message: M): M {
   const { schemaRef } = message as Partial<ProducerRequest>;

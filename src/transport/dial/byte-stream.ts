@@ -15,7 +15,7 @@ export interface ByteStream {
   end(): void;
   /** Closes the connection immediately. */
   destroy(): void;
-  /** Sets whether the connection keeps the process alive. Initially, it does. */
+  /** Sets whether the connection keeps the process alive, which it does by default. */
   ref(on: boolean): void;
 }
 
@@ -27,7 +27,7 @@ export interface ByteStreamListener {
   onBytes(chunk: Uint8Array): void;
   /** Called when writing can resume. */
   onDrain(): void;
-  /** Called exactly once, when the connection closes. `failure` is set if it failed to open or broke. */
+  /** Called exactly once, when the connection closes. `failure` is set if it could not be opened or was lost. */
   onClose(failure: CallFailure | undefined): void;
 }
 

@@ -51,7 +51,7 @@ export async function currentTls(
       });
     });
     const answer = await unlessAborted(asked, limit.signal);
-    // `undefined` would silently select the runtime's default CAs.
+    // Reject `undefined`, which would silently select the runtime's default CAs.
     if (answer === undefined || typeof answer === "function") {
       throw new TypeError(`the function "${name}" must return a setting, received ${kindOf(answer)}`);
     }

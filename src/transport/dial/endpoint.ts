@@ -1,9 +1,9 @@
-/** Where a broker URL points, in the form that socket APIs take. */
+/** The parts of a broker URL that socket APIs require. */
 export interface Endpoint {
-  /** A host name or an IP address, without the brackets of IPv6. */
+  /** Host name or IP address. IPv6 addresses are not enclosed in brackets. */
   readonly host: string;
   readonly port: number;
-  /** `host:port`, with the brackets of IPv6. */
+  /** The address as `host:port`. IPv6 addresses are enclosed in brackets. */
   readonly authority: string;
   readonly secure: boolean;
 }

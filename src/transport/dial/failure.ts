@@ -5,11 +5,11 @@ import { findCause, isForbidden, messageOf } from "../error-causes.ts";
 import { plainWords } from "../error-words.ts";
 import { endpointOf } from "./endpoint.ts";
 
-/** How runtimes report an unreachable host. Any other failure of a TLS connection is treated as a TLS error. */
+/** Matches runtime errors for an unreachable host. Any other failure of a TLS connection is treated as a TLS error. */
 const networkTrouble =
   /ECONN|ENOTFOUND|EAI_|ETIMEDOUT|EHOST|ENET|EPIPE|EADDR|refused|timed out|unreachable|getaddrinfo|failed to lookup|reset by peer|no route|socket (hang|was closed|disconnected)|was closed|aborted|unexpected end of file|handshake eof/i;
 
-/** How runtimes report a certificate from an unknown CA. */
+/** Matches runtime errors for a certificate from an unknown CA. */
 const unknownAuthority = /self.signed|UnknownIssuer|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|unable to (get|verify)/i;
 
 /** Classifies an error that prevented a connection. */
@@ -32,7 +32,7 @@ export function dialFailure(url: string, reason: unknown): CallFailure {
       });
 }
 
-/** Classifies an error on an open connection. `hasReceived`: whether the peer has sent any data on it. */
+/** Classifies an error on an open connection. `hasReceived` is true if the peer has sent any data on it. */
 export function lostConnection(url: string, reason: unknown, hasReceived: boolean): CallFailure {
   // In TLS 1.3, the server rejects a client certificate after the client has finished its handshake.
   if (!hasReceived && /alert|certificate/i.test(plainWords(reason))) {
@@ -41,14 +41,17 @@ export function lostConnection(url: string, reason: unknown, hasReceived: boolea
   return new CallFailure("lost", `the connection to ${url} was lost: ${messageOf(reason)}`, { cause: reason });
 }
 
-/** Classifies an exception from a socket API. Network errors arrive as events, so a retry would only throw again. */
+/**
+ * Classifies an exception thrown by a socket API. Network errors normally arrive as events, so an unrecognized
+ * exception is a runtime failure that a retry would only repeat.
+ */
 export function thrownByRuntime(url: string, reason: unknown): CallFailure {
   const failure = dialFailure(url, reason);
   const isUnexplained = failure.kind === "unreachable" && !networkTrouble.test(plainWords(reason));
   return isUnexplained ? runtimeFailure(url, reason) : failure;
 }
 
-/** Describes the missing permission, if that is why the runtime did not connect to `authority` (`host:port`). */
+/** Describes the missing permission if the runtime denied the connection to `authority` (`host:port`). */
 export function permissionDenial(reason: unknown, authority: string): string | undefined {
   const text = plainWords(reason);
   // Deno checks a host name when it resolves it, and reports neither the permission nor the flag.

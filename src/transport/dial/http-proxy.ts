@@ -7,7 +7,7 @@ import { permissionDenial } from "./failure.ts";
 
 /** An HTTP proxy that supports CONNECT tunnels (RFC 9110 §9.3.6). */
 export interface HttpProxy {
-  /** The proxy URL without credentials, for messages. */
+  /** The proxy URL without credentials, for use in error messages. */
   name: string;
   host: string;
   port: number;
@@ -73,15 +73,15 @@ export interface TunnelHandshake {
    * Throws a {@link CallFailure} if the proxy rejects the request.
    */
   receive(chunk: Uint8Array): Uint8Array | undefined;
-  /** The failure to report when the proxy has not responded after `ms` milliseconds. */
+  /** Creates the failure for a proxy that has not responded within `ms` milliseconds. */
   timedOut(ms: number): CallFailure;
-  /** The failure to report when the proxy closes the connection without a response. */
+  /** Creates the failure for a proxy that closed the connection without responding. */
   closed(): CallFailure;
-  /** The failure to report for a socket error. */
+  /** Creates the failure for a socket error. */
   failed(reason: unknown): CallFailure;
 }
 
-/** Starts a handshake for a tunnel to `target` (`host:port`), which only the proxy resolves. */
+/** Creates the handshake for a tunnel to `target` (`host:port`). The proxy resolves the host name. */
 export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelHandshake {
   const through = `cannot connect to ${target}: the proxy ${proxy.name}`;
   const credentials = proxy.authorization === undefined ? "" : `Proxy-Authorization: ${proxy.authorization}\r\n`;
@@ -101,7 +101,7 @@ export function createTunnelHandshake(proxy: HttpProxy, target: string): TunnelH
     const status = Number(/^HTTP\/1\.\d (\d{3})/.exec(text)?.[1]);
     const rest = head.subarray(end + 4);
     if (status >= 100 && status < 200) {
-      // An interim response: the final one follows.
+      // Skip the interim response and wait for the final one.
       head = Buffer.alloc(0);
       return receive(rest);
     }
@@ -134,7 +134,7 @@ function refusal(through: string, status: number): CallFailure {
   if (status === 401 || status === 403) {
     return new CallFailure("forbidden", `${said}: access denied`);
   }
-  // The broker is unavailable, or the proxy is overloaded.
+  // Retryable statuses indicate that the broker is unavailable or the proxy is overloaded.
   return (status >= 500 && status !== 501 && status !== 505) || status === 408 || status === 429
     ? new CallFailure("unreachable", said)
     : new CallFailure("garbled", `${said}; check that the proxy supports CONNECT`);

@@ -36,9 +36,9 @@ export interface Opening {
   onread?: OnReadOpts;
   /** Aborts the connection attempt. */
   signal: AbortSignal;
-  /** Receives each socket that keeps the process alive, as soon as it exists. TLS through a proxy uses two sockets. */
+  /** Called for each new socket that keeps the process alive. TLS through a proxy uses two sockets. */
   onSocket?(socket: Socket): void;
-  /** Receives the socket to the broker before it emits any event. */
+  /** Called with the socket to the broker, before it emits any event. */
   take(socket: Socket): void;
 }
 

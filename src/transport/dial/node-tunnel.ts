@@ -7,7 +7,7 @@ export interface TunnelOptions {
   /** Milliseconds to wait for the proxy's response. */
   patienceMs: number;
   signal: AbortSignal;
-  /** Receives the socket as soon as it exists. */
+  /** Called with the socket as soon as it is created. */
   onSocket(socket: Socket): void;
 }
 
@@ -56,7 +56,7 @@ export function openTunnel(
       }
     }
 
-    // Never removed: an error without a listener ends the process.
+    // This listener is never removed, because an unhandled "error" event terminates the process.
     socket.on("error", (reason) => fail(handshake.failed(reason)));
     socket.on("data", onData);
     socket.once("close", onClose);

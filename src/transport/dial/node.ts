@@ -8,12 +8,12 @@ import { openSocket } from "./node-socket.ts";
 import { deferFullReads } from "./old-bun.ts";
 
 const readBytes = 65_536;
-/** Chunks of up to this many bytes are copied into a shared slab. */
+/** Maximum size of a chunk that is copied into a shared slab, in bytes. */
 const smallBytes = 1_024;
-/** Buffers are never returned to the pool, because readers may retain them. */
+/** Pool for small chunks. Buffers are never returned to it, because readers may retain them. */
 const pool = createBufferPool(8_192, 0);
 
-/** Dials with node:net and node:tls, in Node, Deno and Bun. */
+/** Opens a connection with node:net and node:tls. Used in Node, Deno and Bun. */
 export const dialNode: Dial = (url, options = {}, givenListener) => {
   const listener = deferFullReads(url, givenListener);
   const abandoned = new AbortController();
@@ -141,7 +141,7 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
   };
 };
 
-/** Copies into the pool. A separate allocation would cost more than all other handling of a send response. */
+/** Copies a chunk into the pool. A separate allocation would cost more than all other handling of a send response. */
 function beside(buffer: Uint8Array, length: number): Uint8Array {
   const copy = pool.place(length).bytes;
   copy.set(buffer.subarray(0, length));

@@ -1,7 +1,8 @@
 // A workaround for Deno before 2.8. Delete this file when those versions are no longer supported.
 //
-// Their node:net and node:tls throw for `onread`, send no client certificate, cannot abort a handshake, and need
-// permission for the name server to resolve a host name. Deno's own socket API has none of these problems.
+// In those versions, node:net and node:tls throw for `onread`, send no client certificate, cannot abort a handshake,
+// and need network permission for the name server to resolve a host name. Deno's native sockets have none of these
+// problems.
 
 import { nextMicrotask } from "../../lib/next-microtask.ts";
 import { onAbort } from "../../lib/on-abort.ts";
@@ -42,12 +43,12 @@ interface DenoSockets {
 const { Deno } = globalThis as unknown as { Deno: DenoSockets };
 
 const readBytes = 65_536;
-/** `write` signals backpressure above this many queued bytes. */
+/** Number of queued bytes above which `write` signals backpressure. */
 const maxQueuedBytes = 256 * 1024;
-/** A handshake cannot be unreferenced, so it is aborted when no call has waited for it for this long. */
+/** Milliseconds after which a handshake that no call is waiting for is aborted. Handshakes cannot be unreferenced. */
 const abandonMs = 1_000;
 
-/** Dials with `Deno.connect`. */
+/** Opens a connection with Deno's native socket API. */
 export const dialOldDeno: Dial = (url, options = {}, listener) => {
   const closing = new AbortController();
   const { signal } = closing;
@@ -105,7 +106,7 @@ export const dialOldDeno: Dial = (url, options = {}, listener) => {
         await conn.closeWrite();
       }
     } catch {
-      // The pending read fails too, and knows the cause: a TLS alert, for example.
+      // The pending read also fails, and reports the actual cause, such as a TLS alert.
     }
   }
 
@@ -166,7 +167,7 @@ export const dialOldDeno: Dial = (url, options = {}, listener) => {
   };
 };
 
-/** Opens a connection, which `signal` closes. `received`: bytes that arrived together with a proxy's response. */
+/** Opens a connection that closes when `signal` aborts. `received` holds any bytes that followed a proxy's response. */
 async function open(
   url: string,
   options: DialOptions,
@@ -180,7 +181,7 @@ async function open(
   let opened: Conn;
 
   if (cert !== undefined) {
-    // Only connectTls takes a client certificate, and it opens its own TCP connection.
+    // Only connectTls accepts a client certificate, and it always opens a new TCP connection.
     if (proxy !== undefined || serverName !== host) {
       throw tlsFailure(url, new Error('"tls.cert" with "proxy" or "tls.serverName" requires Deno 2.8 or later'));
     }
@@ -263,7 +264,7 @@ function closeOnAbort(conn: Conn, signal: AbortSignal): Conn {
     try {
       conn.close();
     } catch {
-      // Already closed, or taken over by startTls.
+      // The connection is already closed, or startTls has consumed it.
     }
   });
   return conn;

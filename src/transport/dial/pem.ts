@@ -11,7 +11,7 @@ export interface Pems {
   key?: string;
 }
 
-/** Older versions of Deno throw from `X509Certificate.checkPrivateKey`. There the handshake reports a wrong key. */
+/** Whether `X509Certificate.checkPrivateKey` works. It throws in older Deno, where the handshake reports a mismatch. */
 const canMatchKeys = !isRuntimeBefore("Deno", "2.8");
 
 type Name = "ca" | "cert" | "key";
@@ -89,7 +89,10 @@ function privateKey(value: string | Uint8Array, passphrase: string | undefined):
   };
 }
 
-/** `unknown` is the reason to report if the error does not indicate a wrong passphrase. */
+/**
+ * Runs `work` and converts its error to an option error for `tls.key`. `unknown` is the reason to report if the error
+ * does not indicate a wrong passphrase.
+ */
 function readKey<T>(work: () => T, problem: string, unknown?: string): T {
   try {
     return work();

@@ -3,10 +3,10 @@ import { CallFailure } from "../call-failure.ts";
 import { chainText } from "../error-causes.ts";
 import { type ByteStream, type ByteStreamListener, type Dial, failedStream } from "./byte-stream.ts";
 
-/** `write` signals backpressure at this many queued bytes, until half of them are sent. */
+/** Number of queued bytes at which `write` signals backpressure. Writing resumes at half this number. */
 const maxWaitingBytes = 256 * 1024;
 
-/** Dials with cloudflare:sockets, in Cloudflare Workers. This API has no TLS settings. */
+/** Opens a connection with cloudflare:sockets, which has no TLS settings. Used in Cloudflare Workers. */
 export const dialWorkerd: Dial = (url, _tls, listener) => {
   try {
     return carry(openSocket(url), url, listener);
@@ -16,7 +16,7 @@ export const dialWorkerd: Dial = (url, _tls, listener) => {
   }
 };
 
-/** Workers cannot offer ALPN, but brokers assume HTTP/2 without it. */
+/** Opens a socket to a broker URL. Workers cannot offer ALPN, but brokers assume HTTP/2 without it. */
 function openSocket(url: string): Socket {
   const { protocol, hostname, port } = new URL(url);
   const secure = protocol === "https:";
@@ -122,7 +122,7 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
   };
 }
 
-/** Workers report an unreachable host and an untrusted certificate identically, so both are retryable. */
+/** Creates a retryable failure, because Workers report an unreachable host and an untrusted certificate identically. */
 function dialFailure(url: string, reason: unknown): CallFailure {
   const certificate = url.startsWith("https:")
     ? " (the certificate may also be untrusted or issued for another host; Workers do not report the cause)"

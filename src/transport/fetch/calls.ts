@@ -22,7 +22,7 @@ interface WebAnswer {
 /** Sends a request. Rejects with a {@link CallFailure}, or with the abort reason of the signal. */
 export type PostWeb = (request: WebRequest) => Promise<WebAnswer>;
 
-/** Sends requests with the runtime's `fetch`. Messages larger than `maxBytes` are rejected. */
+/** Returns a function that sends requests with the runtime's `fetch`. It rejects messages larger than `maxBytes`. */
 export function createPostWeb(url: string, maxBytes: number): PostWeb {
   const base = url.replace(/\/+$/, "");
   let answered = false;
@@ -42,7 +42,7 @@ export function createPostWeb(url: string, maxBytes: number): PostWeb {
         yield frames.push(piece.value);
       }
     } finally {
-      // No effect if the body has already ended.
+      // Canceling has no effect if the body has already ended.
       void reader?.cancel().catch(() => {});
     }
   }

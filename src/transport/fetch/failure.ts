@@ -36,11 +36,11 @@ function mayBe(url: string): string {
     : `this runtime does not report the cause; possible causes: ${list}`;
 }
 
-/** Classifies a rejection from `fetch`, other than an abort. `answered`: whether the URL has ever responded. */
+/** Classifies a rejection from `fetch`, other than an abort. `answered` is true if the URL has ever responded. */
 export function fetchFailure(reason: unknown, url: string, answered: boolean): CallFailure {
   const told = plainWords(reason);
   const failure = (kind: CallFailure["kind"], words: string) => new CallFailure(kind, words, { cause: reason });
-  // The host name could match the patterns below.
+  // Remove the host name, which could match the patterns below.
   const plain = told.replaceAll(new URL(url).hostname, "");
   if (isForbidden(plain)) {
     return failure("forbidden", `cannot connect to ${url}: ${told}`);

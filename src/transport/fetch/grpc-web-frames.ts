@@ -4,7 +4,7 @@ import { createMessageSplitter } from "../grpc/messages.ts";
 /** The first byte of a trailer frame. Message frames start with 0. */
 const trailerFlag = 0x80;
 
-/** The same limit as in the other transports. */
+/** Maximum size of a trailer frame, in bytes. Matches the header limit of the other transports. */
 const maxTrailerBytes = 64 * 1024;
 
 /** Splits a gRPC-Web response into frames, regardless of chunking. Throws a {@link CallFailure} for malformed input. */
@@ -21,8 +21,9 @@ export function isTrailer(frame: Uint8Array): boolean {
 }
 
 /**
- * Each frame consists of a flag byte, a four-byte length and the payload. Messages larger than `maxBytes` are rejected.
- * `hasStatus`: whether the headers contain a status, which applies unless a body follows.
+ * Creates a parser for gRPC-Web frames, which consist of a flag byte, a four-byte length and the payload. Messages
+ * larger than `maxBytes` are rejected. `hasStatus` is true if the headers contain a status, which applies unless a body
+ * follows.
  */
 export function createWebFrames(url: string, maxBytes: number, hasStatus: boolean): WebFrames {
   let trailers = false;

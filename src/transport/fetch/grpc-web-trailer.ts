@@ -13,7 +13,7 @@ export function failureOf(url: string, header: Headers, trailer: Uint8Array | un
 
 const decoder = new TextDecoder();
 
-/** Fast path: the trailer that Envoy and other proxies send for a success without metadata. */
+/** Matches the trailer that Envoy and other proxies send for a success without metadata. Used as a fast path. */
 const isOk = /^grpc-status: ?0\r\n$/;
 
 /** Parses a trailer, skipping lines that are not fields. Throws a {@link CallFailure} for invalid HTTP fields. */

@@ -17,7 +17,7 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
 
   return {
     async send({ url, header, body, signal }) {
-      // AbortSignal.any leaks memory in Node.
+      // Combine the signals manually, because AbortSignal.any leaks memory in Node.
       const ended = new AbortController();
       const abort = () => ended.abort();
       const release = () => {
@@ -47,7 +47,7 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
         abort();
       }
       try {
-        // Browsers cannot stream a request body.
+        // Buffer the request body, because browsers cannot stream it.
         const chunks: Uint8Array[] = [];
         for await (const chunk of body ?? []) {
           chunks.push(chunk);
@@ -56,7 +56,7 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
         header.delete("user-agent");
         const answer = await post({ path: new URL(url).pathname, header, body: concat(chunks), signal: ended.signal });
         const answered = { status: 200, header: new Headers(answer.header), trailer: new Headers() };
-        // Both headers are already validated, and Connect is stricter than gRPC.
+        // Normalize these two headers: they are already validated, and Connect is stricter than gRPC requires.
         answered.header.delete("grpc-encoding");
         answered.header.set("content-type", "application/grpc-web+proto");
         const rest = pieces(answer.frames);

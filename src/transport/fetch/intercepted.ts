@@ -7,7 +7,7 @@ import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createPostWeb } from "./calls.ts";
 import { createFetchHttpClient } from "./http-client.ts";
 
-/** Connect's gRPC-Web over the runtime's `fetch`. */
+/** Creates a Connect gRPC-Web transport that uses the runtime's `fetch`. */
 export function fetchConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
   const { send, close } = createFetchHttpClient(createPostWeb(url, maxReceiveBytes));
   return withCallFailures(createTransport(protocolOptions(url, send, options)), url, { close });

@@ -8,7 +8,7 @@ import { isTrailer } from "./grpc-web-frames.ts";
 import { failureOf } from "./grpc-web-trailer.ts";
 import { createFetchUnary } from "./unary.ts";
 
-/** gRPC-Web over the runtime's `fetch`, with streaming. The runtime and the proxy control idle timeouts. */
+/** Creates a streaming gRPC-Web transport that uses `fetch`. The runtime and the proxy control idle timeouts. */
 export const streamingFetchTransport: CreateStreamingTransport = (url) => {
   const post = createPostWeb(url, maxReceiveBytes);
   const unary = createFetchUnary(post, url, maxReceiveBytes);
@@ -44,7 +44,7 @@ async function read(
   { signal, onOpen, onMessage }: StreamReading,
 ): Promise<void> {
   try {
-    // Copy, because workerd does not, and a proxy may respond before it has read the whole body.
+    // Copy the body, because workerd does not copy it and a proxy may respond before it has read all of it.
     const body = request.slice();
     const answer = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
     let isOpen = !answer.header.has("grpc-status");

@@ -5,8 +5,8 @@ import { createPostWeb } from "./calls.ts";
 import { createFetchUnary } from "./unary.ts";
 
 /**
- * gRPC-Web over the runtime's `fetch`, for runtimes without sockets. Requires a gRPC-Web proxy. The runtime manages the
- * connections.
+ * Creates a gRPC-Web transport that uses `fetch`, for runtimes without sockets. Requires a gRPC-Web proxy. The runtime
+ * manages the connections.
  */
 export const fetchTransport: CreateTransport = (url) =>
   createFetchUnary(createPostWeb(url, maxReceiveBytes), url, maxReceiveBytes);

@@ -14,7 +14,7 @@ interface FetchCall extends Due<FetchCall> {
   fail(failure: CallFailure): void;
 }
 
-/** Unary calls to one URL. Responses larger than `maxBytes` are rejected. */
+/** Creates a transport for unary calls to one URL. Responses larger than `maxBytes` are rejected. */
 export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<FetchCall>(({ fail }) =>
     fail(new CallFailure("deadline", `${url} did not respond in time`)),
@@ -33,7 +33,7 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
 
   /** Sends the request and resolves to the response message. */
   async function ask({ rpc, request, header, timeoutMs }: UnaryRequest, signal: AbortSignal): Promise<Uint8Array> {
-    // Copy, because workerd does not, and a proxy may respond before it has read the whole body.
+    // Copy the body, because workerd does not copy it and a proxy may respond before it has read all of it.
     const body = request.slice();
     const answer = await post({ path: rpc.path, header: headerOf(header, timeoutMs), body, signal });
     const all: Uint8Array[] = [];

@@ -1,7 +1,7 @@
 import type { Metadata } from "../broker-transport.ts";
 import type { HeaderFields } from "../http2/fields.ts";
 
-/** The request fields required by RFC 9113 §8.3.1 and by gRPC over HTTP/2. */
+/** Returns the request header fields required by RFC 9113 §8.3.1 and by gRPC over HTTP/2. */
 export function requestFields(protocol: string, host: string, path: string, timeout: string | null): HeaderFields {
   const scheme = protocol.slice(0, -1);
   return [

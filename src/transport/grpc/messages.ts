@@ -10,7 +10,7 @@ export function prefixed(message: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Receives the messages of a body. May throw. */
+/** Receives the gRPC messages of a body. Its methods may throw. */
 export interface MessageListener {
   /** Called at the start of a message, with its flag byte and its length excluding the prefix. */
   onPrefix?(flag: number, length: number): void;
@@ -33,7 +33,7 @@ export function createMessageSplitter(listener: MessageListener): MessageSplitte
   return new Splitter(listener);
 }
 
-/** A class, so that thousands of open streams share their methods. */
+/** Implements {@link MessageSplitter} as a class, so that thousands of open streams share one set of methods. */
 class Splitter implements MessageSplitter {
   readonly #listener: MessageListener;
   // The incomplete message: its chunks, their total size, and its expected length (0 if not yet known).

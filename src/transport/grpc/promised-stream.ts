@@ -14,7 +14,7 @@ export interface StreamReading {
   onMessage(message: Uint8Array): Promise<void> | undefined;
 }
 
-/** A stream that its transport can fail. */
+/** A message stream that the transport can terminate with a failure. */
 export interface PromisedStream extends MessageStream {
   /** Fails the stream, unless it has already ended. */
   fail(failure: CallFailure): void;

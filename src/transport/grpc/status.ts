@@ -11,7 +11,7 @@ const standardFields: ReadonlySet<string> = new Set([
   "grpc-message",
 ]);
 
-/** Whether a field of a response is custom metadata, which a failure has to keep. */
+/** Checks whether a response header is custom metadata, which must be preserved in a failure. */
 export function isCustomField(name: string): boolean {
   return !standardFields.has(name);
 }
@@ -47,7 +47,7 @@ export function failureByStatus(url: string, header: Headers, last: Headers, cau
   return parseStatus(status, last.get("grpc-message"), metadata, cause);
 }
 
-/** The failure for the values of `grpc-status`, other than 0, and `grpc-message`. */
+/** Creates a failure from a nonzero `grpc-status` and its `grpc-message`. */
 export function parseStatus(status: string, message: string | null, metadata?: Headers, cause?: unknown): CallFailure {
   const code = Number.parseInt(status, 10);
   return code >= Code.Canceled && code <= Code.Unauthenticated
@@ -55,7 +55,7 @@ export function parseStatus(status: string, message: string | null, metadata?: H
     : statusFailure(Code.Unknown, `invalid grpc-status: ${status}`, metadata, cause);
 }
 
-/** gRPC percent-encodes messages. A message with invalid encoding is returned unchanged. */
+/** Percent-decodes a `grpc-message` value. Returns the value unchanged if its encoding is invalid. */
 function decoded(words: string): string {
   try {
     return decodeURIComponent(words);
@@ -116,8 +116,8 @@ export function redirectTo(location: string | null | undefined): string | undefi
 }
 
 /**
- * Rejects an unknown `grpc-encoding`. Known encodings are accepted, because they apply only to messages that have the
- * compression flag.
+ * Returns a failure for an unknown `grpc-encoding`. Known encodings are accepted, because they apply only to messages
+ * that have the compression flag.
  */
 export function unknownCoding(url: string, coding: string | null): CallFailure | undefined {
   return /^(identity|gzip|deflate|snappy|zstd|br|)$/i.test(coding ?? "")

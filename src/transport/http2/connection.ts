@@ -27,7 +27,7 @@ export interface Http2Connection<Head> {
   consume(stream: Stream<Head>, bytes: number): void;
   /** Cancels a stream. Its listener receives no further events. */
   cancel(stream: Stream<Head>): void;
-  /** §6.7: sends a PING. Any incoming data shows that the peer is alive; see {@link received}. */
+  /** Sends a PING (§6.7). Any incoming data shows that the peer is alive; see {@link received}. */
   ping(): void;
   /** Whether new requests are accepted. False after GOAWAY, after closing, or when stream IDs are exhausted. */
   takesRequests(): boolean;
@@ -58,7 +58,7 @@ export interface Http2ConnectionOptions<Head> {
   isTaken(): boolean;
   /** Closes the socket after pending writes. */
   end(): void;
-  /** Runs a function at the end of this turn of the event loop, or soon. */
+  /** Schedules a function to run at the end of the current turn of the event loop, or shortly after. */
   schedule(work: () => void): void;
   /** Runs a function after `ms` milliseconds without keeping the process alive. Returns a function that cancels it. */
   delay(work: () => void, ms: number): () => void;
@@ -90,7 +90,7 @@ export interface Http2ConnectionOptions<Head> {
   connectionWindow?: number;
   /** Maximum size of a header block, compressed or decompressed, in bytes. Default: 64 KiB. */
   maxHeaderBytes?: number;
-  /** §5.1.1: ID of the first stream, which must be odd. Default: 1. */
+  /** ID of the first stream, which must be odd (§5.1.1). Default: 1. */
   firstStreamId?: number;
 }
 
@@ -103,7 +103,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   let over = false;
   // The peer's GOAWAY, if it had an error code.
   let leave: { code: number; words: string } | undefined;
-  // Counters are cheaper than timestamps.
+  // Activity is tracked with counters, which are cheaper than timestamps.
   let received = 0;
   let sent = 0;
 
@@ -189,14 +189,14 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     endIfDone();
   }
 
-  /** §6.8: a draining connection closes when no caller waits for a response. */
+  /** Closes a draining connection once no caller is waiting for a response (§6.8). */
   function endIfDone(): void {
     if (draining && load() === 0) {
       end(undefined);
     }
   }
 
-  /** §6.8: the peer processes no stream after `lastStreamId`. */
+  /** Stops accepting requests, and fails the queued streams and those after `lastStreamId` (§6.8). */
   function drain(lastStreamId: number, code: number = ErrorCode.noError, words = ""): void {
     if (!draining) {
       draining = true;
@@ -221,7 +221,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     return outgoing.open.size() + outgoing.waiting.size - resets.size();
   }
 
-  /** §6.9: releases credit, batching window updates and skipping closed streams. */
+  /** Releases flow-control credit (§6.9), batching window updates and skipping closed streams. */
   function consume(stream: Stream<Head>, bytes: number): void {
     stream.consumed += bytes;
     if (stream.consumed >= streamWindow >> 1 && !stream.done) {

@@ -1,16 +1,16 @@
 // Constants from RFC 9113.
 
-/** §4.1: length, type, flags, stream. */
+/** Size of a frame header, which holds the length, type, flags and stream ID (§4.1). */
 export const frameHeaderBytes = 9;
 
-/** §4.2, §6.5.2: the initial limit for a frame payload. We never raise it for incoming frames. */
+/** Initial size limit for a frame payload (§4.2, §6.5.2). We never raise it for incoming frames. */
 export const defaultMaxFrameSize = 16_384;
 
-/** §6.9.2: the initial flow-control window of streams and connections. */
+/** Initial flow-control window of streams and connections (§6.9.2). */
 export const defaultWindow = 65_535;
 
-/** §6.9.1: the maximum flow-control window. */
+/** Maximum flow-control window (§6.9.1). */
 export const maxWindow = 0x7f_ff_ff_ff;
 
-/** §5.1.1: the highest stream ID. */
+/** Highest valid stream ID (§5.1.1). */
 export const maxStreamId = 0x7f_ff_ff_ff;

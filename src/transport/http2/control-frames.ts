@@ -10,15 +10,15 @@ export interface ControlOptions {
   settings: PeerSettings;
   /** Counts a frame toward the flood limit. */
   guard(): void;
-  /** §6.5.2: called with the table size that the encoder may use. */
+  /** Called with the maximum table size that the HPACK encoder may use (§6.5.2). */
   onHeaderTableSize(bytes: number): void;
-  /** §6.5: called after `onHeaderTableSize`, with the peer's concurrent stream limit. */
+  /** Called after `onHeaderTableSize`, with the peer's concurrent stream limit (§6.5). */
   onSettings(maxStreams: number): void;
-  /** §6.5.3: called when the peer has read our SETTINGS and everything before them. */
+  /** Called when the peer has read our SETTINGS frame and all earlier frames (§6.5.3). */
   onSettingsAck(): void;
-  /** §6.7: called when the peer acknowledges our PING. */
+  /** Called when the peer acknowledges our PING (§6.7). */
   onPingAck?: (() => void) | undefined;
-  /** §6.8. */
+  /** Called with the last stream ID, error code and debug data of a GOAWAY frame (§6.8). */
   onGoaway(lastStreamId: number, code: number, words: string): void;
 }
 
@@ -29,11 +29,14 @@ export interface ControlFrames {
   goaway(streamId: number, bytes: Uint8Array, start: number, length: number): void;
 }
 
-/** `onWindowChange` receives the amount by which the peer's settings changed all stream windows (§6.9.2). */
+/**
+ * Creates the handlers for SETTINGS, PING and GOAWAY frames. `onWindowChange` receives the amount by which the peer's
+ * settings changed all stream windows (§6.9.2).
+ */
 export function createControlFrames(options: ControlOptions, onWindowChange: (by: number) => void): ControlFrames {
   const { writer, settings, guard } = options;
   return {
-    /** §6.5. */
+    /** Handles a SETTINGS frame (§6.5). */
     settings(flags, streamId, bytes, start, length) {
       ofConnection(streamId, "SETTINGS");
       guard();
@@ -49,7 +52,7 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (by
       writer.settingsAck();
       onWindowChange(settings.initialWindowSize - before);
     },
-    /** §6.7. */
+    /** Handles a PING frame (§6.7). */
     ping(flags, streamId, bytes, start, length) {
       ofConnection(streamId, "PING");
       size(length === 8, "PING");
@@ -60,7 +63,7 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (by
         writer.ping(bytes.slice(start, start + 8), true);
       }
     },
-    /** §6.8. */
+    /** Handles a GOAWAY frame (§6.8). */
     goaway(streamId, bytes, start, length) {
       ofConnection(streamId, "GOAWAY");
       size(length >= 8, "GOAWAY");
@@ -71,7 +74,7 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (by
   };
 }
 
-/** Returns GOAWAY debug data as printable text. The limit is high, because a truncated token would escape redaction. */
+/** Returns up to 4 KiB of GOAWAY debug data as printable text. A low limit could cut a token and defeat redaction. */
 function debugText(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(0, 4_096)).replace(/[^ -~]/g, "?");
 }

@@ -8,13 +8,13 @@ class RuleError extends Error {
   }
 }
 
-/** A connection error (§5.4.1): send GOAWAY with the code, then close. */
+/** A connection error (§5.4.1), which is handled by sending GOAWAY with its code and closing the connection. */
 export class ConnectionError extends RuleError {}
 
-/** A stream error (§5.4.2): send RST_STREAM with the code. */
+/** A stream error (§5.4.2), which is handled by sending RST_STREAM with its code. */
 export class StreamError extends RuleError {}
 
-/** How a stream failed, as far as its caller is concerned. */
+/** The category of a stream failure, as reported to the caller. */
 export type StreamFailureKind =
   /** The request was not sent or not processed, so it can be retried on another connection. */
   | "refused"
@@ -56,7 +56,7 @@ const names = [
   "HTTP_1_1_REQUIRED",
 ];
 
-/** The name of an error code, for messages. */
+/** Returns the name of an HTTP/2 error code, for use in error messages. */
 export function errorCodeName(code: number): string {
   return names[code] ?? `error ${code}`;
 }

@@ -5,7 +5,7 @@ import { createDecoder } from "./hpack/decoder.ts";
 import { defaultTableSize } from "./hpack/dynamic-table.ts";
 import { HpackError } from "./hpack/hpack-error.ts";
 
-/** Decodes the header blocks of a connection. Throws {@link ConnectionError} and {@link StreamError}. */
+/** Creates the header block decoder of a connection. It throws a {@link ConnectionError} or a {@link StreamError}. */
 export function createFieldsDecoder(): (bytes: Uint8Array, from: number, end: number) => HeaderFields {
   // We advertise a table size of 0, but some peers (Bun) ignore it and use the default size.
   const decoder = createDecoder({ maxTableSize: defaultTableSize, maxListSize: 1 << 16 });

@@ -5,7 +5,7 @@ import { StreamError } from "./failures.ts";
 export type HeaderFields = readonly string[];
 
 /**
- * §8.3.2, §8.2: validates response headers and returns the status. Throws a {@link StreamError} if they are malformed.
+ * Validates response headers (§8.2, §8.3.2) and returns the status. Throws a {@link StreamError} if they are malformed.
  */
 export function statusOf(fields: HeaderFields): number {
   const status = fields[0] === ":status" ? fields[1] : undefined;
@@ -16,7 +16,7 @@ export function statusOf(fields: HeaderFields): number {
   return Number(status);
 }
 
-/** §8.2.2: connection-specific fields, which HTTP/2 forbids. */
+/** Connection-specific header fields, which HTTP/2 forbids (§8.2.2). */
 const connectionFields: ReadonlySet<string> = new Set([
   "connection",
   "proxy-connection",
@@ -25,13 +25,13 @@ const connectionFields: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
-// Blocks repeat, so valid names are cached.
+// Valid names are cached, because most header blocks repeat them.
 const goodNames = new Set<string>();
 const mostGoodNames = 1_000;
 
 /**
- * §8.2: validates the fields from index `from`, rejecting pseudo-header fields as in trailers (§8.1). Throws a
- * {@link StreamError}.
+ * Validates the fields starting at index `from` (§8.2). Pseudo-header fields are rejected, as required for trailers
+ * (§8.1). Throws a {@link StreamError}.
  */
 export function checkFields(fields: HeaderFields, from: number): void {
   for (let i = from; i < fields.length; i += 2) {
@@ -39,7 +39,7 @@ export function checkFields(fields: HeaderFields, from: number): void {
     if (!goodNames.has(name)) {
       checkName(name);
     }
-    // §8.2.1.
+    // §8.2.1: a field value must not contain NUL, CR or LF.
     if (/[\0\r\n]/.test(fields[i + 1] as string)) {
       throw malformed(`line break or NUL in the value of header ${name}`);
     }

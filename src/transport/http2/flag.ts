@@ -1,4 +1,4 @@
-// RFC 9113 §6: the flags of frames, for `import * as Flag`. The same bit means different things in different frames.
+// RFC 9113 §6: frame flags, for `import * as Flag`. The meaning of a bit depends on the frame type.
 
 export const endStream = 0x1;
 export const ack = 0x1;

@@ -1,14 +1,14 @@
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 
-/** Rate limit for frames that cost work but carry no data: an initial burst, then a rate per second. */
+/** Rate limit for incoming frames that carry no data: an initial burst, then a rate per second. */
 const burst = 10_000;
 const perSecond = 330;
 
 /** Extra allowance per request frame, because servers may legitimately respond to each with control frames. */
 const perRequestFrame = 3;
 
-/** See {@link createFloodGuard}. */
+/** A rate limiter for incoming frames that carry no data. */
 export interface FloodGuard {
   /** Counts a frame that carries no data. Throws a {@link ConnectionError} if the limit is exceeded. */
   count(): void;

@@ -3,30 +3,30 @@ import { frameHeaderBytes } from "./constants.ts";
 import * as Flag from "./flag.ts";
 import * as FrameType from "./frame-type.ts";
 
-/** §3.4: the client connection preface, sent before SETTINGS. */
+/** The client connection preface, which is sent before SETTINGS (§3.4). */
 export const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /** Serializes frames. Frames written in one turn of the event loop are sent together. */
 export interface FrameWriter {
-  /** §3.4. */
+  /** Writes the client connection preface (§3.4). */
   preface(): void;
-  /** §6.5. */
+  /** Writes a SETTINGS frame (§6.5). */
   settings(settings: readonly (readonly [id: number, value: number])[]): void;
-  /** §6.2, §6.10: writes a header block, split into as many frames as needed. */
+  /** Writes a header block as a HEADERS frame and as many CONTINUATION frames as needed (§6.2, §6.10). */
   headers(streamId: number, block: Uint8Array, endStream: boolean, maxFrameSize: number): void;
-  /** §6.1: writes part of `body`. `length` must not exceed the peer's maximum frame size. */
+  /** Writes part of `body` as a DATA frame (§6.1). `length` must not exceed the peer's maximum frame size. */
   data(streamId: number, body: Uint8Array, start: number, length: number, endStream: boolean): void;
   rstStream(streamId: number, code: number): void;
   settingsAck(): void;
   ping(payload: Uint8Array, ack: boolean): void;
-  /** §6.8: `lastStreamId` is the last peer-initiated stream that was processed, which is 0 for a client. */
+  /** Writes a GOAWAY frame (§6.8). `lastStreamId` is the last processed peer-initiated stream, or 0 for a client. */
   goaway(code: number, lastStreamId?: number): void;
   windowUpdate(streamId: number, increment: number): void;
   /** Sends all buffered frames. */
   flush(): void;
 }
 
-/** More than a typical turn of the event loop writes: 64 messages of 1 KiB, plus framing. */
+/** Size of the write buffer. Exceeds what a typical event loop turn writes: 64 messages of 1 KiB, plus framing. */
 const arenaBytes = 131_072;
 
 export interface FrameWriterOptions {
@@ -34,7 +34,7 @@ export interface FrameWriterOptions {
   send(bytes: Uint8Array): void;
   /** Whether all sent buffers can be reused. */
   isTaken(): boolean;
-  /** Runs a function at the end of this turn of the event loop, or soon. */
+  /** Schedules a function to run at the end of the current turn of the event loop, or shortly after. */
   schedule(flush: () => void): void;
 }
 
@@ -79,7 +79,7 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     at += 4;
   }
 
-  /** §4.1. */
+  /** Reserves space for a frame and writes its header (§4.1). */
   function frame(type: number, flags: number, streamId: number, length: number): void {
     reserve(frameHeaderBytes + length);
     arena[at++] = length >>> 16;
@@ -90,7 +90,7 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     uint32(streamId);
   }
 
-  /** Most chunks are copied whole, which avoids a view that would cost more than a small copy. */
+  /** Appends bytes to the buffer. Avoids `subarray` for whole chunks, because a view costs more than a small copy. */
   function copy(bytes: Uint8Array, start: number, length: number): void {
     arena.set(start === 0 && length === bytes.length ? bytes : bytes.subarray(start, start + length), at);
     at += length;

@@ -12,16 +12,16 @@ export type Late =
 /** Tracks the streams that we reset. Frames that were in flight may still arrive on them (RFC 9113 §5.1). */
 export interface GivenUp {
   add(stream: Pick<Stream<unknown>, "id" | "credit" | "gotHeaders">): void;
-  /** Classifies a DATA frame. `end` is its END_STREAM flag. */
+  /** Classifies a DATA frame on a closed stream. `end` is its END_STREAM flag. */
   data(streamId: number, length: number, end: boolean): Late;
-  /** Classifies a header block. */
+  /** Classifies a header block on a closed stream. */
   headers(streamId: number, end: boolean): Late;
   /** Records a RST_STREAM frame from the peer. */
   reset(streamId: number): void;
   size(): number;
 }
 
-/** `most` is the maximum number of streams to track. */
+/** Creates a tracker for at most `most` reset streams. The oldest streams are evicted first. */
 export function createGivenUp(most = 10_000): GivenUp {
   // Each stream may have a whole response in flight, up to the size of its window.
   const streams = new Map<number, { credit: number; gotHeaders: boolean }>();

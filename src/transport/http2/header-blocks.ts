@@ -8,15 +8,18 @@ export type OnBlock = (streamId: number, endStream: boolean, bytes: Uint8Array, 
 
 /** Assembles header blocks (§4.3) from HEADERS and CONTINUATION frames. */
 export interface HeaderBlocks {
-  /** §6.2. */
+  /** Handles a HEADERS frame (§6.2). */
   headers(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
-  /** §6.10. */
+  /** Handles a CONTINUATION frame (§6.10). */
   continuation(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void;
   /** Whether the next frame must be a CONTINUATION. */
   unfinished(): boolean;
 }
 
-/** `maxBytes` limits the compressed size of a block. The number of frames is also limited, to prevent flooding. */
+/**
+ * Creates a header block assembler. `maxBytes` limits the compressed size of a block. The number of frames is also
+ * limited, to prevent flooding.
+ */
 export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBlocks {
   const maxFrames = 64;
   let pending: { streamId: number; endStream: boolean; parts: Uint8Array[]; bytes: number } | undefined;
@@ -65,7 +68,7 @@ export function createHeaderBlocks(maxBytes: number, onBlock: OnBlock): HeaderBl
   };
 }
 
-/** §6.1, §6.2: returns the start offset of the content of a possibly padded frame. */
+/** Returns the start offset of the content of a possibly padded frame (§6.1, §6.2). */
 export function contentStart(flags: number, bytes: Uint8Array, start: number, length: number): number {
   if (!(flags & Flag.padded)) {
     return start;

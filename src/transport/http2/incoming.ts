@@ -19,9 +19,9 @@ export interface IncomingOptions<Head> extends ControlOptions {
    */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
   maxHeaderBytes: number;
-  /** §6.9: the receive window of the connection. */
+  /** Receive window of the connection, in bytes (§6.9). */
   connectionWindow: number;
-  /** Streams that we reset. */
+  /** Tracks the streams that the client has reset. */
   givenUp: GivenUp;
   /** Called for padding, which counts against the window but is not passed to the listener. */
   onPadding(stream: Stream<Head>, bytes: number): void;
@@ -31,7 +31,7 @@ export interface IncomingOptions<Head> extends ControlOptions {
   onFailure(stream: Stream<Head>, failure: StreamFailure, code?: number): void;
 }
 
-/** The receiving half of a connection, which interprets frames (§6). Throws a {@link ConnectionError}. */
+/** Creates the handler for the incoming frames of a connection (§6). The handler throws a {@link ConnectionError}. */
 export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
   const { writer, outgoing, guard, givenUp, connectionWindow } = options;
   const control = createControlFrames(options, outgoing.adjust);
@@ -53,7 +53,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     }
   }
 
-  /** §5.1, §5.1.1: only the client opens streams, with odd IDs. */
+  /** Throws if the stream was never opened. Only the client opens streams, with odd IDs (§5.1, §5.1.1). */
   function refuseIdle(streamId: number): void {
     if (streamId === 0 || streamId % 2 === 0 || streamId >= outgoing.nextId()) {
       throw new ConnectionError(
@@ -63,7 +63,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     }
   }
 
-  /** §6.1. */
+  /** Handles a DATA frame (§6.1). */
   function onData(flags: number, streamId: number, bytes: Uint8Array, start: number, length: number): void {
     const end = (flags & Flag.endStream) !== 0;
     const from = contentStart(flags, bytes, start, length);
@@ -136,7 +136,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     stream.listener.onHeaders(fields, endStream);
   }
 
-  /** §8.1: the final response follows. §8.6: HTTP/2 does not allow status 101. */
+  /** Validates and skips an interim (1xx) response (§8.1). HTTP/2 does not allow status 101 (§8.6). */
   function onInterim(status: number, endStream: boolean): void {
     if (endStream || status === 101) {
       throw new StreamError(ErrorCode.protocolError, `invalid interim response with status ${status}`);
@@ -144,7 +144,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     guard();
   }
 
-  /** §6.4. */
+  /** Handles a RST_STREAM frame (§6.4). */
   function onReset(streamId: number, bytes: Uint8Array, start: number, length: number): void {
     size(length === 4, "RST_STREAM");
     refuseIdle(streamId);
@@ -160,7 +160,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     options.onFailure(stream, new StreamFailure(kind, "the peer reset the stream", { code }));
   }
 
-  /** §6.9. */
+  /** Handles a WINDOW_UPDATE frame (§6.9). */
   function onWindowUpdate(streamId: number, bytes: Uint8Array, start: number, length: number): void {
     size(length === 4, "WINDOW_UPDATE");
     const increment = readUint32(bytes, start) & 0x7f_ff_ff_ff;
@@ -196,7 +196,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
       throw new ConnectionError(ErrorCode.protocolError, "expected SETTINGS as the first frame");
     }
     began = true;
-    // §6.10.
+    // §6.10: no other frame may interrupt a header block.
     if (blocks.unfinished() && type !== FrameType.continuation) {
       throw new ConnectionError(ErrorCode.protocolError, "incomplete header block: expected a CONTINUATION frame");
     }
@@ -227,7 +227,7 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
         control.goaway(streamId, bytes, start, length);
         break;
       case FrameType.priority:
-        // §5.3.2, §6.3: validated, then ignored.
+        // §5.3.2, §6.3: PRIORITY frames are validated and then ignored.
         if (streamId === 0) {
           throw new ConnectionError(ErrorCode.protocolError, "unexpected PRIORITY frame on stream 0");
         }

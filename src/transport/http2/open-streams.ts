@@ -10,7 +10,8 @@ export interface OpenStreams<S> {
 }
 
 /**
- * Stream IDs are sequential and most streams are short-lived, so the low bits of an ID select a slot in an array.
+ * Creates a stream table backed by an array. Stream IDs are sequential and most streams are short-lived, so the low
+ * bits of an ID select the slot.
  *
  * A Map with high turnover keeps replacing its backing table, and each old table references the next. Once the garbage
  * collector promotes one table, it retains the entries of all later ones. In V8, that costs a third to a half of the

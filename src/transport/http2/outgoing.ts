@@ -9,7 +9,7 @@ import type { Stream } from "./stream.ts";
 /** The sending half of a connection, which tracks open streams and applies flow control. */
 export interface Outgoing<Head> {
   readonly open: OpenStreams<Stream<Head>>;
-  /** §5.1.2: streams queued because of the peer's concurrency limit. */
+  /** Streams that are queued because of the peer's concurrency limit (§5.1.2). */
   readonly waiting: Set<Stream<Head>>;
   /** Starts a stream, or queues it until the peer allows it. */
   begin(stream: Stream<Head>): void;
@@ -19,15 +19,15 @@ export interface Outgoing<Head> {
   drop(stream: Stream<Head>): void;
   /** Removes a closed stream, so that a queued one can start. */
   leave(stream: Stream<Head>): void;
-  /** §6.9: increases the window of a stream, or of the connection if `stream` is undefined. Throws on overflow. */
+  /** Increases the window of a stream, or of the connection if `stream` is undefined (§6.9). Throws on overflow. */
   widen(stream: Stream<Head> | undefined, increment: number): void;
-  /** §6.9.2, §6.5.2: the peer's settings changed. */
+  /** Applies changed peer settings: adjusts all stream windows (§6.9.2) and starts queued streams (§6.5.2). */
   adjust(windowChange: number): void;
   /** Pauses or resumes sending for socket backpressure. */
   hold(on: boolean): void;
   /** Removes and returns all streams when the connection ends. */
   clear(): { waiting: Stream<Head>[]; open: Stream<Head>[] };
-  /** §6.9: upper bound on the bytes that the peer has not yet read. */
+  /** Returns an upper bound on the sent bytes that the peer has not yet read (§6.9). */
   untaken(): number;
   /** The ID of the next stream. All lower IDs have been used. */
   nextId(): number;
@@ -40,7 +40,7 @@ export interface OutgoingOptions<Head> {
   encodeHead(head: Head): Uint8Array;
   /** Called for each request frame that is sent. */
   onSent(): void;
-  /** §5.1.1: called when stream IDs are exhausted. */
+  /** Called when stream IDs are exhausted (§5.1.1). */
   onExhausted(): void;
   /** The ID of the first stream. */
   firstStreamId: number;

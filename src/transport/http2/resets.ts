@@ -8,7 +8,7 @@ const mostUntaken = 16;
 /** Rate limit for resets: an initial burst, then a rate per second. */
 const burst = 200;
 const perSecond = 30;
-/** Beyond this many pending resets, the peer is unresponsive, so pacing no longer protects anything. */
+/** Maximum number of pending resets. A larger backlog means that the peer is unresponsive, so pacing is pointless. */
 const mostWaiting = 10_000;
 /**
  * Milliseconds after which the peer is assumed to have accepted streams that it has read. Also the retry interval for
@@ -22,7 +22,7 @@ export interface Resets<S> {
   add(stream: S): void;
   /** Records a response. Servers accept streams in order, so all earlier streams have been accepted. */
   onAnswer(stream: { readonly id: number }): void;
-  /** §6.5.3: records that the peer has read our SETTINGS and everything before them. */
+  /** Records that the peer has read our SETTINGS frame and all earlier frames (§6.5.3). */
   onSettingsAck(): void;
   /** Sends the pending resets that the limits now allow. */
   next(): void;
@@ -101,7 +101,7 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
     }
   }
 
-  /** Retries on a timer, because no further frame may arrive to trigger it. */
+  /** Schedules a retry of the pending resets, because no further frame may arrive to trigger one. */
   function lookAgain(): void {
     stopLooking ??= delay(() => {
       stopLooking = undefined;

@@ -1,4 +1,4 @@
-// RFC 9113 §6.5.2: the settings, for `import * as Setting`.
+// RFC 9113 §6.5.2: setting identifiers, for `import * as Setting`.
 
 export const headerTableSize = 0x1;
 export const enablePush = 0x2;

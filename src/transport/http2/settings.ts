@@ -4,26 +4,26 @@ import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 import * as Setting from "./setting.ts";
 
-/** §6.5.2: the peer's settings. */
+/** The settings that the peer has advertised (§6.5.2). */
 export interface PeerSettings {
   maxConcurrentStreams: number;
   initialWindowSize: number;
   maxFrameSize: number;
-  /** Set for a peer that is a client. */
+  /** Whether the peer is a client. */
   isClient?: boolean;
 }
 
-/** The settings that apply until the peer's first SETTINGS frame. */
+/** Returns the settings that apply until the peer's first SETTINGS frame arrives. */
 export function initialSettings(): PeerSettings {
   return {
-    // §6.5.2: no limit; a client may begin before the server has sent its settings (§3.4).
+    // §6.5.2: initially unlimited. A client may send requests before it receives the server's settings (§3.4).
     maxConcurrentStreams: Number.POSITIVE_INFINITY,
     initialWindowSize: defaultWindow,
     maxFrameSize: defaultMaxFrameSize,
   };
 }
 
-/** Larger frames have no benefit and would let one stream block the others. */
+/** Maximum payload size of an outgoing frame. Larger frames have no benefit and would let one stream block others. */
 const largestFrame = 65_536;
 
 /**

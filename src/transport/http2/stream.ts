@@ -8,7 +8,7 @@ export interface Http2StreamListener {
    * END_STREAM flag.
    */
   onHeaders(fields: HeaderFields, end: boolean): void;
-  /** The listener may retain `bytes`. They count against the stream's window until {@link Stream.consumed}. */
+  /** Called with body bytes, which the listener may retain. They count against the stream's window until consumed. */
   onData(bytes: Uint8Array, end: boolean): void;
   /** Called when a queued stream starts. */
   onStart?(): void;
@@ -19,25 +19,25 @@ export interface Http2StreamListener {
 
 /** A request and its response (RFC 9113 §5). Only the connection may modify its members. */
 export interface Stream<Head> {
-  /** 0 while the stream is queued. */
+  /** The stream ID, or 0 while the stream is queued. */
   id: number;
   readonly head: Head;
   listener: Http2StreamListener;
   /** Pending chunks, and the number of bytes of the first chunk that have been sent. */
   readonly outgoing: Uint8Array[];
   sent: number;
-  /** Nothing will be added to `outgoing`. */
+  /** Whether the request body is complete, so that nothing more is added to `outgoing`. */
   ending: boolean;
-  /** END_STREAM was sent. */
+  /** Whether END_STREAM has been sent. */
   sentEnd: boolean;
-  /** The response headers have arrived, so the next header block holds the trailers. */
+  /** Whether the response headers have arrived. If so, the next header block holds the trailers. */
   gotHeaders: boolean;
-  /** §6.9.1: the send window, which can be negative. */
+  /** The send window, which can be negative (§6.9.1). */
   window: number;
   /** The remaining receive window, and the bytes consumed since the last WINDOW_UPDATE. */
   credit: number;
   consumed: number;
-  /** The stream has completed, failed or been canceled. */
+  /** Whether the stream has completed, failed or been canceled. */
   done: boolean;
 }
 

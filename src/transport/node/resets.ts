@@ -3,7 +3,7 @@ import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { createResets } from "../http2/resets.ts";
 
-/** A canceled stream with more unsent bytes than this is reset immediately, because waiting would retain them. */
+/** Number of unsent bytes above which a canceled stream is reset immediately, to release their memory. */
 const mostUnsentBytes = 16_384;
 
 interface ResetBudget {
@@ -12,8 +12,8 @@ interface ResetBudget {
 }
 
 /**
- * Paces the resets of canceled calls, since brokers close a connection that resets too many streams at once. The result
- * takes each new stream, and returns a function that schedules its reset.
+ * Paces the resets of canceled calls, because brokers close a connection that resets too many streams in a burst. Call
+ * the returned function for each new stream to get a function that schedules the reset of that stream.
  */
 export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2Stream) => (reset: () => void) => void {
   const resets = createResets<ResetBudget>({

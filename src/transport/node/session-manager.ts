@@ -6,10 +6,11 @@ import type { NodeRequest, NodeSession } from "./session.ts";
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
 /**
- * Presents a session to connect-node, for one call. Its stock manager crashes the process on `close()` after an invalid
- * frame, and cannot tell whether a failed call was sent.
+ * Adapts a session to connect-node's session manager interface for one call. The default manager crashes the process on
+ * `close()` after an invalid frame, and does not report whether a failed call was sent.
  *
- * Pass `signal` to connect-node in place of the caller's: it resets the stream on abort, and resets must be paced.
+ * Pass the returned `signal` to connect-node instead of the caller's signal. connect-node resets the stream on abort,
+ * and resets must be paced.
  */
 export function createSessionManager(
   session: NodeSession,
@@ -43,12 +44,12 @@ export function createSessionManager(
       failIfUnanswered(current.stream);
       return current.stream;
     },
-    // Only the stock manager's keepalive needs this.
+    // Only the keepalive of the default session manager uses this notification.
     notifyResponseByteRead() {},
   };
 }
 
-/** connect-node waits for its timeout if a stream closes with neither a response nor an error code. */
+/** Fails a stream that closes without a response. Without an error code, connect-node would wait for its timeout. */
 function failIfUnanswered(stream: NodeRequest["stream"]): void {
   let hasResponse = false;
   stream.once("response", () => {
@@ -57,7 +58,7 @@ function failIfUnanswered(stream: NodeRequest["stream"]): void {
   stream.once("close", () => {
     if (!hasResponse) {
       const { rstCode } = stream;
-      // With a code that connect-node knows, its own listener runs next and reports that code.
+      // If connect-node recognizes the code, its listener runs before this microtask and reports that code.
       queueMicrotask(() =>
         stream.emit("error", new Error(`the stream was closed without a response (code ${rstCode})`)),
       );

@@ -98,7 +98,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
     }
 
     function take(socket: Socket): void {
-      // In MB. With the default of 10, Node rejects large messages that are sent concurrently.
+      // maxSessionMemory is in MB. With the default of 10, Node rejects large messages that are sent concurrently.
       const session = connect(url, { createConnection: () => socket, maxSessionMemory: 1_000 });
       const connected: Connected = { session, spaceReset: spaceResets(session) };
       let failure: unknown;
@@ -108,7 +108,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
         updateRef();
         resolve(connected);
       });
-      // Never removed: an error without a listener terminates the process.
+      // This listener is never removed, because an unhandled "error" event terminates the process.
       session.on("error", (error) => {
         failure ??= error;
         reject(dialFailure(url, failure));

@@ -8,12 +8,12 @@ import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createNodeSession } from "./session.ts";
 import { createSessionManager } from "./session-manager.ts";
 
-/** connect-node's gRPC transport, over a connection that we manage. The first call opens it. */
+/** Creates a connect-node gRPC transport that uses our session management. The first call opens the connection. */
 export function nodeConnect(url: string, options: BrokerTransportOptions): ConnectTransport {
   const { interceptors = [] } = options;
   const session = createNodeSession(url, options);
 
-  /** connect-node does not pass a call's signal to its session manager, so each call gets its own. */
+  /** Creates a transport for one call, because connect-node does not pass a call's signal to its session manager. */
   function prepareCall(callerSignal: AbortSignal | undefined): { transport: Transport; signal: AbortSignal } {
     const sessionManager = createSessionManager(session, url, callerSignal);
     const transport = createGrpcTransport({

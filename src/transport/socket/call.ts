@@ -33,13 +33,13 @@ export function requestHeads(
 export interface Peer {
   readonly connection: Http2Connection<RequestHead>;
   readonly socket: ByteStream;
-  /** Number of open streams, which may stay idle indefinitely and so do not count as waiting for a response. */
+  /** Number of open response streams. They may stay idle indefinitely, so they do not count as awaiting a response. */
   resting: number;
-  /** Call after the number of calls changes. Only connections with calls keep the process alive. */
+  /** Keeps the process alive only while the connection has calls. Call it whenever the number of calls changes. */
   updateRef(): void;
-  /** See `BrokerTransport`. */
+  /** Milliseconds that calls have waited since data last arrived on this connection. */
   silentMs(): number;
-  /** Translates a stream failure for the caller. */
+  /** Converts a stream failure to the {@link CallFailure} that is reported to the caller. */
   told(failure: StreamFailure): CallFailure;
 }
 
@@ -47,7 +47,7 @@ export interface Peer {
 export interface SocketSession {
   /** Returns a connection that accepts calls, or a failure if the session is closed. */
   take(): Peer | CallFailure;
-  /** See `BrokerTransport`. */
+  /** Milliseconds that calls have waited since data last arrived on the current connection. */
   silentMs(): number;
   /** Closes the connection and fails all calls on it. */
   close(): void;
@@ -56,20 +56,21 @@ export interface SocketSession {
 /** Maximum number of attempts for a call that the broker refuses without processing it. */
 const maxAttempts = 4;
 
-/** A request and its response. Each kind of call is a subclass, so that a call is one object. */
+/** Base class for a request and its response. Each kind of call is a subclass, so that a call is a single object. */
 export abstract class SocketCall implements Http2StreamListener {
   protected peer: Peer | undefined;
   protected stream: Stream<RequestHead> | undefined;
   readonly #session: SocketSession;
   readonly #head: RequestHead;
   /**
-   * Retained while the call can be retried. A streamed body cannot be retried, because part of it may have been sent.
+   * The request body, retained while the call can be retried. A streamed body cannot be retried, because part of it may
+   * have been sent.
    */
   #body: Uint8Array | undefined;
   #attempts = 0;
   #isOver = false;
 
-  /** `body` is `undefined` for a streamed body. */
+  /** Creates a call without starting it. `body` is `undefined` for a streamed body. */
   constructor(session: SocketSession, head: RequestHead, body: Uint8Array | undefined) {
     this.#session = session;
     this.#head = head;

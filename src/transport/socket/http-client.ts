@@ -10,7 +10,7 @@ import { createIncomingAnswer } from "./incoming-answer.ts";
 import { type SocketRequest, startRequest } from "./request.ts";
 import type { SocketSession } from "./session.ts";
 
-/** An HTTP client for Connect, built on our HTTP/2 connection. Used for calls that go through Connect. */
+/** Creates an HTTP client for Connect that sends requests over our HTTP/2 connection. */
 export function createHttpClient(session: SocketSession, url: string): UniversalClientFn {
   const { host, protocol } = new URL(url);
   return async ({ url: to, header, body, signal }) => {

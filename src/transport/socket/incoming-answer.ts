@@ -16,7 +16,7 @@ export interface IncomingAnswer {
   fail(reason: unknown): void;
 }
 
-/** `cancel` is called if Connect stops reading early. */
+/** Creates a response buffer. `cancel` is called if Connect stops reading early. */
 export function createIncomingAnswer(url: string, cancel: () => void): IncomingAnswer {
   const chunks: Uint8Array[] = [];
   const messages = createMessageSplitter({});
@@ -58,7 +58,7 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
   return {
     trailer,
     begin(status, header, onTaken) {
-      // Connect is stricter than gRPC about this header. It still rejects compressed messages.
+      // Connect is stricter about `grpc-encoding` than gRPC requires. It still rejects compressed messages.
       if (!unknownCoding(url, header.get("grpc-encoding"))) {
         header.delete("grpc-encoding");
       }

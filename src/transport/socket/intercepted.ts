@@ -9,7 +9,7 @@ import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createHttpClient } from "./http-client.ts";
 import { socketSessions } from "./transport.ts";
 
-/** Connect's gRPC over our own HTTP/2 connection. The first call opens it. */
+/** Returns a factory for Connect gRPC transports over our HTTP/2 implementation. Each connects on its first call. */
 export function socketConnect(dial: Dial): (url: string, options: BrokerTransportOptions) => ConnectTransport {
   const sessions = socketSessions(dial);
   return (url, options) => {

@@ -2,13 +2,13 @@ import { clearInterval, setInterval } from "../../lib/time.ts";
 import { unrefTimer } from "../../lib/unref-timer.ts";
 import type { Http2Connection } from "../http2/connection.ts";
 
-/** Interval between checks. */
+/** Interval between keepalive checks (ticks), in milliseconds. */
 const tickMs = 500;
 
-/** A PING (RFC 9113 §6.7) is sent after calls have waited this long without any data, to the nearest tick. */
+/** Milliseconds that calls wait without any data before a PING (RFC 9113 §6.7) is sent, to the nearest tick. */
 const doubtMs = 1_000;
 
-/** Ping interval for a slow peer, which has responded to a ping but to no call since. */
+/** Default ping interval, used for idle streams and for a slow peer that responded to a ping but to no call since. */
 const quietMs = 20_000;
 
 /** Maximum ping interval. Exceeds the five minutes that the strictest servers (grpc-go) require by default. */
@@ -21,7 +21,7 @@ export interface Quiet {
   double(): void;
 }
 
-/** Tracks intervals by URL. Only brokers that reported too many pings are stored. */
+/** Creates a store of ping intervals by URL. It holds entries only for brokers that reported too many pings. */
 export function createQuiets(): (url: string) => Quiet {
   const longer = new Map<string, number>();
   const ms = (url: string) => longer.get(url) ?? quietMs;
@@ -32,14 +32,15 @@ export function createQuiets(): (url: string) => Quiet {
 export const tooManyPings = "too_many_pings";
 
 /**
- * Assumed throughput of a slow link, in bytes per tick. Unacknowledged data written since the peer was last heard may
- * be queued ahead of the PING, and brokers read 1 MiB before they acknowledge any.
+ * Assumed throughput of a slow link, in bytes per tick. Unacknowledged data written since the peer last sent anything
+ * may be queued ahead of the PING, and brokers read 1 MiB before they acknowledge any of it.
  */
 const bytesATick = 65_536;
 
 /**
- * Additional time without a response after which the connection is closed. Like all durations here, it is counted in
- * ticks: if the process was busy or suspended, a tick is late, but pending data is read before the next one.
+ * Milliseconds without a response, in addition to the ping interval, after which the connection is closed. Like all
+ * durations here, it is counted in ticks: if the process was busy or suspended, a tick is late, but pending data is
+ * read before the next one.
  */
 const patienceMs = 10_000;
 

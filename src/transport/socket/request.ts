@@ -5,7 +5,7 @@ import { type Peer, type RequestHead, SocketCall, type SocketSession } from "./c
 /** A request, and the listener for its response. */
 export interface SocketRequestOptions {
   readonly head: RequestHead;
-  /** `undefined` for a streamed body. */
+  /** The request body, or `undefined` if the body is streamed. */
   readonly body: Uint8Array | undefined;
   onHeaders(fields: HeaderFields, end: boolean): void;
   onData(bytes: Uint8Array, end: boolean): void;

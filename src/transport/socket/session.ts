@@ -34,8 +34,8 @@ function drop({ connection, socket }: Peer, why = new Error("the connection was 
 const lingerMs = 1_000;
 
 /**
- * A peer that recovers from a stall serves its connections in any order, so a probe connection waits this long after
- * SETTINGS before it pings.
+ * Milliseconds that a probe connection waits after SETTINGS before it pings. A peer that recovers from a stall serves
+ * its connections in any order.
  */
 const settleMs = 100;
 
@@ -46,7 +46,7 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
   let closed = false;
   let spoke = false;
 
-  /** `onAlive` makes this a probe connection, and is called when the peer responds to its ping. */
+  /** Opens a connection. If `onAlive` is set, the connection is a probe, and a response to its ping calls `onAlive`. */
   function open(onAlive?: () => void): Peer {
     const encoder = createEncoder();
     let opened = false;

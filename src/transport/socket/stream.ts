@@ -16,7 +16,7 @@ import { socketSessions } from "./transport.ts";
 import { createSocketUnary } from "./unary.ts";
 import { failureByFields, isCompressed, notGrpc } from "./unary-answer.ts";
 
-/** gRPC over our own HTTP/2 connection on a plain socket, with streaming. */
+/** Returns a factory for streaming gRPC transports that use our HTTP/2 implementation over sockets from `dial`. */
 export function streamingSocketTransport(dial: Dial): CreateStreamingTransport {
   const sessions = socketSessions(dial);
   return (url, options) => {
@@ -28,7 +28,7 @@ export function streamingSocketTransport(dial: Dial): CreateStreamingTransport {
   };
 }
 
-/** Streaming calls on one session. Messages larger than `maxBytes` are rejected. */
+/** Returns a function that opens streaming calls on a session. Messages larger than `maxBytes` are rejected. */
 export function createSocketStreams(
   session: SocketSession,
   url: string,
@@ -51,7 +51,7 @@ interface StreamsInCommon {
   readonly maxBytes: number;
 }
 
-/** A class, so that thousands of open streams share their methods. */
+/** A server-streaming call. Implemented as a class, so that thousands of open streams share one set of methods. */
 class SocketStream extends SocketCall implements MessageStream, MessageListener {
   readonly #shared: StreamsInCommon;
   readonly #listener: StreamListener;

@@ -12,7 +12,7 @@ export function socketSessions(dial: Dial): (url: string, options: BrokerTranspo
   return (url, options) => createSocketSession({ url, options, dial, quiet: quiets(url) });
 }
 
-/** gRPC over our own HTTP/2 connection on a plain socket. */
+/** Returns a factory for unary gRPC transports that use our HTTP/2 implementation over sockets from `dial`. */
 export function socketTransport(dial: Dial): CreateTransport {
   const sessions = socketSessions(dial);
   return (url, options) => createSocketUnary(sessions(url, options), url, maxReceiveBytes);

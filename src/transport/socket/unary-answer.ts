@@ -46,7 +46,7 @@ export function failureOf(
 /** Returns the failure for the status in `last`, or `undefined` on success. */
 export function failureByFields(url: string, header: HeaderFields, last: HeaderFields): CallFailure | undefined {
   const status = fieldOf(last, "grpc-status");
-  // Avoid `Headers`: every startup sees error statuses, and the first `Headers` makes Node load all of `fetch`.
+  // Avoid `Headers`: error statuses occur during every startup, and its first use makes Node load all of `fetch`.
   if (status !== null && status !== "0" && !hasCustomMetadata(header) && !hasCustomMetadata(last)) {
     return parseStatus(status, fieldOf(last, "grpc-message"));
   }
@@ -121,7 +121,7 @@ function endOfFirst(body: Uint8Array): number {
   return prefixBytes + (body.length < prefixBytes ? 0 : readUint32(body, 1));
 }
 
-/** `flag` is the first byte of a message prefix. */
+/** Checks whether the first byte of a message prefix has the compression flag set. */
 export function isCompressed(flag: number): boolean {
   return (flag & 1) !== 0;
 }

@@ -9,10 +9,10 @@ import { type RequestHead, requestHeads, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
 import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.ts";
 
-// Bypasses Connect, because every message needs a call and Connect's overhead exceeds the cost of the call itself.
-// Interceptors and compression are not supported.
+// Unary calls that bypass Connect, because every message needs a call and Connect's overhead exceeds the cost of the
+// call itself. Interceptors and compression are not supported.
 
-/** Unary calls on one session. Responses larger than `maxBytes` are rejected. */
+/** Creates a transport for unary calls on one session. Responses larger than `maxBytes` are rejected. */
 export function createSocketUnary(session: SocketSession, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<UnaryCall>((call) => call.expire());
   const shared: CallsInCommon = { session, url, maxBytes, open: deadlines.group(), isGood: createAnswerCheck(url) };
@@ -42,7 +42,7 @@ interface CallsInCommon {
   readonly isGood: AnswerCheck;
 }
 
-/** A class, because every message needs an instance and instances share their methods. */
+/** A unary call. Implemented as a class, so that the instances created for each message share one set of methods. */
 class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   deadline = 0;
   older: UnaryCall | undefined;

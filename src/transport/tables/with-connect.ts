@@ -26,7 +26,7 @@ export function socketWithConnect({ dials }: Pick<BuiltInTransport, "dials">, di
   };
 }
 
-/** Creates a custom transport with the current TLS settings. It is recreated after a failure. */
+/** Lazily creates a custom transport with the current TLS settings. The transport is recreated after a failure. */
 export const adaptLazily: TransportTable["adapt"] = (create, { tls }) => {
   if (tls && typeof tls !== "function") {
     checkTls(tls);

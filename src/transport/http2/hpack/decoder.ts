@@ -23,7 +23,7 @@ export interface DecoderOptions {
   maxListSize: number;
 }
 
-// The first octet of a field says how it is represented (RFC 7541 §6).
+// Bit patterns in the first octet of a field, which identify its representation (RFC 7541 §6).
 const indexed = 0x80;
 const incrementalIndexing = 0x40;
 const sizeUpdate = 0x20;
@@ -45,7 +45,7 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
     while (cursor.at < end) {
       const first = bytes[cursor.at] as number;
       if (first >= indexed) {
-        // §6.1.
+        // §6.1: an indexed field.
         const { name, value } = entry(readInteger(cursor, 7));
         size = grow(size, name, value);
         fields.push(name, value);
@@ -90,7 +90,7 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
     return found;
   }
 
-  /** §6.3. */
+  /** Applies a dynamic table size update (§6.3). */
   function updateSize(maxSize: number): void {
     if (maxSize > maxTableSize) {
       throw compressionError(`HPACK table size ${maxSize} exceeds the limit of ${maxTableSize} bytes`);

@@ -1,16 +1,16 @@
 import { fieldSize, type HeaderField } from "./field.ts";
 
-/** RFC 7541 §2.3.2: fields that later blocks can reference by index, newest first. */
+/** An HPACK dynamic table: fields that later blocks can reference by index, newest first (RFC 7541 §2.3.2). */
 export interface DynamicTable {
-  /** §4.1: the total size of the entries. Never exceeds `maxSize`. */
+  /** Total size of the entries (§4.1). Never exceeds `maxSize`. */
   readonly size: number;
   readonly maxSize: number;
   readonly length: number;
   /** Returns an entry. Index 0 is the newest. */
   get(index: number): HeaderField | undefined;
-  /** §4.4: inserts a field, evicting old entries. A field larger than the table empties it, which is not an error. */
+  /** Inserts a field, evicting old entries (§4.4). A field larger than the table empties it, which is not an error. */
   insert(field: HeaderField): void;
-  /** §4.3. */
+  /** Sets the maximum size, evicting entries that no longer fit (§4.3). */
   resize(maxSize: number): void;
 }
 

@@ -11,7 +11,7 @@ import { maxStringLength, writeString } from "./strings.ts";
 export interface Encoder {
   /** Encodes `fields` in order. Throws a `TypeError` for invalid fields, without changing any state. */
   encode(fields: FieldList): Uint8Array;
-  /** Encodes the prepared fields followed by `rest`, reusing the cached encoding of the former while it is valid. */
+  /** Encodes `prepared` followed by `rest`. Reuses the cached encoding of `prepared` while it is valid. */
   encodePrepared(prepared: PreparedFields, rest?: FieldList): Uint8Array;
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. Later blocks must be sent after the SETTINGS acknowledgement. */
   setMaxTableSize(size: number): void;
@@ -34,16 +34,16 @@ const repeating: ReadonlySet<string> = new Set([":path", ":authority", "content-
 const secret: ReadonlySet<string> = new Set(["authorization", "proxy-authorization", "cookie"]);
 
 /**
- * Fields that start many blocks of a connection, such as those of one method. Sharing them between connections is
- * correct, but each switch encodes them again.
+ * Leading fields that many blocks have in common, such as those of one RPC method. They can be shared between
+ * connections, but are re-encoded whenever the connection changes.
  */
 export interface PreparedFields {
   readonly fields: FieldList;
-  /** Private to encoders: the cached encoding, and the table state for which it is valid. */
+  /** The cached encoding, and the table state for which it is valid. For use by encoders only. */
   encoded?: { readonly octets: Uint8Array; readonly state: TableState };
 }
 
-/** Throws a `TypeError` for invalid fields. */
+/** Validates fields and wraps them so that their encoding can be cached. Throws a `TypeError` for invalid fields. */
 export function prepareFields(fields: FieldList): PreparedFields {
   checkFields(fields);
   return { fields };
@@ -63,7 +63,7 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
     at = 0;
   }
 
-  /** RFC 7541 §6.3. */
+  /** Writes the pending dynamic table size updates (RFC 7541 §6.3). */
   function writeSizeUpdates(): void {
     for (const size of table.sizeUpdates()) {
       at = writeInteger(out, at, 0x20, 5, size);

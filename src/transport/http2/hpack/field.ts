@@ -11,8 +11,8 @@ export interface HeaderField {
 }
 
 /**
- * The size of a field in a dynamic table (RFC 7541 §4.1) or a field list (RFC 9113 §6.5.2): its length without Huffman
- * coding, plus 32 octets of overhead.
+ * Returns the size of a field in a dynamic table (RFC 7541 §4.1) or a field list (RFC 9113 §6.5.2): its length without
+ * Huffman coding, plus 32 octets of overhead.
  */
 export function fieldSize(name: string, value: string): number {
   return name.length + value.length + 32;

@@ -1,7 +1,7 @@
 /** The EOS symbol. A prefix of its code pads strings, and the full code must never appear (RFC 7541 §5.2). */
 export const endOfString = 256;
 
-/** RFC 7541 Appendix B: the code length of each symbol from 0 to 256, 32 per line. `a` means one bit. */
+/** Code length of each symbol from 0 to 256 (RFC 7541 Appendix B), 32 per line. `a` is one bit, `b` two, and so on. */
 const bits: string =
   "mw|||||||x~||~||||||||~|||||||||" +
   "fjjlmfhkjjhkhfffeeefffffffghoflj" +
@@ -28,8 +28,8 @@ export interface HuffmanCode {
 }
 
 /**
- * The code is canonical, so the lengths determine it: codes are assigned consecutively, ordered by length and then by
- * symbol, and are shifted left when the length increases.
+ * Builds the Huffman code from the code lengths. The code is canonical: codes are assigned consecutively, ordered by
+ * length and then by symbol, and are shifted left when the length increases.
  */
 export function huffmanCode(): HuffmanCode {
   const codes = new Uint32Array(endOfString + 1);

@@ -16,7 +16,7 @@ export function huffmanLength(text: string): number {
   return (bits + 7) >>> 3;
 }
 
-/** RFC 7541 §5.2: writes `text` at offset `at` and returns the end offset. */
+/** Writes `text` in Huffman encoding at offset `at` and returns the end offset (RFC 7541 §5.2). */
 export function huffmanEncode(bytes: Uint8Array, at: number, text: string): number {
   code ??= huffmanCode();
   const { codes, lengths } = code;
@@ -50,9 +50,9 @@ const shortest = 5;
 const piece = new Uint8Array(256);
 
 /**
- * RFC 7541 §5.2: decodes `bytes` from `start` to `end`. Throws an {@link HpackError} for invalid input, and returns
- * `undefined` if the result exceeds `maxLength`. Decoding bit by bit is fast enough, because repeated blocks are cached
- * (`recent-blocks`).
+ * Decodes the Huffman-encoded `bytes` from `start` to `end` (RFC 7541 §5.2). Throws an {@link HpackError} for invalid
+ * input, and returns `undefined` if the result exceeds `maxLength`. Decoding bit by bit is fast enough, because
+ * repeated blocks are cached (recent-blocks.ts).
  */
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number, maxLength: number): string | undefined {
   code ??= huffmanCode();

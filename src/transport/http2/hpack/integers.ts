@@ -14,7 +14,7 @@ const maxContinuation = 4;
 /** The largest integer that the continuation octets can hold. */
 export const maxInteger = 0xfff_ffff;
 
-/** RFC 7541 §5.1: reads an integer that starts in the lowest `prefixBits` bits of the octet at the cursor. */
+/** Reads an integer that starts in the lowest `prefixBits` bits of the octet at the cursor (RFC 7541 §5.1). */
 export function readInteger(cursor: Cursor, prefixBits: number): number {
   const { bytes, end } = cursor;
   if (cursor.at >= end) {
@@ -42,7 +42,7 @@ export function readInteger(cursor: Cursor, prefixBits: number): number {
 export const maxIntegerLength: number = maxContinuation + 1;
 
 /**
- * RFC 7541 §5.1: writes `value` at offset `at` and returns the end offset. `pattern` provides the bits of the first
+ * Writes `value` at offset `at` and returns the end offset (RFC 7541 §5.1). `pattern` provides the bits of the first
  * octet above its lowest `prefixBits` bits.
  */
 export function writeInteger(

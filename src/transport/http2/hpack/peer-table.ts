@@ -15,14 +15,14 @@ export interface PeerTable {
   /** Inserts a field if it fits, and returns whether it did. */
   insert(name: string, value: string): boolean;
   setMaxSize(size: number): void;
-  /** RFC 7541 §4.2: the size updates that must start the next block. */
+  /** Returns and clears the size updates that must start the next block (RFC 7541 §4.2). */
   sizeUpdates(): number[];
 }
 
 /** A token that is unique across all states of all tables. */
 export type TableState = object;
 
-/** `maxSize` is the maximum table size to use, even if the peer allows more. */
+/** Creates a model of the peer's table. `maxSize` is the maximum size to use, even if the peer allows more. */
 export function createPeerTable(maxSize: number): PeerTable {
   const table = createDynamicTable(defaultTableSize);
   let state: TableState = {};

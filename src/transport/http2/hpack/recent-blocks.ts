@@ -16,7 +16,7 @@ interface Block {
 }
 
 const mostBlocks = 4;
-// Longer blocks usually contain values that do not repeat.
+// Maximum size of a cached block. Longer blocks usually contain values that do not repeat.
 const mostBytes = 512;
 
 export function createRecentBlocks(): RecentBlocks {

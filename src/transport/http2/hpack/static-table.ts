@@ -1,7 +1,7 @@
 import type { DynamicTableView } from "./dynamic-table.ts";
 import type { HeaderField } from "./field.ts";
 
-/** RFC 7541 Appendix A. Indexes start at 1. */
+/** The entries of the HPACK static table (RFC 7541 Appendix A). HPACK indexes start at 1. */
 const appendixA: readonly (readonly [name: string, value?: string])[] = [
   [":authority"],
   [":method", "GET"],

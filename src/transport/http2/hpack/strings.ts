@@ -8,7 +8,7 @@ const huffmanFlag = 0x80;
 const lengthBits = 7;
 
 /**
- * RFC 7541 §5.2: reads the string at the cursor. Throws an {@link HpackError} with code `"LIST_TOO_LARGE"` if it
+ * Reads the string at the cursor (RFC 7541 §5.2). Throws an {@link HpackError} with code `"LIST_TOO_LARGE"` if it
  * exceeds `maxLength` octets.
  */
 export function readString(cursor: Cursor, maxLength: number): string {
@@ -29,7 +29,7 @@ function tooLong(): never {
   throw new HpackError("LIST_TOO_LARGE", "header string exceeds the header list size limit");
 }
 
-/** RFC 7541 §5.2: writes `text`, Huffman-encoded if that is shorter, and returns the end offset. */
+/** Writes `text`, Huffman-encoded if that is shorter, and returns the end offset (RFC 7541 §5.2). */
 export function writeString(bytes: Uint8Array, at: number, text: string): number {
   const coded = huffmanLength(text);
   if (coded < text.length) {
@@ -42,7 +42,7 @@ export function writeString(bytes: Uint8Array, at: number, text: string): number
   return end;
 }
 
-/** The maximum number of octets that `writeString` writes. */
+/** Returns the maximum number of octets that `writeString` writes for `text`. */
 export function maxStringLength(text: string): number {
   return maxIntegerLength + text.length;
 }
