@@ -74,7 +74,7 @@ async function run(values: BenchValues): Promise<number> {
   }
 }
 
-/** Returns `undefined` if interrupted. */
+/** Runs the measurements and returns the report, or `undefined` if interrupted. */
 async function measure(
   danube: Danube,
   load: Load,

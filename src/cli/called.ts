@@ -1,6 +1,6 @@
 import process from "node:process";
 
-/** Directories where package runners install a package for a single run, with the prefix of that invocation. */
+/** The temporary install directories of package runners such as `npx`, each with the runner's command prefix. */
 const passing: readonly (readonly [folder: RegExp, call: string])[] = [
   [/[\\/]_npx[\\/]/, "npx "],
   [/[\\/]pnpm(-cache)?[\\/]dlx[\\/]/, "pnpm dlx "],

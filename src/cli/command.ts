@@ -7,14 +7,14 @@ import { parse, UsageError } from "./usage.ts";
 /** A CLI command. */
 export interface Command {
   help: string;
-  /** Used for shell completion, which also looks for `FILE` in `arguments`. */
+  /** The options, for shell completion. File names are completed if `arguments` contains `FILE`. */
   options?: Options;
   arguments?: readonly string[];
   /** Runs the command with the arguments after its name. Resolves with the exit code. */
   run(args: string[]): Promise<number>;
 }
 
-/** The input of {@link command}. */
+/** The command definition passed to {@link command}. */
 export interface Definition<O extends Options> {
   /** The full command name, such as `schema register`. */
   name: string;

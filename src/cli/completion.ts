@@ -9,7 +9,7 @@ import { UsageError } from "./usage.ts";
 
 const shells: Readonly<Record<string, (places: readonly Place[]) => string>> = { bash, zsh, fish };
 
-/** `danube completion`. The scripts are generated from the option tables of the commands. */
+/** Creates the `danube completion` command, which generates scripts from the option tables of all commands. */
 export function completionOf(danube: CommandGroup): Command {
   return command({
     name: "completion",
@@ -34,7 +34,7 @@ Print a script that completes commands, options and option values in bash, zsh o
   });
 }
 
-/** The scripts complete `danube`. Renames that if the CLI was invoked under another name, such as `danube-js`. */
+/** Replaces `danube` in a completion script with the name that the CLI was invoked with, such as `danube-js`. */
 function renamed(script: string): string {
   const [, name = "danube"] = /^(?:\w+ )?([\w-]+)$/.exec(self) ?? [];
   return script.replace(/_danube/g, `_${name.replace("-", "_")}`).replace(/(?<![\w-])danube(?![\w-])/g, name);

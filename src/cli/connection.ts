@@ -76,7 +76,7 @@ export const connectionOptions: typeof seedOptions & typeof accessOptions & type
 
 export type ConnectionValues = Values<typeof connectionOptions>;
 
-/** For brokers whose admin port cannot be discovered. */
+/** The `--admin` option, for brokers whose admin port cannot be discovered. */
 export const ownPortOption = {
   admin: {
     type: "string",
@@ -173,7 +173,7 @@ function readPem(from: string, file: string | undefined): string | undefined {
   }
 }
 
-/** Brokers advertise URLs, but `--map-broker` matches on host and port. */
+/** Parses `--map-broker` pairs into a function that rewrites advertised broker URLs, matching on host and port. */
 function mapping(pairs: readonly string[]): (url: string) => string {
   const addresses = new Map(
     pairs.map((pair) => {

@@ -225,12 +225,15 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
   }
 }
 
-/** A short `--for` should not wait a minute for the topic. Healthy brokers need less than 5 s. */
+/**
+ * Derives the subscribe timeout from `--for`, so that a short run does not wait a minute for the topic. The minimum of
+ * 5 seconds is enough for healthy brokers.
+ */
 function timeToSubscribe(forMs: number | undefined): number | undefined {
   return forMs === undefined ? undefined : Math.min(60_000, Math.max(5_000, forMs));
 }
 
-/** Handles Ctrl-Z. Brokers 0.15.1 and earlier block producers while a connected consumer is not reading. */
+/** Ignores Ctrl-Z with a warning. Danube 0.15.1 and earlier block producers while a connected consumer is stalled. */
 function refuse(): void {
   printError("danube: cannot suspend: a stalled consumer would block the topic's producers; press Ctrl-C to stop");
 }

@@ -35,11 +35,11 @@ interface ContextsFile {
 
 function readContexts(file: string): ContextsFile {
   try {
-    // A byte order mark is not TOML, but editors on Windows add one.
+    // TextDecoder strips the byte order mark, which Windows editors add but TOML does not allow.
     const text = existsSync(file) ? new TextDecoder().decode(readFileSync(file)) : "";
     return parse(text, { integersAsBigInt: "asNeeded" });
   } catch (error) {
-    // The parser's message quotes the lines around the error, which may have a token.
+    // Omit the parser's message: it quotes the lines around the error, which may contain a token.
     const problem =
       error instanceof TomlError
         ? `line ${error.line} of ${file} is not valid TOML (column ${error.column})`

@@ -14,7 +14,10 @@ const noText: readonly [begin: readonly number[], what: string, remedy: (file: s
   [[0xff, 0xfe, 0x00, 0x00], "encoded as UTF-32", () => "save it as UTF-8"],
 ];
 
-/** Bytes needed to detect the format, unless a newline comes first. UTF-16 without a BOM needs a larger sample. */
+/**
+ * Number of bytes buffered before detecting the format, unless a newline comes first. Detecting UTF-16 without a BOM
+ * uses up to `sampleBytes`.
+ */
 const enough = 8;
 const sampleBytes = 4_096;
 

@@ -20,7 +20,7 @@ export async function open(file: string): Promise<Input> {
   if (file === "-") {
     return { name: "standard input", chunks: process.stdin, size: undefined };
   }
-  // Not a FileHandle: Node reports one that is garbage-collected while open, as after a failed line.
+  // Avoid FileHandle: Node complains if one is garbage-collected while open, which happens after a failed line.
   const fd = await promisify(openFile)(file, "r");
   const stats = fstatSync(fd);
   if (stats.isDirectory()) {
@@ -85,7 +85,7 @@ export async function everything(
   return Buffer.concat(chunks);
 }
 
-/** The error for oversized input. Its full size is unknown, because reading stops at the limit. */
+/** Creates the error for oversized input. It omits the actual size, because reading stops at the limit. */
 export function tooLong(maxBytes: number): DanubeError {
   const message = `message exceeds the size limit of ${maxBytes.toLocaleString("en")} bytes`;
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });

@@ -11,7 +11,7 @@ import { watchOutput } from "./stdout.ts";
 import { UsageError } from "./usage.ts";
 import { version } from "./version.ts";
 
-// The commands have `using` declarations, and the first releases of Node 20 lack these symbols.
+// Polyfill the symbols that `using` declarations need. Early releases of Node 20 lack them.
 for (const name of ["dispose", "asyncDispose"]) {
   if (!(name in Symbol)) {
     Object.defineProperty(Symbol, name, { value: Symbol.for(`nodejs.${name}`) });
@@ -70,7 +70,7 @@ async function run(command: Command, args: string[], path: string[]): Promise<nu
   }
 }
 
-/** Points to the help instead of printing it, which would scroll the error out of view. */
+/** Prints a usage error and returns exit code 2. The full help is omitted, as it would scroll the error out of view. */
 function misused(message: string, path: string[]): number {
   printError(`danube: ${message}\nRun \`${[self, ...path, "--help"].join(" ")}\` for usage`);
   return 2;
@@ -95,5 +95,5 @@ if (words[0] === "--version" || words[0] === "-v") {
     },
   );
 }
-// Standard input may be an idle terminal; everything else is closed by now.
+// Do not let standard input, which may be an idle terminal, keep the process alive.
 process.stdin.unref?.();

@@ -11,7 +11,7 @@ export async function withNearAdmin<T>(
   work: (admin: Admin) => Promise<T>,
 ): Promise<T> {
   const admin = values.admin ?? (process.env["DANUBE_ADMIN_URL"] || undefined);
-  // Loading takes about 250 ms, which should not delay the start of the command.
+  // Import lazily, because the module takes about 250 ms to load, which would delay startup.
   const { withAdmin } = await import("./admin/connection.ts");
   // Without `--broker`, use the broker that the client connected to, not whichever one has the local admin port.
   const broker = [connectOptions(values).brokers].flat();

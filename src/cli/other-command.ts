@@ -1,4 +1,4 @@
-// In 0.17 or later the official Danube CLI is also named `danube`, so its users may type its commands here.
+// Since Danube 0.17, the official CLI is also named `danube`, so users may run its commands with this CLI.
 
 const synonyms: Readonly<Record<string, string>> = {
   topic: "topics",

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { controlCharacters, withoutSecrets } from "../lib/safe-text.ts";
 
-// All text of the CLI except payloads passes through here. Names and errors come from brokers, files and other clients.
+// Sanitizes all CLI output except payloads, because names and errors come from brokers, files and other clients.
 
 /** Escapes control characters other than newlines and tabs. The escapes are also valid in a JSON string. */
 export function escapeControls(text: string): string {
@@ -24,7 +24,7 @@ export function toJson(value: unknown): string {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner), 2);
 }
 
-/** Writes a document to standard output: unchanged, unless that is a terminal. */
+/** Writes a document to standard output. Control characters are escaped only on a terminal. */
 export function writeText(text: string): void {
   if (process.stdout.isTTY) {
     print(text.replaceAll("\r\n", "\n").replace(/\n$/, ""));

@@ -19,7 +19,7 @@ import { recordObjects } from "./produce/record-objects.ts";
 import { readSource, type Source, wholeFile, wholeSource } from "./produce/source.ts";
 import { checked, oneOf, UsageError, wholeNumber } from "./usage.ts";
 
-/** Read-ahead limit. Queued messages are still sent after Ctrl-C, so it must be small. */
+/** Maximum number of messages read ahead. It is small because queued messages are still sent after Ctrl-C. */
 const maxQueued = 500;
 
 const options = {
@@ -163,7 +163,7 @@ function sourceOf(values: Values<typeof options>, file: string | undefined, tabl
   if ([file, message, files].filter((one) => one !== undefined).length > 1) {
     throw new UsageError("FILE, --message and --file are mutually exclusive");
   }
-  // A line may be longer than its message: Avro is smaller than JSON, where one escaped byte can take six.
+  // A line may be longer than its message: Avro is more compact than JSON, where one escaped byte takes up to six.
   const isLonger = /^avro/.test(values.schema ?? "") || values.format === "messages";
   const maxBytes = isLonger ? 6 * brokerMessageLimit : brokerMessageLimit;
   if (message) {
@@ -176,7 +176,7 @@ function sourceOf(values: Values<typeof options>, file: string | undefined, tabl
   }
   const needsData = (values["key-from"] !== undefined && !values["key-optional"]) || /^json/.test(values.schema ?? "");
   const reading = readingOf(values, file ?? "-", table, needsData);
-  // A line that is parsed must be UTF-8. One that is sent unchanged only gets a warning.
+  // Lines that are parsed must be valid UTF-8. For lines that are sent unchanged, invalid UTF-8 is only a warning.
   const isBytes = values.encoding === "binary" || values.delimiter !== undefined || /^bytes/.test(values.schema ?? "");
   const isJson = reading.format === "json" || reading.format === "messages";
   const isText = !isBytes && (values.schema !== undefined || table.wantsNames || isJson);

@@ -5,7 +5,7 @@ import { now as clock } from "../lib/time.ts";
 export interface Progress {
   /** Reports `done` messages totalling `bytes`. `share` is the completed fraction, from 0 to 1, if known. */
   update(done: number, bytes: number, share: number | undefined): void;
-  /** Removes the line. */
+  /** Erases the progress line. */
   clear(): void;
 }
 
@@ -16,11 +16,11 @@ export interface Terminal {
 }
 
 const everyMs = 100;
-/** Redraw interval while nothing completes, since the average rate still changes. */
+/** Redraw interval when there are no updates, during which the average rate still changes. */
 const idleMs = 1_000;
 const barWidth = 24;
 
-/** Writes nothing unless `terminal` is a TTY. */
+/** Creates a progress display. It writes nothing unless `terminal` is a TTY. */
 export function createProgress(terminal: Terminal, now: () => number = clock): Progress {
   if (!terminal.isTTY) {
     return { update() {}, clear() {} };
@@ -30,7 +30,7 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
   let latest: Parameters<Progress["update"]> = [0, 0, undefined];
   let stop = () => {};
   let isWaiting = false;
-  // A timer draws throttled updates, because the next update may be a long time away.
+  // Throttled updates are drawn by a timer, because the next update may not arrive soon.
   const write = () => {
     isWaiting = false;
     stop();
@@ -62,7 +62,7 @@ export function createProgress(terminal: Terminal, now: () => number = clock): P
   };
 }
 
-/** For example `1,024 messages, 57.8 kB, 2,048 messages/s`. */
+/** Formats a transfer summary, such as `1,024 messages, 57.8 kB, 2,048 messages/s`. */
 export function summary(messages: number, bytes: number, tookMs: number): string {
   const rate = tookMs > 0 ? Math.round((messages / tookMs) * 1_000) : messages;
   return `${count(messages, "message")}, ${size(bytes)}, ${rate.toLocaleString("en")} messages/s`;

@@ -23,13 +23,14 @@ import { UsageError } from "./usage.ts";
 export interface ProtobufJson {
   encode(json: unknown): Uint8Array;
   decode(data: Uint8Array): string;
-  /** See `ColumnTypes`. */
+  /** Returns the types that a field accepts, as described in `ColumnTypes`. */
   typesOf(name: string): string[];
 }
 
 /**
- * `definition` is a .proto file or a base64 FileDescriptorSet, the format that the library registers. `name` selects
- * the message type, and defaults to the only one that no other message references.
+ * Creates a JSON converter for a Protobuf message type. `definition` is a .proto file or a base64 FileDescriptorSet,
+ * the format that the library registers. `name` selects the message type, and defaults to the only one that no other
+ * message references.
  */
 export async function protobufJson(definition: string, name: string | undefined): Promise<ProtobufJson> {
   const registry = await typesIn(definition);
@@ -48,7 +49,7 @@ export async function protobufJson(definition: string, name: string | undefined)
   };
 }
 
-/** The parts of protobuf-es's errors that do not quote a value. */
+/** Matches the parts of a protobuf-es error message that do not include payload values. */
 const reasons =
   /expected [\w ().]+|key "[^"]*" is unknown|(?:oneof )?set multiple times[\w ]*|[a-z]+ [a-z]+ must not be null|invalid RFC 3339 string|maximum recursion depth of \d+ reached|out of range/g;
 

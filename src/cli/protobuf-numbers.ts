@@ -46,14 +46,14 @@ export function withExactIntegers(message: DescMessage | undefined, json: unknow
   return ofMessage(message, json);
 }
 
-/** Types that represent arbitrary JSON, regardless of their field names. */
+/** Checks whether a message type represents arbitrary JSON, whose keys must not be matched to its field names. */
 function isJsonType({ typeName }: DescMessage): boolean {
   return typeName === "google.protobuf.Struct" || typeName === "google.protobuf.Value";
 }
 
 function ofScalar(field: DescField | undefined, value: unknown): unknown {
   if (typeof value === "bigint") {
-    // Also for a string or a Struct, where a double would lose digits.
+    // Convert even for string fields and Struct values, because a double would lose digits.
     return String(value);
   }
   const number = value instanceof LongNumber ? Number(value.text) : value;

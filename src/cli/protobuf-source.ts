@@ -126,7 +126,7 @@ function typeOf({ type, resolvedType }: Pick<protobufjs.Field, "type" | "resolve
     : { type: resolvedType instanceof protobufjs.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE", typeName: resolvedType.fullName };
 }
 
-/** Maps are lists of messages with a key and a value. */
+/** Builds the entry type of a map field. Protobuf encodes a map as repeated messages with a key and a value. */
 function entryOf(field: protobufjs.MapField): JsonObject {
   const part = (name: string, number: number, type: JsonObject) => ({
     name,

@@ -80,7 +80,10 @@ function compare(lines: string[], read: Message[]): string | undefined {
   return undefined;
 }
 
-/** From Newton's Opticks (1730), in data/ at the top of the package: above src/, and above dist/src/ when built. */
+/**
+ * Reads the sample text, an excerpt of Newton's Opticks (1730), from the package's `data/` directory. The relative path
+ * differs between `src/` and `dist/src/`.
+ */
 async function shippedText(): Promise<string> {
   const candidates = ["../../data/opticks.txt", "../../../data/opticks.txt"].map(
     (path) => new URL(path, import.meta.url),

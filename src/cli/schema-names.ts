@@ -1,7 +1,7 @@
 import type { SchemaType } from "../schema/schema.ts";
 import { oneOf } from "./usage.ts";
 
-/** A Protobuf payload does not identify its message type. */
+/** The `--protobuf-message` option, needed because a Protobuf payload does not identify its message type. */
 export const protobufMessageOption = {
   type: "string",
   value: "NAME",

@@ -2,7 +2,7 @@ import process from "node:process";
 
 const leastWidth = 8;
 
-/** Piped output is not wrapped, so that each row is one line. */
+/** Returns the terminal width, or infinity for piped output, so that each row stays on one line. */
 const screenWidth = () => (process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY);
 
 /** Formats a table, wrapping the widest columns to fit. Control characters in cells are replaced with spaces. */
@@ -28,7 +28,7 @@ export function table(
   return lines.join("\n");
 }
 
-/** Wraps at spaces where possible. */
+/** Wraps text to the given width, breaking at spaces where possible. */
 function wrapped(text: string, width: number): string[] {
   return text.length <= width
     ? [text]

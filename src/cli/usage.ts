@@ -73,7 +73,7 @@ export function duration(option: string, text: string | undefined): number | und
   return value;
 }
 
-/** Validates a choice. `option` is an option name, or an argument name in uppercase. */
+/** Checks that a value is one of `choices`. `option` is an option name, or an argument name in uppercase. */
 export function oneOf<T extends string>(
   option: string,
   text: string | undefined,

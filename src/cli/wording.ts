@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { detailsOf, type ErrorDetails } from "../lib/error-details.ts";
 import { self } from "./called.ts";
 
-/** Library options whose counterpart on the command line is not their name in kebab case. */
+/** The CLI names of library options, where they differ from the option name in kebab case. */
 const flags: Readonly<Record<string, string>> = {
   attributes: "--attribute",
   brokers: "--broker",
@@ -47,7 +47,7 @@ export function inFlags(error: { readonly message: string }, sources: Readonly<R
   return isInstalledGlobally() ? message.replaceAll("npm install ", "npm install -g ") : message;
 }
 
-/** An error and all of its causes. */
+/** Returns an error and all of its causes, including those in an `AggregateError`. */
 export function causesOf(error: unknown): unknown[] {
   const found = new Set([error]);
   for (const current of found) {
@@ -82,7 +82,7 @@ function suggestTopic(given: string): string | undefined {
   return name === undefined || suggestion === given ? undefined : suggestion;
 }
 
-/** `npm install -g` puts the package into a `node_modules` that belongs to no project. */
+/** Checks whether the package is installed globally, that is, in a `node_modules` that belongs to no project. */
 function isInstalledGlobally(): boolean {
   const [, folder] = /^(.*)[\\/]node_modules[\\/]@danube-messaging[\\/]/s.exec(fileURLToPath(import.meta.url)) ?? [];
   return folder !== undefined && !existsSync(`${folder}/package.json`);

@@ -17,7 +17,7 @@ interface BacklogOptions {
   readonly timeoutMs: number;
 }
 
-/** Reads the backlog of each subscription in each partition from broker metrics, as the admin API lacks it. */
+/** Reads the backlog of each subscription and partition from broker metrics. The admin API does not report it. */
 export async function readBacklogs(admin: Admin, topic: string, options: BacklogOptions): Promise<Backlog[]> {
   const { partitions, subscriptions } = await admin.topics.describe(topic);
   const brokers = await admin.brokers.list();
@@ -42,7 +42,10 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
   );
 }
 
-/** Uses only current owners, because a former owner may report stale values. Standalone topics list no owner. */
+/**
+ * Returns the metrics URLs of the topic's current owners, because a former owner may report stale values. Uses all
+ * brokers if no owner is listed, as in standalone mode.
+ */
 function metricsUrls(brokers: readonly BrokerSummary[], serving: readonly (string | undefined)[]): string[] {
   return brokers
     .filter(({ id, metricsAddress }) => metricsAddress !== "" && (serving.includes(id) || serving.includes(undefined)))

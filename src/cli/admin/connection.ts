@@ -40,7 +40,7 @@ export async function withAdmin<T>(
   }
 }
 
-/** Flags take precedence over the environment, which may point to another cluster. */
+/** Creates an admin client. Flags take precedence over environment variables, which may point to another cluster. */
 function connectTo(values: Values<typeof adminOptions>, timeoutMs: number | undefined): Admin {
   const variable = values.broker === undefined ? process.env["DANUBE_ADMIN_URL"] || undefined : undefined;
   const url = values.admin ?? variable;

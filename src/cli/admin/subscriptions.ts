@@ -136,7 +136,7 @@ Does not affect an existing subscription or its consumers.
   }),
 };
 
-/** The partitions on which the subscription does not exist. `undefined` stands for a non-partitioned topic. */
+/** Returns the partitions on which the subscription does not exist. `undefined` represents a non-partitioned topic. */
 async function partitionsWithout(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
   const { dispatch, partitions } = await admin.topics.describe(topic);
   if (dispatch !== "reliable") {
@@ -147,8 +147,9 @@ async function partitionsWithout(admin: Admin, topic: string, subscription: stri
 }
 
 /**
- * Brokers 0.17 or later also list a subscription that has only a failure policy and retains nothing. Returns the
- * partitions where a consumer can safely create it without receiving a message, and warns about the others.
+ * Returns the empty partitions on which the subscription may still need to be created. Danube 0.17 or later also lists
+ * a subscription that has only a failure policy and retains no messages. Non-empty partitions get only a warning,
+ * because creating the subscription there could deliver a message.
  */
 async function partitionsInDoubt(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
   const [diagnoses, ranges] = await Promise.all([
@@ -168,7 +169,7 @@ async function partitionsInDoubt(admin: Admin, topic: string, subscription: stri
   });
 }
 
-/** Rejects on brokers before 0.10, which are detected by their lack of failure policies. */
+/** Rejects if the broker is older than Danube 0.10, which is detected by its lack of failure policy support. */
 async function refuseForgetful(admin: Admin, topic: string, subscription: string): Promise<void> {
   try {
     await admin.subscriptions.failurePolicy(topic, subscription);

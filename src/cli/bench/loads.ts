@@ -22,7 +22,7 @@ export interface Rate {
 
 /** Tracks the numbered messages that the consumer receives. */
 export interface Arrivals {
-  /** Resolves when the message arrives or the subscription ends. */
+  /** Resolves when the message with the given number arrives or the subscription ends. */
   of(number: number): Promise<void>;
   /** Called for each message. Can be reassigned. */
   onMessage: (number: number) => void;
@@ -32,7 +32,7 @@ export interface Arrivals {
 
 /** The minimum payload size: four bytes for the message number. */
 export const smallestSize = 4;
-/** A message counts as lost if it has not arrived this long after the last send. */
+/** How long to wait after the last send before counting a missing message as lost. */
 const patienceMs = 5_000;
 
 function payloadOf(number: number, size: number): Uint8Array {
@@ -41,7 +41,7 @@ function payloadOf(number: number, size: number): Uint8Array {
   return payload;
 }
 
-/** Reads a subscription to its end. */
+/** Consumes a subscription until it ends, tracking which messages arrive. */
 export function watchArrivals(subscription: Subscription): Arrivals {
   const waiting = new Map<number, () => void>();
   let isOver = false;
@@ -75,7 +75,10 @@ export function watchArrivals(subscription: Subscription): Arrivals {
   return arrivals;
 }
 
-/** Sends at full speed with `atOnce` messages in flight. With `arrivals`, a message is in flight until consumed. */
+/**
+ * Sends at full speed with `atOnce` messages in flight. If `arrivals` is set, a message counts as in flight until it is
+ * consumed.
+ */
 export async function flood(
   { producer, size, forMs, signal }: Load,
   atOnce: number,

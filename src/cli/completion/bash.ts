@@ -1,6 +1,6 @@
 import { type Place, takesFile, valuesOf } from "./place.ts";
 
-/** Supports bash 3.2 or later, because macOS ships 3.2. */
+/** Generates the bash completion script. It must work in bash 3.2, the version that macOS ships. */
 export function bash(places: readonly Place[]): string {
   const words = places.map(({ path, commands, options }) => {
     const known = [

@@ -4,8 +4,8 @@ import { withContext } from "../contexts.ts";
 import { inOwnWords } from "../other-command.ts";
 
 /**
- * Returns the topic or subscription names that can complete the last word of a command line. Returns none if the
- * brokers do not respond within a second.
+ * Returns the topic or subscription names that can complete the last word of a command line. Returns an empty array if
+ * the brokers do not respond within a second.
  */
 export async function namesAfter(danube: CommandGroup, line: string): Promise<string[]> {
   const args = inOwnWords(line.trimStart().split(/\s+/).slice(1, -1));
@@ -33,7 +33,7 @@ export async function namesAfter(danube: CommandGroup, line: string): Promise<st
         return all.flat().map(({ topic }) => topic.replace(/-part-\d+$/, ""));
       },
     );
-    // Any client can choose a subscription name, and bash would execute a $( ) in it.
+    // Omit unsafe names: any client can choose a subscription name, and bash would execute a `$(...)` in it.
     return [...new Set(names)].filter((name) => /^[\w./-]+$/.test(name));
   } catch {
     return [];

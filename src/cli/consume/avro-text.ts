@@ -43,7 +43,10 @@ export function avroText(subject: string, definition: string): PayloadDecoder<st
   };
 }
 
-/** A bare number does not count as JSON, because each byte from `0` to `9` is also a binary `long`. */
+/**
+ * Checks whether a payload is a JSON object, array or string. Bare numbers are excluded, because each ASCII digit is
+ * also a valid binary `long`.
+ */
 function isJson(data: Uint8Array): boolean {
   try {
     return /^[{["]/.test(utf8.decode(data)) && JSON.parse(utf8.decode(data)) !== undefined;

@@ -7,7 +7,7 @@ import { isText, type Payload } from "./payload.ts";
 /** Formats a message for output. */
 type OutputFormat = (message: Message<Payload>) => Uint8Array;
 
-/** The fields of `--format`. They follow kcat where Danube has an equivalent. */
+/** The placeholders supported by `--format`. They match those of kcat where Danube has an equivalent. */
 export const fields: Readonly<Record<string, readonly [meaning: string, of: (message: Message<Payload>) => Payload]>> =
   {
     "%s": ["message payload", ({ payload }) => payload],

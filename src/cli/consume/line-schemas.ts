@@ -7,7 +7,7 @@ import { printError } from "../output.ts";
 /** A schema version, identified by fingerprint because version numbers differ between clusters. */
 type VersionOfLine = Pick<RegisteredSchema, "fingerprint" | "definition">;
 
-/** The schema of a message in `--json` output. Only the first line of each version has the optional members. */
+/** The schema of a message in `--json` output. The optional fields appear only on the first line for each version. */
 export interface SchemaOfLine extends Pick<RegisteredSchema, "subject" | "type" | "fingerprint"> {
   definition?: string;
   compatibility?: Compatibility;

@@ -7,14 +7,14 @@ import { describeError } from "../describe.ts";
 import { withNearAdmin } from "../near-admin.ts";
 import { printError } from "../output.ts";
 
-// Without --subscription, the CLI uses a temporary subscription, which receives all messages and takes none from other
-// consumers. Brokers never remove subscriptions themselves, so the CLI deletes it on exit.
+// Without --subscription, the CLI uses a temporary subscription, which receives all messages without affecting other
+// consumers. Brokers never remove subscriptions automatically, so the CLI deletes it on exit.
 
 export function newName(): string {
   return `danube-consume-${crypto.randomUUID().slice(0, 8)}`;
 }
 
-/** Brokers take a moment to notice that a consumer has disconnected, so deletion is retried for two seconds. */
+/** Maximum number of delete attempts, 100 ms apart. Brokers take a moment to notice that a consumer disconnected. */
 const attempts = 20;
 
 /** Deletes the subscription via the admin API. Prints a warning if that fails. */

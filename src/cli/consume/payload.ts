@@ -18,7 +18,7 @@ export interface Decoding {
   isJson: boolean;
 }
 
-/** The values of `--schema`. */
+/** The accepted values of `--schema`, with their help text. */
 export const schemaForms: Readonly<Record<string, string>> = {
   topic: "use the topic's schema from the registry",
   "avro:SUBJECT": "decode Avro to JSON, using the latest registered version of SUBJECT",
@@ -110,7 +110,7 @@ function plainly(kind: string): Decoding | undefined {
   return kind === "json" ? { schema: { decode: jsonText }, isJson: true } : undefined;
 }
 
-/** Validates the JSON but keeps its text, because re-serializing would round large numbers. */
+/** Returns a JSON payload on one line. The text is validated but not re-serialized, which would round large numbers. */
 function jsonText(data: Uint8Array): string {
   const text = utf8.decode(data);
   parseJson(text);

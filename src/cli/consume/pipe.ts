@@ -7,7 +7,7 @@ import { sleep } from "../../lib/sleep.ts";
 // Data written to a pipe stays buffered until the reader consumes it, and is never read if the reader exits. Node
 // reports neither. On Linux, a process can reopen its pipe to check for unread data, and /proc lists the readers.
 
-/** The pipe that standard output goes to. */
+/** The pipe connected to standard output. */
 export interface Pipe extends Disposable {
   /** Aborts when the reader exits. */
   readonly gone: AbortSignal;
@@ -19,7 +19,7 @@ const itself = "/proc/self/fd/1";
 const longestWaitMs = 20;
 const watchMs = 100;
 
-/** Returns `undefined` if standard output is not a pipe, or if the pipe cannot be inspected. */
+/** Starts monitoring the output pipe. Returns `undefined` if standard output is not a pipe or cannot be inspected. */
 export function outputPipe(): Pipe | undefined {
   // Deno and Bun provide the same APIs, but not the behavior that `isEmpty` relies on.
   const isNode = !(process.versions["deno"] || process.versions["bun"]);
@@ -81,7 +81,10 @@ function readersOf(pipe: string): string[] {
   });
 }
 
-/** Returns `undefined` if access is denied: the process may have switched users, as sudo does. */
+/**
+ * Checks whether the `/proc` file descriptor `end` is a read end of the pipe. Returns `undefined` if access is denied,
+ * which happens when the process has switched users, as sudo does.
+ */
 function isReader(end: string, pipe: string): boolean | undefined {
   try {
     return readlinkSync(end) === pipe && (lstatSync(end).mode & 0o400) !== 0;
@@ -90,7 +93,7 @@ function isReader(end: string, pipe: string): boolean | undefined {
   }
 }
 
-/** Whether a process is still running. One that has exited stays in /proc as a zombie until its parent reaps it. */
+/** Checks whether a process is still running. An exited process stays in /proc as a zombie until it is reaped. */
 function isRunning(end: string): boolean {
   try {
     return !/\) [ZX] /.test(readFileSync(end.replace(/fd.*/, "stat"), "latin1"));
@@ -99,7 +102,7 @@ function isRunning(end: string): boolean {
   }
 }
 
-/** False if the pipe belongs to another user, or if there is no /proc. */
+/** Checks whether the pipe can be reopened. This fails if it belongs to another user or /proc is unavailable. */
 function mayOpen(): boolean {
   try {
     closeSync(reopened());
@@ -111,7 +114,10 @@ function mayOpen(): boolean {
 
 const reopened = () => openSync(itself, constants.O_RDONLY | constants.O_NONBLOCK);
 
-/** Checks without consuming data: with a zero-length read buffer, Node reports ENOBUFS as soon as data is available. */
+/**
+ * Checks whether the pipe is empty without consuming data. With a zero-length read buffer, Node reports ENOBUFS as soon
+ * as data is available.
+ */
 function isEmpty(): Promise<boolean> {
   return new Promise((resolve) => {
     const onread = { buffer: new Uint8Array(0), callback: () => false };

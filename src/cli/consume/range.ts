@@ -58,11 +58,17 @@ function positionOf(text: string): Position {
 export interface RangeEnd {
   /** Called for each message. Returns whether it is the last one in the range. */
   isLast(message: Message<unknown>): boolean;
-  /** Queries the broker, because the last message may have expired or been delivered to another consumer. */
+  /**
+   * Asks the broker whether the subscription has reached the end. The last message may never arrive if it has expired
+   * or was delivered to another consumer.
+   */
   isCaughtUp(quietMs: number): Promise<boolean>;
 }
 
-/** The backlog of an idle subscription never reaches 0 on Danube 0.17, and is unknown for a name with a slash. */
+/**
+ * Idle time after which `--until-end` exits without confirmation from the broker. On Danube 0.17, the backlog of an
+ * idle subscription never reaches 0, and it is unknown if the subscription name contains a slash.
+ */
 const staleAfterMs = 10_000;
 
 type WithAdmin = <T>(work: (admin: Admin) => Promise<T>) => Promise<T>;

@@ -8,17 +8,17 @@ import { printError } from "../output.ts";
 import type { Payload } from "./payload.ts";
 import type { RangeEnd } from "./range.ts";
 
-/** Which messages are written, and how. */
+/** Options for {@link writeAll}. */
 export interface Writing {
   format(message: Message<Payload>): Uint8Array | Promise<Uint8Array>;
   wants(message: Message<Payload>): boolean;
-  /** Resolves with whether the output still has a reader. */
+  /** Writes to the output. Resolves with `false` if the reader has closed it. */
   write(data: Uint8Array): Promise<boolean>;
   /** Resolves with whether the reader has consumed all output. Undefined if that cannot be detected. */
   taken: ((signal: AbortSignal) => Promise<boolean>) | undefined;
   limit: number | undefined;
   end: RangeEnd | undefined;
-  /** Stop after this many milliseconds without a message. */
+  /** Maximum time to wait for a message before stopping, in milliseconds. */
   idleMs: number | undefined;
   signal: AbortSignal;
   /** Whether to continue after a message that cannot be decoded. */

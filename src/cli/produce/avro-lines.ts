@@ -10,10 +10,9 @@ export interface AvroOfJson {
 }
 
 /**
- * This module is loaded on demand, so that `avsc` is required only for Avro.
- *
- * Accepts both Avro's JSON encoding, which wraps a union value in its branch name (`{"string": "x"}`), and plain JSON,
- * which does not. Bytes are strings of the code points 0 to 255, as in Avro's JSON encoding.
+ * Creates an Avro schema for JSON input. Accepts both Avro's JSON encoding, which wraps a union value in its branch
+ * name (`{"string": "x"}`), and plain JSON, which does not. Bytes are strings of the code points 0 to 255, as in Avro's
+ * JSON encoding. This module is loaded on demand, so that `avsc` is required only for Avro.
  */
 export function avroOfJson(subject: string, options: AvroOptions & { schema: string }): AvroOfJson {
   return { schema: avro(subject, options), fromJson: (text, origin) => new JsonValue(text, origin) };

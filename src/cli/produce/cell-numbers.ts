@@ -3,7 +3,7 @@
 /** The decimal separator of a file. The other character is the thousands separator. */
 export type Convention = "point" | "comma";
 
-/** The convention detected so far. `isAssumed` means that it was guessed from an ambiguous number such as 1.250. */
+/** The decimal separator detected so far. `isAssumed` is true if it was guessed from an ambiguous number like 1.250. */
 export interface NumberState {
   convention?: Convention | undefined;
   isAssumed?: boolean;
@@ -33,7 +33,7 @@ function parse(text: string, convention: Convention): Numeral | undefined {
   return { sign: sign && sign !== "+" ? "-" : "", whole: digits, fraction, exponent };
 }
 
-/** Returns the convention of a cell, if the cell is a valid number in exactly one convention. */
+/** Detects the decimal separator of a cell. Returns `undefined` unless the number is valid with exactly one of them. */
 export function conventionOf(text: string): Convention | undefined {
   if (!text.includes(".") && !text.includes(",")) {
     return undefined;
@@ -42,7 +42,7 @@ export function conventionOf(text: string): Convention | undefined {
   return point && !comma ? "point" : comma && !point ? "comma" : undefined;
 }
 
-/** Records the convention of a cell. Throws if it conflicts with earlier cells. */
+/** Records the decimal separator of a cell. Throws if it conflicts with earlier cells. */
 export function learnConvention(state: NumberState, text: string): void {
   const shown = conventionOf(text);
   if (shown && state.convention && shown !== state.convention) {
@@ -78,7 +78,7 @@ export function numberOf(state: NumberState, text: string, mustBeExact: boolean)
   return `${sign}${whole}${fraction && `.${fraction}`}${exponent === undefined ? "" : `e${exponent}`}`;
 }
 
-/** Spreadsheets write numbers of 12 or more digits as 1.23457E+11. */
+/** Checks whether a number was rounded on export. Spreadsheets write numbers of 12 or more digits as 1.23457E+11. */
 function isRounded({ whole, fraction, exponent }: Numeral): boolean {
   return exponent !== undefined && whole.length + Number(exponent) >= 12 && fraction.length < Number(exponent);
 }

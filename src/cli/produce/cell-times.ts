@@ -1,6 +1,9 @@
 // Parses dates and times in the formats that spreadsheets and databases export.
 
-/** ISO 8601. Also accepts a space for the T, and the zones of PostgreSQL (+02), Oracle (+0200) and BigQuery (UTC). */
+/**
+ * Matches an ISO 8601 date or timestamp. Also accepts a space instead of `T`, and the time zone formats of PostgreSQL
+ * (+02), Oracle (+0200) and BigQuery (UTC).
+ */
 const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d{1,9}))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
 /** Whether a column type is a date or a timestamp. */
@@ -42,7 +45,7 @@ export function timeOf(text: string, type: string): string {
 
 const unitsPerSecond: Readonly<Record<string, number>> = { millis: 1e3, micros: 1e6, nanos: 1e9 };
 
-/** Whether a count is a recent time in a coarser unit, or a spreadsheet's number of days since 1900. */
+/** Checks whether a number looks like a recent timestamp in a coarser unit, or a spreadsheet date (days since 1900). */
 function looksLikeOtherUnit(count: number, perSecond: number): boolean {
   const isRecentIn = (unit: number) => unit < perSecond && count >= 1e9 * unit && count < 4e9 * unit;
   return [1, 1e3, 1e6].some(isRecentIn) || (count >= 36_526 && count < 73_051);

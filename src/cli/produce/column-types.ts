@@ -8,7 +8,7 @@ import type { Schema } from "../../schema/schema.ts";
  */
 export type ColumnTypes = (name: string) => readonly string[];
 
-/** `message` selects the message type in a Protobuf definition. */
+/** Derives the column types from a schema. `message` selects the message type in a Protobuf definition. */
 export async function columnTypes(
   { type, definition }: Pick<Schema<never, unknown>, "type" | "definition">,
   message: string | undefined,

@@ -33,7 +33,7 @@ export interface Cell {
   readonly to: number;
 }
 
-/** Throws for a line that lacks the requested part. Usable in expressions. */
+/** Throws an error for a line that lacks the requested part. Unlike `throw`, it can be used in an expression. */
 export function missing(why: string): never {
   throw new Error(why);
 }
@@ -112,8 +112,8 @@ function cellAt(text: string, from: number, { separator, hasEscapes }: Dialect, 
 }
 
 /**
- * Returns `"open"` if the line ends inside a quoted cell, and `"broken"` if text follows a closing quote, which is
- * invalid CSV. `open` indicates whether the line starts inside a quoted cell.
+ * Classifies the quoting of a line: `"open"` if it ends inside a quoted cell, `"broken"` if text follows a closing
+ * quote, which is invalid CSV, and `"whole"` otherwise. `open` indicates whether the line starts inside a quoted cell.
  */
 export function shapeOf(line: string, { separator, hasEscapes }: Dialect, open: boolean): "whole" | "open" | "broken" {
   const mayBeLone = mayHaveLoneQuotes(separator);
@@ -142,8 +142,9 @@ export function shapeOf(line: string, { separator, hasEscapes }: Dialect, open: 
 }
 
 /**
- * Tab- and pipe-separated files are often written without quoting, so a quote may be literal text. It is treated as
- * literal if the quoted text would contain both separators and newlines, or would end before the cell does.
+ * Checks whether a quote may be literal text, as in tab- and pipe-separated files, which are often written without
+ * quoting. A quote is treated as literal if the quoted text would contain both separators and newlines, or would end
+ * before the cell does.
  */
 export function mayHaveLoneQuotes(separator: string): boolean {
   return separator === "\t" || separator === "|";

@@ -42,7 +42,10 @@ export function consumedMessage(line: Line): Line {
   }
 }
 
-/** `consume --schema` embeds the payload as JSON. It is copied as text, because parsing could round large numbers. */
+/**
+ * Extracts the payload of a line. JSON embedded by `consume --schema` is copied as text, because parsing could round
+ * large numbers.
+ */
 function payloadOf({ payload, payloadBase64 }: Consumed, text: string): Uint8Array {
   if (typeof payloadBase64 === "string") {
     return Buffer.from(payloadBase64, "base64");

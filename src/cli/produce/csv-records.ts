@@ -4,7 +4,7 @@ import { columnsIn, type Dialect, mayHaveLoneQuotes, shapeOf, type Table } from 
 import { separatorOf } from "./csv-separator.ts";
 import { type Line, latin1 } from "./lines.ts";
 
-/** Excel's optional first line, which declares the separator. */
+/** Matches Excel's optional `sep=` line, which declares the separator. */
 const declaration = /^"?sep=(.)"?$/i;
 
 export interface CsvOptions {

@@ -103,7 +103,7 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
   for await (const chunk of chunks) {
     for (const byte of chunk) {
       read(byte);
-      // The caller may stop at the first error, and a chunk can have one for each byte.
+      // Yield errors immediately: the caller may stop at the first, and a chunk can produce one per byte.
       if (hasFailed) {
         yield found;
         found = [];
@@ -145,7 +145,7 @@ export function jsonOfOtherLines(line: string): "goes on" | "several" | undefine
     depth += "[{".includes(character) ? 1 : "]}".includes(character) ? -1 : 0;
     if (depth === 0) {
       const rest = bare.slice(i + 1).trimStart();
-      // Logs may begin with a number in brackets.
+      // Require a leading object, because log lines may begin with a number in brackets.
       return rest === "," ? "goes on" : /^,?[[{]/.test(rest) && /^(?:\{|\[\s*\{)/.test(bare) ? "several" : undefined;
     }
   }

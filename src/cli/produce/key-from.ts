@@ -23,7 +23,7 @@ const readers: Record<string, (rest: string, table: Table) => Find> = {
   },
   csv(rest, table) {
     table.isCsv = true;
-    // With --header, columns have names.
+    // With --header, a column can be selected by name.
     const { column, separator } = table.hasHeader && !/^\d/.test(rest) ? named(rest, table) : columnOf("csv", rest);
     table.separator ??= separator;
     return (text) => {

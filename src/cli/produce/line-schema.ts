@@ -118,7 +118,7 @@ export async function lineSchema(
   }
 }
 
-/** The names of all subjects, or none if they cannot be listed. */
+/** Returns the names of all subjects, or an empty array if they cannot be listed. */
 async function subjectsOf(schemas: Pick<Schemas, "subjects">): Promise<string[]> {
   const all = await schemas.subjects().catch(() => []);
   return all.map(({ subject }) => subject);
@@ -140,7 +140,7 @@ function kindOf(spec: string): { kind: string; subject: string } {
   return { kind, subject };
 }
 
-/** The options that apply to some schema kinds only. */
+/** The schema kinds that each kind-specific option applies to. */
 const fitting: Readonly<Record<string, readonly string[]>> = {
   "schema-file": ["json", "avro", "protobuf"],
   "avro-encoding": ["avro"],

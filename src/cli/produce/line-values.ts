@@ -3,7 +3,7 @@ import type { Schema } from "../../schema/schema.ts";
 
 // Parsers for the value of a line. Their errors do not include the line number, which the caller adds.
 
-// Text keeps a leading byte order mark. JSON and numbers cannot contain one, although files may start with it.
+// Text keeps a leading byte order mark. The mark is stripped from JSON and numbers, where it is invalid.
 const exactly = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const unmarked = new TextDecoder("utf-8", { fatal: true });
 
@@ -16,7 +16,7 @@ export function ofLines<T>(
     try {
       return of(read(line));
     } catch (error) {
-      // A TypeError would signal a programming error. Here the input is at fault, which is reported as SCHEMA_REJECTED.
+      // A TypeError would signal a programming error. Convert it, so that invalid input is reported as SCHEMA_REJECTED.
       throw error instanceof TypeError ? new Error(error.message, { cause: error }) : error;
     }
   };
@@ -61,7 +61,7 @@ export function numberIn(line: Uint8Array): number {
   return value;
 }
 
-/** `parse` throws a `SyntaxError` for invalid JSON. */
+/** Parses a line as JSON. A custom `parse` function must throw a `SyntaxError` for invalid JSON. */
 export function jsonIn(line: Uint8Array, parse: (text: string) => unknown = parseJson): unknown {
   const text = decoded(unmarked, line);
   try {
@@ -75,7 +75,7 @@ export function notJson(cause: unknown): Error {
   return new Error(`invalid JSON: ${(cause as Error).message}`, { cause });
 }
 
-/** The line without a byte order mark. */
+/** Strips a leading UTF-8 byte order mark. */
 export function withoutMark(line: Uint8Array): Uint8Array {
   const marked = line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf;
   return marked ? line.subarray(3) : line;

@@ -21,13 +21,13 @@ export interface Line {
 export interface LineOptions {
   /** The line terminator. Default: LF or CRLF, or CR if the input has no LF. */
   delimiter?: Uint8Array | undefined;
-  /** A longer line is reported as a problem as soon as it exceeds this limit, and the rest of it is skipped. */
+  /** Maximum line length in bytes. A longer line is reported as soon as it exceeds the limit, and then skipped. */
   maxBytes?: number | undefined;
   /** Whether to ignore LFs inside quotes when detecting the line terminator, as CSV requires. */
   hasQuotes?: boolean | undefined;
 }
 
-/** Input with a CR but no LF in this many bytes is assumed to have classic Mac OS line endings. */
+/** Number of bytes after which input with a CR but no LF is assumed to have classic Mac OS line endings. */
 const oldMacBytes = 65_536;
 const lf = Uint8Array.of(0x0a);
 const cr = Uint8Array.of(0x0d);
@@ -84,7 +84,7 @@ export async function* lines(
     });
   }
 
-  /** Whether the input turns out to use CR as its terminator, because it has had no LF so far. */
+  /** Checks whether the input uses CR as its line terminator, which is assumed if it contains a CR but no LF. */
   function isOldMac(chunk: Uint8Array, isAll: boolean): boolean {
     if (!isKnown && hasLf(chunk)) {
       isKnown = true;

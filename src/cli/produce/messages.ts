@@ -14,7 +14,7 @@ export type Format = "lines" | "csv" | "json" | "messages";
 
 /** The settings for reading input. */
 export interface InputFormat {
-  /** Default: detected from the first lines. */
+  /** The input format. Detected from the first lines if `undefined`. */
   format: Format | undefined;
   delimiter: Uint8Array | undefined;
   encoding: string | undefined;
@@ -22,7 +22,7 @@ export interface InputFormat {
   header: boolean;
   /** Number of leading lines to ignore. */
   skipLines: number;
-  /** The first line that is sent. */
+  /** The number of the first line to send. */
   fromLine: number;
   /** Whether blank lines are sent as messages. Default: only in plain text. */
   sendBlank: boolean | undefined;
@@ -113,7 +113,10 @@ async function* recordsOf(
   notes.end();
 }
 
-/** Detects from the first line whether the input is JSON Lines, and whether its columns are tab-separated. */
+/**
+ * Inspects the first line and returns whether the input is JSON Lines. Also detects tab-separated columns, and throws
+ * for JSON that is not one value per line.
+ */
 function look(name: string, { data, number }: Line, table: Table): boolean {
   const first = Buffer.from(data).toString().trim();
   const other = jsonOfOtherLines(first);
@@ -137,13 +140,13 @@ function look(name: string, { data, number }: Line, table: Table): boolean {
   }
 }
 
-/** A row that contains only separators, as spreadsheets export them, also counts as blank. */
+/** Checks whether a line is blank. A row of only separators, as spreadsheets export, also counts as blank. */
 function isBlankLine({ data, problem }: Line, separator: string | undefined): boolean {
   const others = separator?.length === 1 ? separator.charCodeAt(0) : 0x20;
   return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === others);
 }
 
-/** A run that resumes must read 1.250 as the first run would have. */
+/** Records the decimal separators of a skipped record, so that a resumed run reads 1.250 like the original run. */
 function noteConventions({ data }: Line, table: Table): void {
   const { separator = ",", hasEscapes } = table;
   table.skippedConventions ??= [];
@@ -152,7 +155,7 @@ function noteConventions({ data }: Line, table: Table): void {
       table.skippedConventions[i] ??= conventionOf(cell.trim());
     }
   } catch {
-    // A malformed record may be the reason for resuming after it.
+    // Ignore a malformed record, which may be the reason that the user resumed after it.
   }
 }
 

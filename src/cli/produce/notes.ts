@@ -12,7 +12,7 @@ export interface Notes {
   end(): void;
 }
 
-/** Prints each warning once. `isGuess` is true if the user did not specify the input format. */
+/** Creates a checker that prints each warning once. `isGuess` is true if the input format was not specified. */
 export function createNotes(name: string, isBinary: boolean, isGuess: boolean, say: (text: string) => void): Notes {
   let isText = !isBinary;
   let mayBeCsv = isText && isGuess;

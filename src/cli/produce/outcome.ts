@@ -23,7 +23,7 @@ interface Failure {
   readonly wasTried: boolean;
 }
 
-/** `stopsAtFirst` is true if publishing stops at the first failed line. */
+/** Creates the result tracker for a source. `stopsAtFirst` is true if publishing stops at the first failed line. */
 export function createOutcome(source: Source, progress: Progress, stopsAtFirst: boolean): Outcome {
   const { unit, name } = source;
   const startedAt = now();

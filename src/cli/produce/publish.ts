@@ -101,8 +101,8 @@ export async function publish(
 }
 
 /**
- * Ends when `signal` aborts, even while the source is idle, as a terminal may be forever. Retains no item after its
- * iteration.
+ * Yields items until `signal` aborts, even if the source is blocked, for example on an idle terminal. Keeps no
+ * reference to an item after its iteration.
  */
 async function* until<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const items = source[Symbol.asyncIterator]();

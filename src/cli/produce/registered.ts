@@ -7,7 +7,10 @@ interface Wished {
   register: Register | undefined;
 }
 
-/** Looks up the requested version of a subject. Returns `undefined` if the broker has no schema registry. */
+/**
+ * Looks up the requested version of a subject. Returns `"new"` if the subject is missing and may be registered, or
+ * `undefined` if the broker has no schema registry.
+ */
 export async function registered(
   schemas: Pick<Schemas, "latest" | "get">,
   subject: string,

@@ -9,14 +9,14 @@ export interface Source {
   /** The noun for one item in error messages, such as "line" or "value". */
   unit: string;
   groups: AsyncIterable<Line[]>;
-  /** The fraction of the input, from 0 to 1, that this many lines represent, if known. */
+  /** Returns the fraction of the input, from 0 to 1, that the given number of lines represents, if known. */
   share(lines: number): number | undefined;
   /** Whether the input can be resumed with `--from-line`. */
   canGoOn: boolean;
   readonly blank: BlankLines;
 }
 
-/** The lines, records or values of a file, or of standard input. */
+/** Opens a file or standard input as a source of lines, records or JSON values. */
 export async function readSource(file: string, reading: InputFormat): Promise<Source> {
   const input = await open(file);
   if (file === "-" && process.stdin.isTTY) {

@@ -75,7 +75,7 @@ async function faultsOf(schemas: Schemas, subject: string, given: Given, mode?: 
   return compare(given, await versionsOf(schemas, latest), mode ?? latest.compatibility);
 }
 
-/** All versions, oldest first. Returns only the latest if the client may not fetch schemas by ID. */
+/** Fetches all versions of a subject, oldest first, or only the latest if fetching schemas by ID is not permitted. */
 async function versionsOf(schemas: Schemas, latest: RegisteredSchema): Promise<RegisteredSchema[]> {
   try {
     const others = (await schemas.versions(latest.subject)).filter(({ version }) => version !== latest.version);
@@ -89,7 +89,7 @@ async function versionsOf(schemas: Schemas, latest: RegisteredSchema): Promise<R
   }
 }
 
-/** Applies {@link explained} to a registration error. */
+/** Adds the reasons for an Avro incompatibility to a registration error. Returns other errors unchanged. */
 export async function explainedError(
   error: unknown,
   schemas: Schemas,

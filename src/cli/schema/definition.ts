@@ -21,7 +21,7 @@ export interface Given {
   readonly definition: string;
 }
 
-/** A .json file need not be a JSON Schema. */
+/** Schema types by file extension. `.json` is omitted, because such a file is not necessarily a JSON Schema. */
 const byExtension: Readonly<Record<string, SchemaType>> = { ".avsc": "avro", ".proto": "protobuf" };
 
 /** Determines the schema type and reads the definition from `file` or standard input. */

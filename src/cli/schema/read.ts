@@ -145,7 +145,7 @@ function show(schema: RegisteredSchema, asJson: boolean | undefined): void {
   writeText(schema.definition);
 }
 
-/** Omits milliseconds, because brokers store whole seconds. */
+/** Formats a timestamp as ISO 8601 without milliseconds, because brokers store whole seconds. */
 function timeOf(ms: number): string {
   return new Date(ms).toISOString().replace(".000Z", "Z");
 }

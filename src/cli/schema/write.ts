@@ -124,7 +124,7 @@ Danube 0.15.1 and earlier still return a deleted version as the latest, and do n
   }),
 };
 
-/** Assumes that the version exists if the versions cannot be listed. */
+/** Checks whether a subject has a version. Returns `true` if the versions cannot be listed. */
 async function hasVersion(schemas: Schemas, subject: string, version: number): Promise<boolean> {
   const versions = await schemas.versions(subject).catch(() => undefined);
   return versions?.some((one) => one.version === version) ?? true;

@@ -12,8 +12,8 @@ interface Definition {
 
 const compared = "comparing definitions requires";
 
-// Brokers compare only the top level of JSON Schemas and the field names of Avro schemas, do not compare Protobuf, and
-// consider only the latest version.
+// Local compatibility checks by schema type. Brokers compare only the top level of JSON Schemas and the field names of
+// Avro schemas, do not compare Protobuf, and consider only the latest version.
 const comparisons: { readonly [type in SchemaType]?: () => Promise<Faults> } = {
   json_schema: async () => (await import("../../../schema/json/evolution.ts")).jsonFaults,
   protobuf: () => withPackage("protobufjs", compared, async () => (await import("./protobuf.ts")).protobufFaults),

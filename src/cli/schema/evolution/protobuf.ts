@@ -7,7 +7,7 @@ import {
   type ProtobufMessages,
 } from "../../../schema/protobuf/evolution.ts";
 
-/** Compares descriptor sets or .proto source files. Imported files are not needed. */
+/** Lists the incompatibilities between two descriptor sets or .proto files. Imported files are not needed. */
 export function protobufFaults(reader: string, writer: string): string[] {
   return messageFaults(messagesIn(reader), messagesIn(writer));
 }
