@@ -56,7 +56,7 @@ function serverIn(url: string): Record<string, string | number> {
   };
 }
 
-/** The value of `error.type`. Metrics require it to have low cardinality. */
+/** Returns the `error.type` attribute for an error. Metrics require this value to have low cardinality. */
 export function errorType(reason: unknown): string {
   try {
     return isDanubeError(reason) ? reason.code : reason instanceof Error ? String(reason.name) : "_OTHER";
@@ -69,7 +69,7 @@ export function errorType(reason: unknown): string {
 /** The error codes whose messages may quote errors thrown by application code. */
 const quoting: ReadonlySet<string> = new Set(["SCHEMA_REJECTED", "HANDLER_FAILED", "UNSUPPORTED"]);
 
-/** The error message, if it is safe to record. Other errors may contain payload data, as those of `JSON.parse` do. */
+/** Returns the error message if it is safe to record. Some, like those of `JSON.parse`, include payload data. */
 export function errorWords(reason: unknown): string | undefined {
   return isDanubeError(reason) && !quoting.has(reason.code) ? reason.message : undefined;
 }

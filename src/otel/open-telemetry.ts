@@ -92,7 +92,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     };
   }
 
-  // By topic and subscription.
+  // Acknowledgement operations, cached by topic and subscription.
   const settling = new Map<string, Operation<Context>>();
 
   function settle(topic: string, subscription: string): Operation<Context> {
@@ -106,7 +106,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     const client = new ClientReadings(danube);
     const open = new Set<Source>();
 
-    /** Starts reporting a source's metrics. For the client, this happens with its first producer or subscription. */
+    /** Starts reporting a source's metrics. A client starts with its first producer or subscription. */
     function begin(source: Source): void {
       if (!open.has(source)) {
         open.add(source);

@@ -70,7 +70,10 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
   let tracer: Tracer | undefined;
   let instruments: ReturnType<typeof createInstruments> | undefined;
 
-  /** Called lazily, because instruments created before the application sets up OpenTelemetry record nothing. */
+  /**
+   * Creates the metric instruments. Called lazily, because instruments created before the application sets up
+   * OpenTelemetry record nothing.
+   */
   function createInstruments() {
     const meter = api.metrics.getMeter(...scope);
     const duration = (name: string, description: string, boundaries = bounds) =>
@@ -96,7 +99,7 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
     // Cached by partition, broker and error type, which have few combinations.
     const known = new Map<string, { all: Attributes; own: Attributes }>();
 
-    /** `own` excludes the common attributes. */
+    /** Returns the cached attributes for a partition, broker and error type. `own` excludes the common attributes. */
     function attributesFor(partition: number | undefined, url?: string, error?: string) {
       const key = `${partition} ${url} ${error}`;
       let attributes = known.get(key);
@@ -135,7 +138,7 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
       if (count !== undefined) {
         attributes["messaging.batch.message_count"] = count;
       }
-      // `trace.getTracer` drops the schema URL.
+      // Prefer the provider, because `trace.getTracer` drops the schema URL.
       tracer ??= (api.trace.getTracerProvider?.() ?? api.trace).getTracer(...scope);
       const span = tracer.startSpan(
         title,

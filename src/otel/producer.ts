@@ -56,7 +56,7 @@ export function instrumentProducer<T, Context>(
     );
   };
 
-  /** Instrumented sends settle a few microtasks later. Wait, so that they still settle before `flush` and `close`. */
+  /** Delays a promise by two microtasks, so that instrumented sends still settle before `flush` and `close` do. */
   const afterSends = (settled: Promise<void>) => settled.then(() => {}).then(() => {});
   const flush = () => afterSends(producer.flush());
   const close: Producer<T>["close"] = (options) => afterSends(producer.close(options));

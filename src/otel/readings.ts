@@ -19,7 +19,7 @@ export interface Outbox {
 export class ClientReadings implements Source {
   readonly #status: Danube["status"];
   readonly #outboxes = new Map<string, Outbox>();
-  /** OpenTelemetry treats a value that is no longer reported as unchanged, so past stalls are reported as 0. */
+  /** Past stalls, which are reported as 0 because OpenTelemetry treats an unreported value as unchanged. */
   readonly #pastStalls = new Map<string, Measurement>();
 
   constructor({ status }: Danube) {
@@ -66,7 +66,7 @@ export class SubscriptionReadings implements Source {
   readonly #status: Subscription["status"];
   /** Number of redeliveries to the application. */
   redelivered = 0;
-  /** The brokers of the topic, or of its partitions. */
+  /** Broker URLs, keyed by topic or partition name. */
   readonly #urls = new Map<string, string>();
   #urlsReadAt = Number.NEGATIVE_INFINITY;
 

@@ -1,7 +1,7 @@
 import type { Meter, ObservableInstrument, OpenTelemetryApi } from "./api.ts";
 import { scope } from "./conventions.ts";
 
-// Values that clients count themselves, read when metrics are collected. The semantic conventions do not define them.
+// Metrics that the client tracks itself and reports on collection. The semantic conventions do not define them.
 
 const counters = {
   retries: ["client.retries", "{call}", "Number of calls retried after a transient failure."],
@@ -33,7 +33,10 @@ export interface Source {
   read(): Measurement[];
 }
 
-/** All sources in the application. Measurements with equal attributes are summed: OpenTelemetry keeps only one. */
+/**
+ * The registry of all metric sources in the application. Measurements with equal attributes are summed, because
+ * OpenTelemetry would keep only one of them.
+ */
 export interface Sources {
   /** Starts reading a source. It is referenced weakly. */
   add(source: Source): void;
@@ -61,7 +64,10 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): Sources
   let ended: Measurement[] = [];
   let isObserved = false;
 
-  /** Keeps the source's counters and zeroes its gauges, since OpenTelemetry treats unreported values as unchanged. */
+  /**
+   * Stops reading a source. Keeps its counters and zeroes its gauges, because OpenTelemetry treats unreported values as
+   * unchanged.
+   */
   function conclude(known: Known): void {
     open.delete(known);
     const final = known.last.map((reading) => (reading.name in counters ? reading : { ...reading, value: 0 }));

@@ -21,7 +21,7 @@ export function instrumentSubscription<T, Context>(
   process: Process<Context>,
   onClosed: () => void,
 ): Subscription<T> {
-  /** A message or batch counts as being processed until the application requests the next one. */
+  /** Wraps an iterator to trace each message or batch. Each span ends when the application requests the next value. */
   function watch<V extends Message<T> | Message<T>[]>(values: AsyncIterableIterator<V>): AsyncIterableIterator<V> {
     let current: Running<Context> | undefined;
     let around: Context | undefined;
@@ -31,7 +31,10 @@ export function instrumentSubscription<T, Context>(
       current = undefined;
     }
 
-    /** The getters run inside the caller's loop, which lets them activate the context there. */
+    /**
+     * Starts the processing span and wraps the iterator result. The getters run inside the caller's loop, which lets
+     * them activate the span's context there.
+     */
     function given(result: IteratorResult<V>, outside: Context, askedAt: number): IteratorResult<V> {
       const { done, value } = result;
       current = done ? undefined : process(value, outside, now() - askedAt);
@@ -62,7 +65,7 @@ export function instrumentSubscription<T, Context>(
       }
     }
 
-    // These methods are not async, because the subscription inspects its caller.
+    // These methods are not async, because the subscription inspects the async context of its caller.
     const watching: AsyncIterableIterator<V> = {
       next() {
         over();
