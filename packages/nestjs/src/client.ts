@@ -87,8 +87,8 @@ export class DanubeClient extends ClientProxy {
   }
 
   /**
-   * Resolves with the underlying Danube client without waiting for a broker; each message waits instead. After
-   * `close()`, creates a new client.
+   * Resolves with the underlying Danube client immediately; sends wait for a broker to become available. Creates a new
+   * client if called after `close()`.
    */
   async connect(): Promise<Danube> {
     if (this.#session.connection.isClosed) {
@@ -168,7 +168,7 @@ export class DanubeClient extends ClientProxy {
   #messageOf({ pattern, data: given, metadata }: ReadPacket): { topic: string; payload: string; options: SendOptions } {
     const { data, options } = given instanceof DanubeRecord ? given : new DanubeRecord(given);
     const attributes: Record<string, string> = { ...metadata, ...options.attributes };
-    // If forwarded from a request, this attribute would make an event handler reply instead of failing.
+    // Drop an attribute inherited from a request, because it would make an event handler reply instead of failing.
     if (options.controlAttributes === "drop") {
       delete attributes[outcomeAttribute];
     }

@@ -8,7 +8,10 @@ export interface CommonOptions extends ConnectOptions<TlsSource>, TelemetryOptio
 /** A health indicator result in the format of `@nestjs/terminus`. */
 export type DanubeHealth = Record<string, { status: "up" | "down"; reasons: string[] }>;
 
-/** Marks a request that accepts an {@link Outcome} as its reply, and that reply. Other clients exchange plain JSON. */
+/**
+ * The attribute that marks a request as accepting an {@link Outcome} reply, and a reply as containing one. Other
+ * clients exchange plain JSON.
+ */
 export const outcomeAttribute = "x-nest-outcome";
 
 /** The values that a handler's observable emitted, and its error, if any. */

@@ -17,7 +17,7 @@ export class Connection {
   #isProbing = false;
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  /** `connectedEvent` is the event name that Nest's TCP transport uses: `connect` or `listening`. */
+  /** Creates the client. `connectedEvent` is `connect` or `listening`, the event names of Nest's TCP transport. */
   constructor(
     options: Omit<CommonOptions, "namespace">,
     status: Subject<string>,
@@ -30,7 +30,10 @@ export class Connection {
     this.#connectedEvent = connectedEvent;
   }
 
-  /** An idle client does not detect outages, so the brokers are probed while the application observes the status. */
+  /**
+   * Starts probing the brokers, because an idle client does not detect outages. Probes are sent only while the
+   * application observes the status.
+   */
   watch(): void {
     if (this.#timer === undefined) {
       this.#timer = setInterval(() => void this.#probe(), probeEveryMs);
@@ -40,7 +43,7 @@ export class Connection {
     }
   }
 
-  /** A broker has responded. */
+  /** Marks the connection as established. Called when a broker responds. */
   onResponse(): void {
     if (!this.isClosed && !this.#isConnected) {
       this.#isConnected = true;

@@ -5,7 +5,7 @@ import type { DanubeContext } from "./context.ts";
 
 const replyAttribute = "x-danube-reply-to";
 const deadlineAttribute = "x-danube-deadline-ms";
-/** How far this clock may be ahead of the caller's. */
+/** Maximum tolerated clock skew: how far the local clock may be ahead of the caller's. */
 const skewMs = 2_000;
 const maxTimerMs = 2 ** 31 - 1;
 
@@ -13,7 +13,9 @@ export function isRequest({ attributes }: Message<unknown>): boolean {
   return replyAttribute in attributes;
 }
 
-/** The time until the caller times out. `undefined` for an event, whose handler continues after the deadline. */
+/**
+ * Returns the time until the caller times out, or `undefined` for an event, whose handler is not subject to a deadline.
+ */
 function remainingMs(message: Message<unknown>): number | undefined {
   const deadline = Number(message.attributes[deadlineAttribute]);
   const ms = Math.min(deadline - message.publishedAt.getTime(), deadline + skewMs - Date.now());
@@ -48,13 +50,16 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
   }).finally(() => cleanUp());
 }
 
-/** Nest's transports serialize the enumerable fields of an error, so an error without any would arrive as `{}`. */
+/**
+ * Converts an error to a serializable value. Nest's transports serialize only enumerable fields, so an error without
+ * any would arrive as `{}`.
+ */
 function transferable(error: unknown): unknown {
   const isEmpty = !error || (error instanceof Error && Object.keys(error).length === 0);
   return isEmpty ? { status: "error", message: String(error) } : error;
 }
 
-/** Replies to a `DanubeClient`. */
+/** Sends an outcome to a `DanubeClient`, or a generic error if the outcome is too large or cannot be serialized. */
 export async function replyWith(
   { reply }: Message<unknown>,
   outcome: Outcome,

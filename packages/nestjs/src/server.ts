@@ -26,7 +26,7 @@ type Events = { listening: () => void; close: () => void; error: (error: unknown
 const firstResumeMs = 5_000;
 const maxResumeMs = 60_000;
 
-/** The wildcards of NATS, MQTT, RabbitMQ and Redis. */
+/** Matches the wildcard syntax of NATS, MQTT, RabbitMQ and Redis. */
 const wildcard = /\*|(^|[./])[#+>]($|[./])/;
 
 const plainJson = {
@@ -34,7 +34,7 @@ const plainJson = {
     try {
       return JSON.parse(new TextDecoder().decode(bytes));
     } catch {
-      // The runtime's error quotes the payload.
+      // Replace the runtime's error, because its message includes the payload.
       throw new SyntaxError("invalid JSON");
     }
   },
@@ -51,14 +51,17 @@ const plainJson = {
  * ```
  */
 export class DanubeServer extends Server<Events> implements CustomTransportStrategy {
-  /** Binds a handler to Danube when an app has several transports: `@EventPattern(name, DanubeServer.transport)`. */
+  /**
+   * The transport ID. In an application with several transports, use it to bind a handler to Danube:
+   * `@EventPattern(name, DanubeServer.transport)`.
+   */
   static readonly transport: symbol = Symbol("Danube");
   override transportId: symbol = DanubeServer.transport;
   override readonly propagatesEventHandlerErrors: boolean = true;
   readonly #options: Omit<CommonOptions, "namespace">;
   readonly #namespace: string | undefined;
   readonly #defaults: DanubeHandlerOptions & { subscription: string };
-  /** The reason why each stopped consumer failed, by topic. */
+  /** The error message of each stopped consumer, keyed by topic. */
   readonly #failures = new Map<string, string>();
   readonly #listeners = new Listeners();
   readonly #resumeTimers = new Set<ReturnType<typeof setTimeout>>();
@@ -215,7 +218,10 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     }
   }
 
-  /** Nest's `handleEvent` does not wait for observables, so it would acknowledge their messages too early. */
+  /**
+   * Invokes a handler and collects its outcome. Nest's `handleEvent` does not wait for observables, so using it would
+   * acknowledge messages too early.
+   */
   async #call(handler: MessageHandler, context: DanubeContext): Promise<Outcome | undefined> {
     const { payload } = context.message;
     const call = async () => {
