@@ -11,7 +11,8 @@ import { unlessAborted } from "../lib/single-flight.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducers } from "./topic-producers.ts";
 
-// Each partition is a separate topic. A new one has no subscriptions, and retains no messages until consumers find it.
+// Each partition is a separate topic. A new partition has no subscriptions, so it retains no messages until consumers
+// discover it.
 
 const feature: NewFeature = {
   name: "copying subscriptions",
@@ -82,7 +83,7 @@ async function copySubscriptions(
     await Promise.all(
       missing.map((topic) =>
         askOwner(cluster, feature, topic, signal, async (ask) => {
-          // Do not copy a per-partition dead-letter topic: the intent has already given the new partition its own.
+          // Do not copy a per-partition dead-letter topic: the intent has already set one up for the new partition.
           if (failurePolicy && !failurePolicy.deadLetterTopic?.startsWith(source)) {
             await ask(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy });
           }
@@ -96,7 +97,7 @@ async function copySubscriptions(
   return doubtful;
 }
 
-/** The subscriptions that the `subscriptions` option does not create. `undefined` if they are unknown. */
+/** Lists the topic's subscriptions that are not in the `subscriptions` option, or `undefined` if they are unknown. */
 async function otherSubscriptions(
   { topic, admin, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 import { attribute } from "../wire/attributes.ts";
 
-/** Returns the ID attribute for `deduplicate`. The publish time identifies an ID that was copied to another message. */
+/** Returns the ID attribute for `deduplicate`. It includes the publish time, to detect IDs copied between messages. */
 export function sentIdAttribute(session: string, sequence: number, publishTime: number): Record<string, string> {
   return { [attribute.sentId]: `${session}-${sequence}-${publishTime}` };
 }
@@ -11,12 +11,15 @@ export function readDeduplicationId(attributes: Record<string, string>, publishT
   return match && Number(match[2]) === publishTime ? match[1] : undefined;
 }
 
-/** Binds the ID to its message, so that forwarding attributes does not mark another message as a duplicate. */
+/**
+ * Returns the attribute that carries a `deduplicationId`. It includes the topic and publish time, so that forwarding
+ * the attributes does not mark another message as a duplicate.
+ */
 export function givenIdAttribute(id: string, topic: string, publishTime: number): Record<string, string> {
   return { [attribute.givenId]: `${publishTime} ${topic} ${id}` };
 }
 
-/** The `deduplicationId` that a message was sent with. `topic` has no partition suffix. */
+/** Returns the `deduplicationId` that a message was sent with, if any. `topic` must not have a partition suffix. */
 export function readGivenId(
   attributes: Record<string, string>,
   topic: string,

@@ -10,7 +10,7 @@ type Attributes = Readonly<Record<string, string>>;
 
 const remembered = 2_000;
 const received = /* @__PURE__ */ new RecentSet<string>(remembered);
-/** Values that the application set manually. It may receive one of them and then legitimately set it again. */
+/** Values that the application set itself. Exempt from the warning, even if they later appear on a received message. */
 const setByHand = /* @__PURE__ */ new RecentSet<string>(remembered);
 
 /** Returns the attribute values that could make a message expire, be canceled, or be treated as a request. */

@@ -29,18 +29,18 @@ export interface SubscriptionHooks {
   checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<ReadonlySet<string>>;
   /** Creates the missing subscriptions listed in the `subscriptions` option. */
   createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<void>;
-  /** A producer without the `subscriptions` option has created this reliable topic. */
+  /** Called when a producer without the `subscriptions` option has created a reliable topic. */
   onTopicCreated(topic: string, partitions: number): void;
-  /** A producer has accepted its first message. */
+  /** Called when a producer queues its first message. */
   onFirstSend(topic: string): void;
 }
 
-/** A topic after its producers were created. */
+/** Describes a topic whose producers have been created. */
 export interface ProducedTopic {
-  /** 0 for a plain topic. */
+  /** Number of partitions, or 0 if the topic is not partitioned. */
   readonly partitions: number;
-  /** Includes the topic or its partitions if this client has just created them. */
+  /** Names of the topics and partitions that this client has just created. */
   readonly created: ReadonlySet<string>;
-  /** The result of `checkSupport`: subscriptions that the topic has, if it is a plain one. */
+  /** Subscriptions that `checkSupport` found to exist. Applies only to a non-partitioned topic. */
   readonly confirmed: ReadonlySet<string>;
 }

@@ -21,7 +21,7 @@ export async function createWithIntent(
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
   const instead = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
   const judge = judgeFor({ name: `the intent "${intent}"`, instead });
-  // Highest partition first, because other clients derive the partition count from it.
+  // Create the highest partition first, because other clients derive the partition count from it.
   for (const name of namesAtBrokers(topic, partitions).reverse()) {
     const create = (url: string) =>
       brokers.unary(directTarget(url), createTopic, { name, intent }, { timeoutMs, signal }).catch((reason) => {
@@ -53,7 +53,8 @@ export async function applyIntent(
   if (shape.kind === "plain") {
     return;
   }
-  // A producer would add partitions without the intent. It rejects a different partition count by itself.
+  // Fill in missing partitions here, because a producer would create them without the intent. The producer reports a
+  // partition count mismatch later.
   const keepsCount = shape.kind === "partitioned" && !(grow && requested);
   await createWithIntent(cluster, { topic, intent, partitions: keepsCount ? shape.partitions : requested }, signal);
 }

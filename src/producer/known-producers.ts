@@ -6,26 +6,26 @@ import { partitionsTrustMs, type TopicProducersState } from "./producer-state.ts
 import { defaultRoute, type Route } from "./routing.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
-/** Producers that earlier requests of a Worker set up. On a hit, `createProducer` makes no broker call. */
+/** Caches the producers set up by earlier requests of a Worker. On a hit, `createProducer` makes no broker call. */
 export interface KnownProducers {
   find(options: ResolvedProducerOptions): TopicProducersState | undefined;
   add(options: ResolvedProducerOptions, state: TopicProducersState): void;
-  /** The default route, shared per topic: producers that send one message each would all pick the first partition. */
+  /** Returns the topic's shared default partitioner, so that short-lived producers do not all start at partition 0. */
   routeFor(topic: string): Route;
 }
 
 interface Entry {
   readonly state: TopicProducersState;
   readonly addedAt: number;
-  /** The producers on the brokers when the entry was added. */
+  /** Snapshot of the broker-side producers, used to detect whether one has been recreated since. */
   readonly original: readonly (BrokerProducer | undefined)[];
 }
 
-/** The limit for routes, and for the producers of each schema. An eviction only costs calls. */
+/** Maximum number of cached partitioners, and of cached producers per schema. An eviction only costs extra calls. */
 const maxEntries = 1_000;
 
 export function createKnownProducers(): KnownProducers {
-  // By identity: schemas that look equal may encode differently.
+  // Keyed by schema identity, because schemas that look equal may encode differently.
   const bySchema = new WeakMap<Schema<never, unknown>, Map<string, Entry>>();
   const routes = new Map<string, Route>();
   return {

@@ -17,7 +17,7 @@ export interface MessageFields {
   readonly publishTime: number;
 }
 
-/** The fields that depend on the destination, and change when the topic moves. */
+/** The message fields that depend on the destination, and change when the topic moves. */
 export interface MessageAddress {
   readonly topic: string;
   readonly producerName: string;
@@ -31,11 +31,11 @@ export interface MessageAddress {
 
 /** The encoded fields of an address, including their tags. */
 interface EncodedAddress {
-  /** `msg_id` (2). */
+  /** The encoded `msg_id` (field 2). */
   readonly id: Uint8Array;
-  /** `producer_name` (5). */
+  /** The encoded `producer_name` (field 5). */
   readonly name: Uint8Array;
-  /** `schema_id` (8) and `schema_version` (9). */
+  /** The encoded `schema_id` (field 8) and `schema_version` (field 9). */
   readonly schema: Uint8Array;
 }
 
@@ -58,7 +58,7 @@ export function encodedSize(fields: MessageFields, address: MessageAddress): num
   return size;
 }
 
-/** Shared by all messages without attributes, and compared by identity as a fast path. */
+/** The empty attributes object. Shared by all messages without attributes, and compared by identity as a fast path. */
 export const noAttributes: Readonly<Record<string, string>> = Object.freeze({});
 
 /**
@@ -156,7 +156,7 @@ function varintField(value: number): number {
   return value === 0 ? 0 : 1 + varintLength(value);
 }
 
-/** A map entry is a nested message in which both fields are always written. */
+/** Returns the encoded size of a map entry, which is a nested message whose key and value are always written. */
 function attributeSize(name: string, value: string): number {
   return 2 + lengthPrefixed(utf8Length(name)) + lengthPrefixed(utf8Length(value));
 }

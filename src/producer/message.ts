@@ -34,7 +34,7 @@ export interface MessageId {
 
 type Draft = { -readonly [Name in keyof MessageId]: MessageId[Name] };
 
-/** A constructor function, because every message needs an ID with a custom prototype, and setting it later is slow. */
+/** Constructs a {@link MessageId}. Uses a constructor function, because setting the prototype afterwards is slow. */
 function Id(
   this: Draft,
   topic: string,
@@ -53,7 +53,7 @@ function Id(
 }
 Id.prototype = withDigits;
 
-/** Creates the ID of the `count`th message of a session. */
+/** Creates a {@link MessageId} with the sequence number `count`. */
 export const NewMessageId = Id as unknown as new (
   topic: string,
   partition: number | undefined,
@@ -75,14 +75,14 @@ export interface EncodedMessage {
   readonly buffer: PooledBuffer | undefined;
 }
 
-/** Kept small, because a message that stays queued retains its whole slab. */
+/** Size of a slab in the buffer pool. Kept small, because one queued message retains its whole slab. */
 const slabBytes = 4_096;
-/** Larger messages get a dedicated buffer. */
+/** Maximum size of a pooled request, in bytes. Larger messages get a dedicated buffer. */
 const largestInSlab = slabBytes >> 1;
-/** Keeps up to 512 KiB of spare slabs, more than the messages acknowledged in one event loop turn release. */
+/** Pool of request buffers. Keeps up to 512 KiB of spare slabs, which is more than one event loop turn frees. */
 const pool = createBufferPool(slabBytes, 128);
 
-/** Copies `payload`, so the caller may modify it afterwards. Pass `size` if the {@link encodedSize} is known. */
+/** Encodes a message, copying `payload` so that the caller may modify it. `size` is the {@link encodedSize}. */
 export function encodeMessage(
   fields: MessageFields,
   payload: Uint8Array,

@@ -8,11 +8,11 @@ interface OpenProducer {
 }
 
 /**
- * The open producers of a client, held weakly: some applications create one for each request and close none. The
- * sweeper keeps a producer alive while it has messages, and for a minute or two afterwards.
+ * Tracks the open producers of a client. Uses weak references, because some applications create a producer per request
+ * and never close it. The sweeper keeps a producer alive while it has messages, and for a minute or two afterwards.
  */
 export interface OpenProducers {
-  /** `releaseAccess` is called when the producer is closed or garbage-collected. */
+  /** Adds a producer. `releaseAccess` is called when the producer is closed or garbage-collected. */
   add(handle: ProducerHandle, releaseAccess: () => void): void;
   all(): OpenProducer[];
 }
@@ -21,23 +21,23 @@ interface Reference {
   deref(): OpenProducer | undefined;
 }
 
-/** The unused parameter lets a producer keep its entry alive, through the listener that passes it. */
+/** Unregisters a producer. The parameter is unused: passing it makes the close listener keep the entry alive. */
 type Cleanup = (member?: OpenProducer) => void;
 
-/** With `holdWeakly` false, or without `FinalizationRegistry`, producers stay until they are closed. */
+/** Creates the registry. Without `holdWeakly` or `FinalizationRegistry`, it retains producers until they are closed. */
 export function createOpenProducers(holdWeakly: boolean): OpenProducers {
   const members = new Set<Reference>();
   const collected = holdWeakly && globalThis.FinalizationRegistry ? new FinalizationRegistry(runCleanup) : undefined;
   return {
     add({ status, producer: { close }, parts, onClosed }, releaseAccess) {
       const member: OpenProducer = { status, close };
-      // An exclusive producer keeps others out until it is closed.
+      // Hold exclusive producers strongly, because they must block other producers until they are closed.
       const isWeak = collected && parts.options.access !== "exclusive";
       const reference: Reference = isWeak ? new WeakRef(member) : { deref: () => member };
       const releases = [releaseAccess, ...parts.topicProducers.all.map(({ leave }) => leave)];
       const cleanup = createCleanup(members, reference, releases);
       members.add(reference);
-      // A closed producer is cleaned up again when it is collected, which does nothing.
+      // The cleanup is idempotent, so it is safe to run again when a closed producer is garbage-collected.
       collected?.register(member, cleanup);
       onClosed(() => cleanup(member));
     },
@@ -45,7 +45,7 @@ export function createOpenProducers(holdWeakly: boolean): OpenProducers {
   };
 }
 
-/** A top-level function, because a closure created in `add` would keep the producer alive. */
+/** Creates a producer's cleanup callback. Top-level, because a closure in `add` would retain the producer. */
 function createCleanup(members: Set<Reference>, reference: Reference, releases: readonly (() => void)[]): Cleanup {
   return () => {
     members.delete(reference);

@@ -189,11 +189,11 @@ export interface SendOptions {
   parent?: { readonly id: string; readonly attributes: Readonly<Record<string, string>> } | undefined;
 }
 
-/** {@link ProducerOptions}, validated and with their defaults. */
+/** {@link ProducerOptions} after validation, with defaults applied. */
 export interface ResolvedProducerOptions {
   topic: string;
   name: string;
-  /** The payload type is erased here; `send` gets it from the original options. */
+  /** The schema, with its payload type erased. `send` gets the type from the original options. */
   schema: Schema<never, unknown>;
   partitions: number | undefined;
   grow: boolean;
@@ -287,7 +287,7 @@ export function resolveProducerOptions<T>(
   return { ...all, schema, ...resolveDispatch(options) };
 }
 
-/** An intent implies its dispatch, and `subscriptions` imply reliable dispatch. */
+/** Determines the dispatch strategy. An intent implies a strategy, and `subscriptions` implies reliable dispatch. */
 function resolveDispatch({
   dispatch: given,
   create,
@@ -329,7 +329,7 @@ function checkSubscriptions(name: string, subscriptions: unknown): void {
   }
 }
 
-/** Consumers keep the IDs in memory. */
+/** Maximum length of a `deduplicationId`. Limited because consumers keep the IDs in memory. */
 const maxDeduplicationIdLength = 256;
 
 const sendOptionNames: readonly (keyof SendOptions)[] = [
@@ -344,7 +344,7 @@ const sendOptionNames: readonly (keyof SendOptions)[] = [
   "parent",
 ];
 
-/** `withTaskAttributes` validates `ttlMs`, `task` and `parent`. */
+/** Validates the options of `send`, except `ttlMs`, `task` and `parent`, which `withTaskAttributes` validates. */
 export function checkSendOptions(options: SendOptions): void {
   checkOptions("the options of send()", options, sendOptionNames);
   const { attributes, controlAttributes, key, signal, timeoutMs, deduplicationId } = options;

@@ -34,7 +34,7 @@ export interface PartitionSender extends MessageSender {
   readonly counts: Readonly<SenderCounts>;
 }
 
-/** The progress of a sender. */
+/** Counters that track the progress of a sender. */
 interface SenderCounts {
   /** Number of messages added. */
   added: number;
@@ -52,7 +52,7 @@ export function createPartitionSender(
   const { topic, order, resend, maxInFlight, maxMessageBytes, onSendAttempt } = options;
   const { brokers, events, backoff } = cluster;
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
-  // When in-flight messages started timing out on this producer, with no acknowledgment since.
+  // The producer whose in-flight messages are timing out, and the time of the first timeout. Reset on acknowledgment.
   let doubt: { producer: BrokerProducer; since: number } | undefined;
   const counts: SenderCounts = { added: 0, settled: 0, answered: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
@@ -79,7 +79,7 @@ export function createPartitionSender(
     void deliver(entry, [reason]);
   }
 
-  /** Fast path: if the producer is known, the call starts synchronously, without the retry loop. */
+  /** Starts sending a message. If the producer is known, the call starts synchronously and bypasses the retry loop. */
   function start(entry: QueueEntry): void {
     const producer = topicProducer.current();
     if (producer && isFor(entry.message, producer.address, producer.codec)) {
@@ -116,7 +116,10 @@ export function createPartitionSender(
     }
   }
 
-  /** Detects an unresponsive owner when messages time out sooner than attempts, so that no attempt ever times out. */
+  /**
+   * Invalidates the producer if its messages keep timing out. This detects an unresponsive broker when the message
+   * timeout is shorter than the attempt timeout.
+   */
   function doubted(error: DanubeError): void {
     const producer = topicProducer.current();
     if (!producer) {
@@ -149,7 +152,7 @@ export function createPartitionSender(
       entry.producer = undefined;
       const producer = await topicProducer.get(entry.signal);
       entry.message = readdressed(entry.message, producer.address, producer.codec);
-      // The owner's URL is part of the message, so a move can make it larger.
+      // The encoded message contains the owner's URL, so it can grow when the topic moves.
       const size = sizeOf(entry.message);
       if (size > maxMessageBytes) {
         throw tooLarge(size, maxMessageBytes);
@@ -196,7 +199,7 @@ export function createPartitionSender(
     return { error: action === "fail" ? error : asUnknown(error), action: "fail" };
   }
 
-  /** Resolves the "ask" action: classifies an unrecognized error by whether the broker still knows the producer. */
+  /** Classifies an unrecognized error (the "ask" action) by checking whether the broker still knows the producer. */
   async function decide(verdict: Verdict, producer: BrokerProducer, signal: AbortSignal): Promise<Verdict> {
     if (verdict.action !== "ask") {
       return verdict;
@@ -234,7 +237,7 @@ export function tooLarge(size: number, limit: number): DanubeError {
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });
 }
 
-/** The error for a message that may have been accepted and is not retried. */
+/** Creates the error for a message that may have been accepted and is not retried. */
 function asUnknown(error: DanubeError): DanubeError {
   const message = `${error.message}; the message may have been accepted and was not retried`;
   return new DanubeError("UNAVAILABLE", message, { cause: error, outcome: "unknown" });

@@ -3,8 +3,8 @@ import { findShape } from "../cluster/find-shape.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import type { TopicShape } from "../cluster/topic-shape.ts";
 
-// Read-only calls that start before the step that needs them, to save its round trip. They never reject: if one fails,
-// that step makes the call again, and retries or reports the failure.
+// Read-only lookups that start early, so that the step that needs the result does not wait for a round trip. They never
+// reject: if one fails, that step repeats the lookup and handles the failure.
 
 /** Looks up the owners of topics or partitions, which also fills the owner cache. */
 export function prefetchOwners(

@@ -34,7 +34,7 @@ export interface CacheStore {
 type Options = Pick<ClusterOptions, "seeds" | "gateway">;
 type KnownToClient = Pick<ClientState, "addressing" | "events">;
 
-/** The stored form of a producer. */
+/** The serialized form of one producer in a cache entry. */
 type Part = [seed: string, connectUrl: string, proxy: boolean, brokerUrl: string, producerId: string, sure: boolean];
 
 /**
@@ -61,7 +61,7 @@ export function cacheIn(store: CacheStore): ProducerCache {
   return { open: (options: Options, clientState: KnownToClient) => createStateStore(store, options, clientState) };
 }
 
-// Producers with a schema are not cached: their schema version is resolved at creation, and must not be a stale one.
+// Producers with a schema are not cached, because their schema version is resolved at creation and could become stale.
 function createStateStore(
   store: CacheStore,
   { seeds, gateway }: Options,
@@ -70,7 +70,7 @@ function createStateStore(
   const complain = (what: string, error: unknown) =>
     events.warn("CACHE_FAILED", `cache ${what}() failed: ${printable(errorText(error), 200)}`);
 
-  /** Many stores limit key length, so the key has only a hash. The value holds the full identity. */
+  /** Returns a producer's identity and cache key. The key has only a hash of it, because stores limit key length. */
   function identityOf({ topic, name, partitions, dispatch, access }: ResolvedProducerOptions) {
     const identity = JSON.stringify([seeds, gateway, topic, name, partitions, dispatch, access]);
     return { identity, key: `danube:1:${hashModulo(identity, 2 ** 48).toString(16)}:${topic.slice(0, 200)}` };
@@ -104,7 +104,7 @@ function createStateStore(
     }
   }
 
-  /** Throws for a malformed entry. */
+  /** Parses a cache entry. Returns `undefined` if it is stale or does not match, and throws if it is malformed. */
   function read(text: string, mine: string, options: ResolvedProducerOptions): TopicProducersState | undefined {
     const [identity, at, partitions, dispatch, parts] = JSON.parse(text) as [string, number, number, string, Part[]];
     const young = at <= Date.now() && Date.now() - at < partitionsTrustMs;

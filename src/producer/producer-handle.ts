@@ -24,30 +24,30 @@ import type { TopicProducer } from "./topic-producer.ts";
 import type { TopicProducers } from "./topic-producers.ts";
 import { createWritable } from "./writable.ts";
 
-/** The source of message IDs. In a Worker, all requests that use a producer share it. */
+/** The session and sequence counter for message IDs. In a Worker, all requests that use a producer share it. */
 export interface Numbering {
   readonly session: string;
   /** The sequence number of the latest message. */
   sequence: number;
 }
 
-/** The inputs of a producer. In a Worker, another request can build its own producer from the same parts. */
+/** The data that a producer is built from. In a Worker, other requests use it to build an equivalent producer. */
 export interface ProducerParts {
   readonly options: ResolvedProducerOptions;
   readonly topicProducers: TopicProducers;
   readonly numbering: Numbering;
 }
 
-/** A producer, with the members that only its client uses. */
+/** A producer together with its client-internal members. */
 export interface ProducerHandle<T = never> {
   readonly producer: Producer<T>;
   readonly parts: ProducerParts;
   status(): ProducerStatus;
-  /** Sets the only listener. */
+  /** Sets the listener to call when the producer has closed, replacing any previous one. */
   onClosed(listener: () => void): void;
 }
 
-/** Creates `send` and the other functions of a producer that exists on its brokers. Does no I/O. */
+/** Creates the public producer object for producers that already exist on the brokers. Does no I/O. */
 export function createProducerHandle<T>(
   context: SendContext,
   parts: ProducerParts,
@@ -62,7 +62,7 @@ export function createProducerHandle<T>(
   let pipeline: SendPipeline | undefined;
   let listener: (() => void) | undefined;
   let closed: Closing | undefined;
-  // The counts of released pipelines.
+  // Message counts carried over from pipelines that were freed while idle.
   const past = { acknowledged: 0, failed: 0 };
   let sequenceAtSweep = 0;
 
@@ -149,7 +149,7 @@ export function createProducerHandle<T>(
     return settled;
   }
 
-  /** An invalid result from `route` is a programming error, so it is a `TypeError`. */
+  /** Calls `route` and validates the result. An invalid index is a programming error, so it throws a `TypeError`. */
   function partitionOf(message: RoutedMessage): number {
     const index = syncResult(route(message, partitions));
     if (!Number.isInteger(index) || index < 0 || index >= partitions) {
@@ -177,7 +177,7 @@ export function createProducerHandle<T>(
   }
 
   function beginClose(): Closing {
-    // Not ensurePipeline(), which would make the sweeper retain a closed producer that never sent anything.
+    // Avoid ensurePipeline(), which would make the sweeper retain a closed producer that never sent anything.
     const { limit, queue, progress } = pipeline ?? createSendPipeline(context, options, topicProducers);
     const begun = closeSendQueue(topic, queue);
     // Release `ready()` waiters; their next `send` rejects with CLOSED.

@@ -3,9 +3,9 @@ import type { ClusterOptions } from "../cluster/options.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducerState } from "./topic-producer.ts";
 
-/** The state of a topic's producers. It is enough to send the first message without any other call. */
+/** The state of a topic's producers. Sufficient to send a message without a lookup or CreateProducer call. */
 export interface TopicProducersState {
-  /** 0 for a plain topic. */
+  /** Number of partitions, or 0 if the topic is not partitioned. */
   readonly partitions: number;
   readonly producers: readonly TopicProducerState[];
 }
@@ -13,7 +13,7 @@ export interface TopicProducersState {
 /** How long a stored partition count is trusted if `partitions` is unset. Other clients may add partitions. */
 export const partitionsTrustMs = 60_000;
 
-/** Stores producer state between clients. Stale state is detected when sending, as for any other producer. */
+/** Stores producer state for reuse by later clients. Stale state is detected on the first send. */
 export interface ProducerStateStore {
   /** Returns the state stored for these options, if any. Rejects only with the reason of `signal`. */
   load(

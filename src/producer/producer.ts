@@ -102,5 +102,5 @@ export interface ProducerStatus {
   }[];
 }
 
-/** `Danube.createProducer`, for the parts of a client that use it. */
+/** The signature of `Danube.createProducer`, for internal components that create producers. */
 export type CreateProducer = <T = Payload>(options: ProducerOptions<T>) => Promise<Producer<T>>;

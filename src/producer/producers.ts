@@ -19,7 +19,7 @@ import type { QueueEntry } from "./queue-entry.ts";
 import { createTopic, setUpProducer } from "./set-up-producer.ts";
 import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./topic-producers.ts";
 
-/** The producers of one client. */
+/** Creates, tracks and closes the producers of one client. */
 export interface Producers {
   /** Implements `createProducer`. The `subscriptions` option requires `hooks`. */
   create<T>(options: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>>;
@@ -34,7 +34,7 @@ export interface Producers {
 export interface ProducersOptions {
   /** The `cache` option of `connect`. */
   readonly cache: ProducerStateStore | undefined;
-  /** Set in Workers, where a client lasts for one request. */
+  /** Producers set up by earlier requests. Set only in Workers, where each request has a separate client. */
   readonly known: KnownProducers | undefined;
   readonly onSendAttempt: SendAttemptHook | undefined;
 }
@@ -43,7 +43,7 @@ export function createProducers(client: ClientContext, { cache, known, onSendAtt
   const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
   const context = { ...client, cache, deadlines, onSendAttempt };
   const acquireAccess = createAccessControl();
-  // Workers run finalizers outside of any request, and their producers end with the request anyway.
+  // No weak references in Workers: finalizers run outside any request, and producers end with their request anyway.
   const open = createOpenProducers(known === undefined);
 
   async function create<T>(given: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {

@@ -11,33 +11,33 @@ import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-
 import { type EncodedMessage, sizeOf } from "./message.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
-/** Notified once with the result of a send attempt. */
+/** Receives the result of a send attempt, exactly once. */
 export interface AttemptListener {
   acknowledged(entry: QueueEntry): void;
   failed(entry: QueueEntry, reason: unknown): void;
 }
 
-/** The interface through which an entry uses its partition's sender. */
+/** The part of a partition sender that queue entries use. */
 export interface MessageSender extends AttemptListener {
   /** Timeout of one attempt. Unlike the message's deadline, its expiry indicates an unresponsive broker. */
   readonly timeoutMs: number;
   /** Fails a pending message. */
   drop(entry: QueueEntry, error: DanubeError): void;
-  /** The latest failure to reach the owner, while disconnected. */
+  /** Returns the latest error from reaching the topic's owner, or `undefined` while connected. */
   trouble(): DanubeError | undefined;
 }
 
-/** Notified when entries are settled or expire. */
+/** Receives a notification when a queue entry is settled or expires. */
 export interface SettlementListener {
-  /** Called once for each entry. */
+  /** Called exactly once per entry, when it is acknowledged or fails. */
   settled(entry: QueueEntry, error: DanubeError | undefined): void;
   /** Called when the entry's deadline has passed. */
   expired(entry: QueueEntry): void;
 }
 
 /**
- * A message between `send` and its settlement. It also serves as the request object of each attempt. It is a class so
- * that no closures are allocated per message.
+ * A queued message, from the `send` call until it is acknowledged or fails. It also serves as the request object of
+ * each attempt. Implemented as a class to avoid allocating closures per message.
  */
 export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequest<unknown> {
   readonly sender: MessageSender;
@@ -53,15 +53,17 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   open = true;
   /** The outcome to report if the message failed now. */
   outcome: SendOutcome = "not-sent";
-  /** State of the latest attempt: its producer, the outcome before it, and its listener if that is not the sender. */
+  /** The producer used by the latest attempt. */
   producer: BrokerProducer | undefined;
+  /** The outcome before the latest attempt. */
   before: SendOutcome = "not-sent";
+  /** The listener of the latest attempt. Defaults to the sender. */
   told: AttemptListener | undefined;
-  /** The latest failure. */
+  /** The error from the most recent failed attempt. */
   failure: DanubeError | undefined;
-  /** The in-flight call, on the fast path only. */
+  /** The in-flight call. Set only on the fast path. */
   call: Cancelable | undefined;
-  /** The resolvers and the result of the promise that `send` returned. */
+  /** Resolves the promise returned by `send` with `result`. */
   resolve: ((result: never) => void) | undefined;
   reject: ((error: DanubeError) => void) | undefined;
   result: unknown;
@@ -97,7 +99,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     return this.message.fields.key;
   }
 
-  /** Aborts when the message fails. Created lazily, because only the retry path needs it. */
+  /** A signal that aborts when the message fails. Created lazily, because only the retry path needs it. */
   get signal(): AbortSignal {
     if (!this.#ended) {
       this.#ended = new AbortController();
@@ -129,7 +131,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   onAnswer(_answer: unknown, lease: Lease): void {
     (this.told ?? this.sender).acknowledged(this);
-    // Last, because releasing the connection may run the code of a custom transport.
+    // Release the connection last, because doing so may run the code of a custom transport.
     lease.done();
   }
 
@@ -141,10 +143,10 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     this.sender.drop(this, error);
   }
 
-  /** Called by the sender with the final result. */
+  /** Resolves or rejects the promise returned by `send`. Called by the sender with the final result. */
   settle(error: DanubeError | undefined): void {
     this.open = false;
-    // First, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
+    // Settle the promise first, so that a caller awaiting the last send resumes before a caller awaiting `flush()`.
     if (error) {
       this.reject?.(error);
     } else {

@@ -8,7 +8,7 @@ export interface QueueLimitOptions {
   maxBytes: number;
   /** The maximum message size. Each resolved `ready()` reserves this many bytes. */
   maxMessageBytes: number;
-  /** Whether a message queued behind this many others would wait too long. */
+  /** Whether a new message would wait too long if `messages` others are queued ahead of it. */
   late(messages: number): boolean;
   rate: Pick<SendRate, "begin" | "step">;
 }
@@ -27,7 +27,7 @@ export interface QueueLimit {
   bytes(): number;
 }
 
-/** Unused reservations expire after this time. A timer per event loop turn would be costly with a slow broker. */
+/** Lifetime of an unused reservation. Expiring it on every event loop turn would be costly with a slow broker. */
 const forgetMs = 10;
 
 export function createQueueLimit({
@@ -63,7 +63,7 @@ export function createQueueLimit({
   function admit(): void {
     while (waiting.length > 0 && hasRoom()) {
       waiting.shift()?.();
-      // Most callers have sent by then, which avoids a short timer that makes every event loop sleep more expensive.
+      // Defer the expiry timer: most callers send within a microtask, and a short timer slows down the event loop.
       if (promised++ === 0) {
         nextMicrotask(forgetLater);
       }

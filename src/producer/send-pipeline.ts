@@ -12,7 +12,7 @@ import type { TopicProducer } from "./topic-producer.ts";
 
 /** The send dependencies shared by all producers of a client. */
 export interface SendContext extends ClientContext {
-  /** One timer for the messages of all producers. */
+  /** Tracks the message deadlines of all producers with a single timer. */
   readonly deadlines: Deadlines<QueueEntry>;
   readonly onSendAttempt: SendAttemptHook | undefined;
 }
@@ -21,7 +21,7 @@ export interface SendContext extends ClientContext {
 export interface SendPipeline {
   readonly limit: QueueLimit;
   readonly queue: SendQueue;
-  /** Indexed by partition. */
+  /** The senders, indexed by partition. */
   readonly senders: readonly PartitionSender[];
   readonly progress: SendProgress;
 }

@@ -9,12 +9,12 @@ import type { ResolvedProducerOptions } from "./options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
 import type { SendQueue } from "./send-queue.ts";
 
-/** How long a partition stays stalled after its last message timed out. Without new messages, its state is unknown. */
+/** How long an idle partition is still reported as stalled. Without new messages, a recovery cannot be observed. */
 const forgetAfterMs = 10_000;
-/** A queue is growing if it has grown over this time, and its oldest message has waited for `longWaitMs`. */
+/** Window over which queue growth is measured. Growth is reported only if a message has waited for `longWaitMs`. */
 const growthMs = 15_000;
 const longWaitMs = 2_000;
-/** Growth below this factor is noise from an application that limits its own concurrency. */
+/** Minimum growth factor to report. Smaller changes are noise from an application that limits its concurrency. */
 const minGrowth = 1.2;
 
 /** The sampled state of one partition. Durations count samples, so that a suspended process does not look stalled. */
@@ -29,7 +29,7 @@ interface PartitionProgress {
   idleMs: number;
 }
 
-/** Finds the stalls of a producer by sampling its counters, which costs nothing per message. */
+/** Detects producer stalls by periodically sampling counters, which adds no per-message overhead. */
 export class SendProgress implements ProgressSource {
   readonly #monitor: StallMonitor;
   readonly #options: Pick<ResolvedProducerOptions, "topic" | "order">;
@@ -37,7 +37,7 @@ export class SendProgress implements ProgressSource {
   readonly #partitions: PartitionProgress[];
   #isWatched = false;
   #isPaced = false;
-  /** Queue lengths in the latest samples, while the broker responded and the application did not call `ready()`. */
+  /** Recent queue length samples. Reset when the queue empties, the broker stops responding, or `ready()` is called. */
   #lengths: number[] = [];
   #isGrowing = false;
 
@@ -60,7 +60,7 @@ export class SendProgress implements ProgressSource {
     }
   }
 
-  /** The application waits for `ready()`, so a long queue is intended. */
+  /** Records a `ready()` call. An application that applies backpressure keeps a long queue on purpose. */
   onPaced(): void {
     this.#isPaced = true;
   }
@@ -108,7 +108,7 @@ export class SendProgress implements ProgressSource {
     const hasGrown =
       this.#lengths.length > growthMs / sampleMs &&
       Math.max(...this.#lengths.slice(half)) > minGrowth * Math.max(...this.#lengths.slice(0, half));
-    // It stays reported when timeouts stop the growth.
+    // Keep reporting the growth while messages are late, even if timeouts have capped the queue length.
     this.#isGrowing = isLate && (this.#isGrowing || hasGrown);
     this.#isPaced = false;
   }

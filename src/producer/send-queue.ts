@@ -8,7 +8,7 @@ import type { PartitionSender } from "./partition-sender.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
 
-/** The pending messages of a producer. Each is settled exactly once, by its deadline. */
+/** The pending messages of a producer. Each message is settled exactly once, no later than its deadline. */
 export interface SendQueue {
   /** Resolves with `result` when the message is acknowledged, and rejects if it fails. */
   add<T>(
@@ -28,7 +28,7 @@ export interface SendQueue {
   failed(): number;
 }
 
-/** `tally` holds the client-wide counters. */
+/** Creates a producer's send queue, which also updates the client-wide counters in `tally`. */
 export function createSendQueue(
   topic: string,
   limit: QueueLimit,
@@ -103,7 +103,7 @@ export function createSendQueue(
   };
 }
 
-/** A close in progress. It completes when the queue is empty. */
+/** An in-progress `close()` call, which completes when the queue is empty. */
 export interface Closing {
   done: Promise<void>;
   /** Fails the remaining messages after `timeoutMs`. If called several times, the earliest deadline applies. */

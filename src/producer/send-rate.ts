@@ -1,30 +1,30 @@
 import { now as clock } from "../lib/time.ts";
 
 /**
- * Estimates throughput while there is a backlog, and from that how many messages can be queued and still be sent in
- * time. The latency of a single message does not indicate throughput.
+ * Estimates throughput while there is a backlog, to determine how many queued messages can still be sent in time. The
+ * latency of a single message does not indicate throughput.
  */
 export interface SendRate {
   /** Called when a backlog starts. */
   begin(): void;
   /** Called when a message is acknowledged while others are pending. */
   step(): void;
-  /** Whether a message queued behind this many others would be sent within the horizon. */
+  /** Whether a new message would be sent within `horizonMs` if `messages` others are queued ahead of it. */
   allows(messages: number): boolean;
 }
 
-/** The minimum backlog allowed: enough to measure the rate, and to keep every ordering mode busy meanwhile. */
+/** Number of queued messages that is always allowed: enough to measure the rate and saturate every ordering mode. */
 const atLeast = 64;
-/** Weight of one step in the moving average. */
+/** Weight of one sample in the exponential moving average. */
 const weight = 0.05;
-/** Caps a step, so that an outage is not mistaken for a slow broker. */
+/** Maximum duration of one sample, so that an outage is not mistaken for a slow broker. */
 const longestMs = 1_000;
-/** Steps faster than this are timed in batches of `atOnce`, because reading the clock would dominate their cost. */
+/** Interval below which acknowledgments are timed in batches of `atOnce`, to avoid the cost of reading the clock. */
 const shortMs = 0.1;
 const atOnce = 8;
 
 export function createSendRate(horizonMs: number, now: () => number = clock): SendRate {
-  // Average duration of a step. Infinite until the first measurement.
+  // Average time between acknowledgments. Infinite until the first measurement.
   let averageMs = Number.POSITIVE_INFINITY;
   let since = 0;
   let steps = 0;

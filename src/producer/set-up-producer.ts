@@ -75,7 +75,7 @@ export function setUpProducer(
   });
 }
 
-/** Creates a topic if it is missing. Without an intent, brokers do that only for a producer. */
+/** Creates a topic if it is missing, by creating a temporary producer. Without an intent, brokers require one. */
 export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
   // Bypasses the caches, which may remember a topic that was deleted.
   const topicProducers = await withinTime(context.cluster, limitsOf(context, options), (signal) =>
@@ -115,7 +115,7 @@ function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHoo
   return hooks;
 }
 
-/** The usual advice, to omit `dispatch`, does not help here. */
+/** Rewords a `DISPATCH_MISMATCH` error caused by `subscriptions`, where the advice to omit `dispatch` does not help. */
 function explainMismatch(error: unknown, topic: string): unknown {
   if (isDanubeError(error) && error.code === "DISPATCH_MISMATCH") {
     const message = `"subscriptions" requires a reliable topic, but ${topic} is non-reliable`;

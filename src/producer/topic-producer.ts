@@ -20,7 +20,7 @@ import type { CreateProducerCall } from "./create-producer-call.ts";
 import type { MessageAddress } from "./message-encoder.ts";
 import { currentShape, type PrefetchedShape } from "./prefetch.ts";
 
-/** A producer as it exists on the topic's owner. */
+/** A producer that is registered on the broker that owns the topic. */
 export interface BrokerProducer {
   readonly owner: Owner;
   readonly producerId: bigint;
@@ -32,7 +32,7 @@ export interface BrokerProducer {
   readonly dispatchIsSure: boolean;
 }
 
-/** The state of a producer on its owner. Plain data, because all requests of a Worker share it. */
+/** The state of a broker-side producer. Contains only plain data, because all requests of a Worker share it. */
 export interface TopicProducerState {
   /** The producer that is believed to exist on the owner. */
   current: BrokerProducer | undefined;
@@ -46,7 +46,7 @@ export interface TopicProducerState {
 export interface TopicProducerOptions {
   topic: string;
   name: string;
-  /** `undefined` adopts the topic's dispatch strategy. */
+  /** The requested dispatch strategy, or `undefined` to adopt the topic's. */
   dispatch: Dispatch | undefined;
   /** The strategy for a new topic if `dispatch` is unset. Default `"non-reliable"`. */
   likely?: Dispatch | undefined;
@@ -55,7 +55,7 @@ export interface TopicProducerOptions {
   retention: ReliableDispatch | undefined;
   /** Whether this is a whole topic rather than a partition. A partitioned topic with the same name may exist. */
   plain: boolean;
-  /** Only for a plain topic. */
+  /** The prefetched partition layout. Set only if `plain` is `true`. */
   shape?: PrefetchedShape | undefined;
   mustExist?: boolean;
   /** Existing state to resume from. */
@@ -79,7 +79,7 @@ export interface TopicProducer {
   readonly topic: string;
   /** Returns the current or most recent producer. One must have been created. */
   latest(): BrokerProducer;
-  /** The latest failure, while there is no current producer. */
+  /** Returns the latest error while the producer is unavailable, and `undefined` otherwise. */
   trouble(): DanubeError | undefined;
   /** When the producer was lost, as Unix time in milliseconds. Valid only while `trouble` returns an error. */
   troubledSince(): number;
@@ -147,7 +147,7 @@ export function createTopicProducer(
     }
   }
 
-  /** Danube 0.6.1 and earlier allow creating a plain topic with the same name as a partitioned one. */
+  /** Rejects if a partitioned topic has this name. Danube 0.6.1 and earlier would create a second topic with it. */
   async function refusePartitions(signal: AbortSignal): Promise<void> {
     const partitions = partitionCount(await currentShape(cluster, topic, options.shape, signal));
     if (partitions > 0) {

@@ -10,14 +10,14 @@ import { currentShape, prefetchOwners, prefetchShape } from "./prefetch.ts";
 import type { TopicProducersState } from "./producer-state.ts";
 import { createTopicProducer, type TopicProducer, type TopicProducerOptions } from "./topic-producer.ts";
 
-/** The producers of a topic: one for a plain topic, or one per partition. */
+/** The producers of a topic: one per partition, or a single one if the topic is not partitioned. */
 export interface TopicProducers {
-  /** 0 for a plain topic. */
+  /** Number of partitions, or 0 if the topic is not partitioned. */
   partitions: number;
   all: TopicProducer[];
 }
 
-/** Creates the producers on the owners of the topic or its partitions. A missing topic is created with them. */
+/** Creates the producers on the brokers that own the topic or its partitions. Also creates the topic if needed. */
 export async function createTopicProducers(
   context: ClientContext,
   options: ResolvedProducerOptions,
@@ -56,7 +56,7 @@ export function resumeTopicProducers(
   return { partitions, all: producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined)) };
 }
 
-/** Returns a function that creates the topic producer for a plain topic or for one partition. */
+/** Returns a function that creates the topic producer for a non-partitioned topic or for one partition. */
 function topicProducerFactory(
   { cluster, protocol, registry }: ClientContext,
   options: ResolvedProducerOptions,
@@ -118,7 +118,7 @@ async function attach(
   }
 
   async function attachPartitions(count: number, existing: number, owners: Promise<(Owner | undefined)[]>) {
-    // A missing partition must get the dispatch of the others, so one of those goes first unless all are served.
+    // New partitions must match the existing dispatch strategy. If any may be missing, attach an existing one first.
     const copiesDispatch = dispatch === undefined && existing > 0 && !(await owners).every((owner) => owner?.certain);
     const known = copiesDispatch ? one({}, existing - 1) : undefined;
     const like = await known?.get(signal);
@@ -135,9 +135,9 @@ async function attach(
 }
 
 /**
- * Returns the partition count after the broker rejected a plain topic with `TOPIC_CONFLICT`. Rethrows other errors, and
- * conflicts with a topic that does not exist. Returns 0 for a plain topic: if two clients create one concurrently,
- * brokers mistake the other client's topic for a partition.
+ * Returns the partition count after the broker rejected a non-partitioned producer with `TOPIC_CONFLICT`. Rethrows
+ * other errors, and conflicts with a topic that does not exist. Returns 0 for a non-partitioned topic: if two clients
+ * create one concurrently, brokers mistake the other client's topic for a partition.
  */
 async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicShape>): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {

@@ -31,7 +31,7 @@ export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): W
         key: typeof key === "function" ? syncResult(key(value)) : key,
         attributes: typeof attributes === "function" ? syncResult(attributes(value)) : attributes,
       });
-      // Not awaited, which would allow only one message in flight. A failure still errors the stream.
+      // Do not await the send, so that several messages can be in flight. A failure still errors the stream.
       sent.catch((reason: unknown) => {
         failure ??= { reason };
         controller.error(reason);
