@@ -13,6 +13,6 @@ export interface ClientContext {
   readonly cluster: Cluster;
   readonly protocol: Protocol;
   readonly registry: RegistryClient;
-  /** Aborted when `close()` reaches the producers. Until then, running handlers may use the whole client. */
+  /** Aborts when `close()` starts closing the producers. Until then, running handlers may use the whole client. */
   readonly closing: AbortSignal;
 }

@@ -144,7 +144,7 @@ function inJson(this: DanubeError): object {
   return Object.assign({ name, code, message }, this, cause !== undefined && { cause: inShort(cause) });
 }
 
-/** Omits the messages of third-party errors: one from a token function may contain secrets, and JSON gets logged. */
+/** Summarizes a cause for JSON. Omits third-party messages, because one from a token function may contain secrets. */
 function inShort(cause: unknown): object {
   try {
     const { name, code, message } = Object(cause) as Record<string, unknown>;
@@ -184,17 +184,17 @@ export function withOutcome(error: DanubeError, outcome: SendOutcome): DanubeErr
   return withDetails(new DanubeError(code, message, { cause, retryable, outcome }), detailsOf(error));
 }
 
-/** The error for a call on a closed object. */
+/** Creates the error for a call on a closed object. */
 export function closedError(what: string): DanubeError {
   return new DanubeError("CLOSED", `${what} is closed`);
 }
 
-/** The error of an operation that cannot create the topic. */
+/** Creates the error for a missing topic that the operation cannot create. */
 export function topicNotFound(topic: string): DanubeError {
   return withDetails(new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist`), { isTopicMissing: true });
 }
 
-/** The error for a feature that the publish-only entry points lack. */
+/** Creates the error for a feature that the publish-only entry points lack. */
 export function inFullEntries(name: string): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",

@@ -226,7 +226,7 @@ export interface SubscriptionRepairedEvent {
    * - `"moved"`: the topic was moved to another broker, which delivers the messages that the previous one skipped.
    */
   how: "renewed" | "moved";
-  /** Number of messages published before the subscription was recreated and recovered by the repair. */
+  /** Number of messages that the repair recovered, which were published before the subscription was recreated. */
   late: number;
 }
 
@@ -257,9 +257,8 @@ export interface Tally {
 export interface EventLog {
   readonly tally: Tally;
   emit(event: DanubeEvent): void;
-  /** Emits a warning. */
   warn(code: WarningEvent["code"], message: string, details?: ErrorDetails): void;
-  /** The newest events, oldest first. */
+  /** Returns the most recent events, oldest first. */
   recent(): DanubeEvent[];
   warnings(): WarningEvent[];
   /** Number of events of a type emitted so far. Suppressed warnings are not counted. */

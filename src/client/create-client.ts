@@ -27,9 +27,9 @@ export interface Client {
   readonly danube: Danube;
   readonly createProducerHandle: <T>(options: ProducerOptions<T>) => Promise<ProducerHandle<T>>;
   readonly resumeProducer: Producers["resume"];
-  /** Whether the client has unsettled messages or subscriptions. */
+  /** Whether the client has pending messages or open subscriptions. */
   isBusy(): boolean;
-  /** When a timer of the client's request last fired. A busy client has a timer that fires every second. */
+  /** Returns the last time that the client's timer fired. It fires every second while the client is busy. */
   aliveAt(): number;
 }
 
@@ -41,7 +41,7 @@ export function createClient(setup: ClientSetup): Client {
   const closing = new AbortController();
   let state: DanubeStatus["state"] = "open";
 
-  // In a Worker, clients and producers end with their request.
+  // Workers need no leak warnings, because clients and producers end with their request.
   const leakWarnings = knownProducers ? undefined : createLeakWarnings(options, events, status);
   const cluster = createCluster(options, setup.createTransport, clientState, leakWarnings?.onConnect);
   const { brokers } = cluster;
@@ -69,7 +69,7 @@ export function createClient(setup: ClientSetup): Client {
     return producer;
   }
 
-  /** Order matters: each part may use the parts closed after it, because handlers make requests and publish. */
+  /** Closes the client. Consumers close first, because their handlers may still make requests and publish. */
   async function close(closeOptions: CloseOptions = {}): Promise<void> {
     checkCloseOptions(closeOptions);
     const remainingMs = countdown(closeOptions.timeoutMs);

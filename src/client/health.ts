@@ -6,7 +6,7 @@ import { checkGiven, checkInteger, checkOptions } from "../lib/check.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Danube, Health } from "./danube.ts";
 
-/** See `Danube.health`. */
+/** Implements `Danube.health`. */
 export function createHealth(
   danube: Pick<Danube, "ready" | "status">,
   { open, opening }: Consumers,

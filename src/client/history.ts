@@ -2,7 +2,7 @@ import type { EventLog } from "../events.ts";
 import { jsonable } from "../lib/bigint-json.ts";
 import type { DanubeStatus } from "./danube.ts";
 
-/** The part of `status()` that comes from the event log. */
+/** Returns the fields of `status()` that are derived from the event log. */
 export function historyOf({
   count,
   tally,

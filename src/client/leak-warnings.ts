@@ -9,9 +9,9 @@ import type { ResolvedOptions } from "./options.ts";
  * topic, or 50 clients with the same brokers and credentials.
  */
 export interface LeakWarnings {
-  /** The application has created a producer. */
+  /** Called when the application creates a producer. */
   onProducer(producer: Pick<Producer, "topic" | "name">): void;
-  /** The client opens a connection. */
+  /** Called when the client opens a connection. */
   onConnect(): void;
 }
 

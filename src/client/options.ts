@@ -116,7 +116,7 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   cache?: ProducerCache | undefined;
 }
 
-/** {@link ConnectOptions}, validated and with their defaults. */
+/** {@link ConnectOptions} after validation, with defaults applied. */
 export interface ResolvedOptions extends ClusterOptions {
   protocol: Generation | undefined;
   transport: TransportName | TransportFactory;

@@ -7,7 +7,7 @@ import type { Build } from "./builds/build.ts";
 import { type ConnectArgument, type ResolvedOptions, resolveOptions } from "./options.ts";
 import { type ClientTelemetry, createClientTelemetry } from "./telemetry.ts";
 
-/** The inputs of a client. Holds no promise, timer or connection, so the requests of a Worker can share it. */
+/** The configuration and shared state of a client. Has no promise, timer or connection, so requests can share it. */
 export interface ClientSetup {
   readonly build: Build;
   readonly options: ResolvedOptions;
@@ -15,11 +15,11 @@ export interface ClientSetup {
   readonly state: ClientState;
   readonly cache: ProducerStateStore | undefined;
   readonly telemetry: ClientTelemetry | undefined;
-  /** Set in Workers, which create one client for each request. */
+  /** Producers set up by earlier requests. Set only in Workers, which create one client per request. */
   readonly knownProducers?: KnownProducers;
 }
 
-/** Throws `TypeError` for options that are invalid or that the build does not support. */
+/** Resolves the arguments of `connect`. Throws `TypeError` for invalid options and those the build does not support. */
 export function createSetup(argument: ConnectArgument, build: Build): ClientSetup {
   const options = resolveOptions(argument);
   const createTransport = selectTransport(options, build.transports);

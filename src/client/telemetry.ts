@@ -25,11 +25,11 @@ export interface TelemetryOptions {
   telemetry?: Telemetry | undefined;
 }
 
-/** The telemetry of one client. A hook that throws is logged, and does not affect the message. */
+/** The telemetry hooks of one client. An error thrown by a hook is logged, and does not affect the message. */
 export interface ClientTelemetry {
   readonly onSendAttempt: SendAttemptHook | undefined;
   readonly onAcknowledge: AcknowledgeHook | undefined;
-  /** Returns the client that the application gets. */
+  /** Returns the instrumented client to pass to the application. */
   instrument(danube: Danube): Danube;
   /** `createProducer` of the instrumented client, so that requests and replies are traced like other messages. */
   readonly createProducer: CreateProducer;

@@ -1,4 +1,4 @@
-// The exports that all client entry points share, in addition to their own `connect`. One list keeps them in sync.
+// The exports shared by all client entry points. Each entry point adds its `connect` function.
 
 // biome-ignore-start assist/source/organizeImports: grouped by audience
 // For applications.

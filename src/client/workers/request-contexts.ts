@@ -17,7 +17,7 @@ export interface RequestContextsOptions<T> {
 /** A resource that belongs to a request. */
 export interface RequestOwned {
   isBusy(): boolean;
-  /** When the request was last known to be running. */
+  /** Returns the last time that the request was known to be running. */
   aliveAt(): number;
 }
 
@@ -29,30 +29,30 @@ export interface RequestContexts<T> {
 }
 
 /**
- * Workers do not report when a request has ended, so the least recently used idle contexts are evicted. A request that
- * continues gets a new one, which costs it a connection.
+ * Maximum number of idle contexts. Workers do not report when a request has ended, so the least recently used contexts
+ * are evicted. If such a request continues, it gets a new context and has to reconnect.
  */
 const maxIdle = 16;
-/** A busy context is evicted only when its timers have not fired for this long: its request has ended. */
+/** Time without timer activity after which a busy context's request is assumed to have ended, allowing eviction. */
 const endedAfterMs = 60_000;
-/** Each context holds a connection and messages, and a Worker is limited to 128 MB. */
+/** Maximum number of contexts. Each holds a connection and messages, and a Worker is limited to 128 MB. */
 const maxContexts = 2_048;
 
 /** Keeps one instance of a resource for each active request. */
 export function createRequestContexts<T extends RequestOwned>(options: RequestContextsOptions<T>): RequestContexts<T> {
   const { thisRequest, make } = options;
-  /** The last use of each context, least recent first. */
+  /** Maps each context to the time of its last use, in least recently used order. */
   const contexts = new Map<RequestContext<T>, number>();
 
   function find(likely?: RequestContext<T>): RequestContext<T> | undefined {
-    // The request of an evicted context may have another one by now, with messages to flush.
+    // Ignore an evicted context: its request may have a new context by now, with messages to flush.
     if (likely && contexts.has(likely) && likely.isHere()) {
       return likely;
     }
     return [...contexts.keys()].findLast(({ isHere }) => isHere());
   }
 
-  /** Evicts up to two contexts for each new one, so that their number falls again after a peak. */
+  /** Evicts up to two idle contexts for each new one, so that the pool shrinks after a peak. */
   function evictIdle(): void {
     const target = Math.max(maxIdle - 1, contexts.size - 2);
     for (const [context, usedAt] of contexts) {

@@ -60,7 +60,7 @@ export function sharedProducer<T>(
   return {
     send,
     ready,
-    // Does not delegate: the request's producer is replaced if the request idles and its context is evicted.
+    // Do not delegate `writable`: the request's producer is replaced if the request idles and its context is evicted.
     writable: (writableOptions = {}) => createWritable({ send, ready, flush }, writableOptions),
     flush,
     close,
