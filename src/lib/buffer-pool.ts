@@ -8,7 +8,7 @@ export interface PooledBuffer {
 
 interface Slab {
   readonly memory: ArrayBuffer;
-  /** The first `taken` views are allocated. The rest are from earlier use, and may be reused. */
+  /** Views into the slab. The first `taken` are allocated; the rest are left from earlier use and may be reused. */
   readonly buffers: PooledBuffer[];
   taken: number;
   /** Number of allocated views that have not been freed. */
@@ -27,7 +27,7 @@ export interface BufferPool {
   free(buffer: PooledBuffer): void;
 }
 
-/** `maxSpare` is the maximum number of unused slabs to keep. */
+/** Creates a buffer pool that keeps at most `maxSpare` unused slabs. */
 export function createBufferPool(slabBytes: number, maxSpare: number): BufferPool {
   const spare: Slab[] = [];
   let current: Slab | undefined;

@@ -1,6 +1,6 @@
 import { runtimeVersion } from "./runtime-version.ts";
 
-/** A suffix for errors of the browser entry point, which Bun users get by accident. Empty on other runtimes. */
+/** An error message suffix for Bun users who bundled the browser entry point by accident. Empty on other runtimes. */
 export const bunBuildHint: string =
   runtimeVersion.Bun === undefined
     ? ""

@@ -11,7 +11,7 @@ export function isBytes(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || (ArrayBuffer.isView(value) && classOf(value) === "Uint8Array");
 }
 
-/** The bytes of an `ArrayBuffer` or of any view of one, without a copy. `undefined` for other values. */
+/** Returns the bytes of an `ArrayBuffer` or buffer view without copying, or `undefined` for other values. */
 export function bytesIn(value: unknown): Uint8Array | undefined {
   if (isBytes(value)) {
     return value;

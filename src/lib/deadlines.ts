@@ -4,7 +4,7 @@ import { createLinkedList, type LinkedItem, type LinkedList } from "./linked-lis
 import { maxTimerMs } from "./sleep.ts";
 import { clearTimeout, now, setTimeout } from "./time.ts";
 
-/** An item with a deadline, on the clock of `time.ts`. */
+/** An item with a deadline, measured with the monotonic clock in `time.ts`. */
 export interface Due<T> extends LinkedItem<T> {
   readonly deadline: number;
 }
@@ -17,7 +17,7 @@ export interface Deadlines<T extends Due<T>> {
   close(): void;
 }
 
-/** Items that come due within this many milliseconds of each other are handled together. */
+/** Timer resolution in milliseconds. Deadlines within this interval of each other are handled together. */
 const resolutionMs = 20;
 
 /** The timer methods of runtimes whose timers are objects. */
@@ -27,13 +27,13 @@ interface Timer {
 }
 
 /**
- * Uses one timer for many deadlines, because most items complete early and a timer would cost more than the item.
- * Restarting the timer for each sequential item would too, so it keeps running, unreferenced, when no items remain.
+ * Tracks many deadlines with one timer, because most items complete early and a timer per item would be too costly.
+ * When no items remain, the timer is unreferenced instead of cleared, to avoid restarting it for each sequential item.
  */
 export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): Deadlines<T> {
   // Empty groups are removed lazily: deleting and re-adding one for each sequential item makes V8 rebuild the table.
   const groups = new Set<LinkedList<T>>();
-  // Total across all groups.
+  // Number of items across all groups.
   let count = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let timerAt = Number.POSITIVE_INFINITY;

@@ -1,7 +1,7 @@
 import { nextMicrotask } from "./next-microtask.ts";
 import { real } from "./time.ts";
 
-/** Available in Node, Deno, Bun and some other runtimes. */
+/** The runtime's `setImmediate`, if any. Available in Node, Deno, Bun and some other runtimes. */
 const afterTurn = real("setImmediate" as keyof typeof globalThis) as ((work: () => void) => unknown) | undefined;
 
 /** Runs `work` after pending I/O is processed, or in a microtask without `setImmediate`. `work` must not throw. */

@@ -1,6 +1,6 @@
 /**
- * A lazily allocated abort signal. An `AbortSignal` costs 0.5 KiB, and thousands of owners may be idle for hours, so
- * one exists only while a caller uses it.
+ * A lazily allocated abort signal. An `AbortSignal` costs 0.5 KiB, and thousands of instances may be idle for hours, so
+ * the signal exists only while a caller uses it.
  */
 export class EndSignal {
   #isOver = false;

@@ -3,19 +3,19 @@
  * the public types and of JSON.
  */
 export interface ErrorDetails {
-  /** The options that the message mentions, each as `"name"`. The CLI shows its flags instead. */
+  /** Names of the options that the message mentions as `"name"`. The CLI replaces them with its flags. */
   readonly options?: readonly string[];
-  /** A part of the message that only programmers can act on. The CLI omits it. */
+  /** A part of the message that applies only to API users. The CLI omits it. */
   readonly apiHint?: string;
   /** The rejected value of `topic`. */
   readonly invalidTopic?: string;
-  /** The topic does not exist, and the operation cannot create it. */
+  /** Set if the topic does not exist and the operation cannot create it. */
   readonly isTopicMissing?: true;
-  /** The subscription may receive nothing more after a failover, and should be replaced. */
+  /** Set if the subscription may have stopped receiving messages after a failover, and should be replaced. */
   readonly isStranded?: true;
   /** The operation that timed out. */
   readonly timeout?: { readonly operation: TopicOperation; readonly ms: number };
-  /** The URL to which no connection could be opened. */
+  /** The URL that the client could not connect to. */
   readonly unreachableUrl?: string;
   /** The status of an HTTP response that was not gRPC. */
   readonly httpStatus?: number;
@@ -37,12 +37,12 @@ export function withDetails<E extends object>(error: E, details: ErrorDetails | 
   return error;
 }
 
-/** The details of `error` itself, without those of its causes. */
+/** Returns the details attached to `error`, ignoring those of its causes. */
 export function detailsOf(error: unknown): ErrorDetails {
   return detailsByError.get(error as object) ?? {};
 }
 
-/** A `TypeError` whose message starts with the option's name. `related`: other options that `problem` mentions. */
+/** Creates a `TypeError` for an invalid option. `related` lists the other options that `problem` mentions. */
 export function optionError(option: string, problem: string, ...related: string[]): TypeError {
   return withDetails(new TypeError(`"${option}" ${problem}`), { options: [option, ...related] });
 }

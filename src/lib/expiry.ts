@@ -1,7 +1,7 @@
 import { maxTimerMs } from "./sleep.ts";
 import { clearTimeout, now, setTimeout } from "./time.ts";
 
-/** Timers that are late by up to this many milliseconds are normal. */
+/** Maximum timer lag, in milliseconds, that is considered normal. */
 const usualMs = 20;
 /** The maximum grace period. */
 const longestMs = 5_000;

@@ -37,7 +37,7 @@ export function createInFlightWindow<T extends InFlightItem>({
   start,
 }: InFlightWindowOptions<T>): InFlightWindow<T> {
   const limit = order === "partition" ? 1 : maxInFlight;
-  // For each key with a runnable or in-flight item, the items waiting behind it.
+  // Maps each key that has a runnable or in-flight item to the items waiting behind that item.
   const busy = order === "key" ? new Map<string, Queue<T>>() : undefined;
   const runnable = createQueue<T>();
   let inFlight = 0;

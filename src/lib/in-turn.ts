@@ -1,6 +1,6 @@
 import { clearTimeout, setTimeout } from "./time.ts";
 export interface InTurnOptions<C> {
-  /** The next candidate is tried when one fails, or does not respond within this many milliseconds. */
+  /** Time in milliseconds to wait for a candidate before also trying the next. A failure skips the wait. */
   patienceMs: number;
   /** Whether a slow candidate is known to be alive. If so, it gets another `patienceMs`. */
   isBusy?(candidate: C): boolean;

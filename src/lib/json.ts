@@ -1,6 +1,6 @@
 import { classOf, isPlain } from "./cross-realm.ts";
 
-/** `JSON.parse` with an error that does not quote the text, which may be a payload. */
+/** Like `JSON.parse`, but its errors do not quote the input, which may be a message payload. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -22,14 +22,14 @@ export function endOfString(text: string, open: number): number {
   return at + 1;
 }
 
-/** JSON with bigints as strings of digits. */
+/** Serializes `value` as JSON, writing bigints as decimal strings. */
 export function textWithBigints(value: unknown): string | undefined {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner));
 }
 
 const awaitBytes = "await its arrayBuffer(), text() or json()";
 
-/** What to send instead of the objects that `JSON.stringify` reduces to `{}`. */
+/** Suggested fixes, by class name, for objects that `JSON.stringify` reduces to `{}`. */
 const fixes: Readonly<Record<string, string>> = {
   Promise: "await it",
   Blob: "await its arrayBuffer() or text()",
@@ -43,7 +43,7 @@ const fixes: Readonly<Record<string, string>> = {
   Set: "convert it with Array.from()",
 };
 
-/** Returns advice on what to await if the content of `value` is only available asynchronously. */
+/** Returns a hint for the error message if the content of `value` is only available asynchronously. */
 export function whatToAwait(value: unknown): string | undefined {
   const fix = fixes[classOf(value)];
   if (fix?.startsWith("await")) {
@@ -83,7 +83,7 @@ function findEmptied(value: unknown): { value: object; path: string[] } | undefi
   return undefined;
 }
 
-/** Built-in objects keep their content in internal slots, and classes may keep theirs behind getters. */
+/** Checks whether an instance holds data that JSON would omit, such as internal slots or values behind getters. */
 function hasHiddenContent(instance: object, keys: number): boolean {
   const kind = classOf(instance);
   if (Symbol.asyncIterator in instance || Object.hasOwn(fixes, kind)) {

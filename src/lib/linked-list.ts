@@ -9,9 +9,9 @@ export interface LinkedItem<T> {
  * during iteration.
  */
 export interface LinkedList<T> extends Iterable<T> {
-  /** The item must not already be in a list. */
+  /** Appends an item, which must not already be in a list. */
   add(item: T): void;
-  /** Returns whether the item was in the list. */
+  /** Removes an item. Returns whether it was in the list. */
   delete(item: T): boolean;
   oldest(): T | undefined;
   size(): number;

@@ -62,7 +62,7 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
     await pipeInto((value) => writer.write(value).then(passed), sink, options).finally(() => writer.releaseLock());
   }
 
-  /** A value counts as written when the transform has accepted it and the next stream has read all output so far. */
+  /** Pipes through a transform. A value counts as written once it is accepted and all output has been read. */
   function pipeThrough<R>(pair: ReadableWritablePair<R, V>, options?: StreamPipeOptions): ReadableStream<R> {
     const reader = pair.readable.getReader();
     const canceled = new AbortController();

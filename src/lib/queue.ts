@@ -8,7 +8,7 @@ export interface Queue<T> {
   size(): number;
 }
 
-/** Backed by an array that is compacted when half of it is unused, so each operation is amortized O(1). */
+/** Creates a queue backed by an array that is compacted when half of it is unused, so operations are amortized O(1). */
 export function createQueue<T extends object>(): Queue<T> {
   let items: (T | undefined)[] = [];
   let head = 0;

@@ -1,4 +1,4 @@
-/** Remembers between `size` and twice `size` recent values. Evicting them individually would cost more. */
+/** A set of the most recent `size` to `2 * size` values. Evicts in batches, which is cheaper than one at a time. */
 export class RecentSet<T> {
   readonly #size: number;
   #newer: Set<T> | undefined;

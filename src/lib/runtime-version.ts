@@ -6,7 +6,7 @@ export const runtimeVersion: { readonly Deno: string | undefined; readonly Bun: 
   Bun: Bun?.version,
 };
 
-/** Whether the application runs on this runtime, in an older version than the given one. For workarounds only. */
+/** Whether the current runtime is `runtime` and is older than `version`. Use it only for workarounds. */
 export function isRuntimeBefore(runtime: keyof typeof runtimeVersion, version: string): boolean {
   const actual = runtimeVersion[runtime];
   return actual !== undefined && rank(actual) < rank(version);

@@ -1,10 +1,10 @@
 /** The default length limit for remote text in logs. */
 const maxShown = 4_096;
 
-/** Characters that can move a terminal's cursor, reverse the direction of writing, or start a line. */
+/** Matches characters that can move a terminal's cursor, reverse the text direction, or start a new line. */
 export const controlCharacters: RegExp = /[\p{Cc}\u2028\u2029\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]+/gu;
 
-/** Text from a server or a callback as one line without control characters, of at most `limit` characters. */
+/** Formats untrusted text as a single line without control characters, truncated after `limit` characters. */
 export function printable(text: string, limit: number = maxShown): string {
   const rest = text.length - limit;
   const kept = rest > 0 ? `${text.slice(0, limit)}… (${rest} more characters)` : text;
@@ -21,7 +21,7 @@ export function withoutSecrets(text: string): string {
   return text.replace(quotedJson, "invalid JSON").replace(privateKey, "[secret]");
 }
 
-/** The filter for the message of every error and warning. */
+/** Removes secrets and control characters. Applied to the message of every error and warning. */
 export function safeText(text: string): string {
   return withoutSecrets(text).replace(controlCharacters, " ");
 }

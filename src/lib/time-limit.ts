@@ -15,7 +15,7 @@ export function timeLimit(ms: number, ...others: (AbortSignal | undefined)[]): T
   const own = new AbortController();
   const abort = () => own.abort();
   let over = false;
-  // Not AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
+  // Avoid AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
   const stops = others.map((signal) => onAbort(signal, abort));
   stops.push(
     expireAfter(ms, () => {

@@ -33,7 +33,7 @@ export function errorText(thrown: unknown): string {
   }
 }
 
-/** The `message` of a thrown error, or else its {@link errorText}. Never throws. */
+/** Returns the `message` of an error, or the {@link errorText} of any other thrown value. Never throws. */
 export function errorMessage(thrown: unknown): string {
   try {
     return isError(thrown) ? String(thrown.message) : errorText(thrown);

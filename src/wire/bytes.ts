@@ -2,7 +2,7 @@ import { utf8 } from "../lib/utf8.ts";
 
 // Protobuf encoding primitives for the per-message hot path.
 
-/** How many bytes {@link writeVarint} writes. */
+/** Returns the number of bytes that {@link writeVarint} writes for `value`. */
 export function varintLength(value: number): number {
   let length = 1;
   for (let limit = 0x80; value >= limit; limit *= 0x80) {
@@ -43,7 +43,7 @@ export function writeText(bytes: Uint8Array, start: number, text: string): numbe
   return at + length;
 }
 
-/** The length of `text` in UTF-8. The text is well-formed, so a high surrogate and its low one make four bytes. */
+/** Returns the UTF-8 length of `text` in bytes. `text` must be well-formed: each surrogate counts as two bytes. */
 export function utf8Length(text: string): number {
   let length = text.length;
   for (let i = 0; i < text.length; i++) {

@@ -22,18 +22,18 @@ const names: Readonly<Record<ControlKind, readonly string[]>> = {
   trace: ["traceparent", "tracestate"],
 };
 
-/** The control attributes that a message keeps in each operation. It loses the others. */
+/** The kinds of control attributes that each operation preserves. All other control attributes are removed. */
 // biome-ignore format: a table
 export const keptOn: Readonly<Record<ControlOperation, readonly ControlKind[]>> = {
-  /** `message.attributes`, and so `send` with them. */
+  /** Applies to `message.attributes`, and therefore to messages that are sent with those attributes. */
   forward:    ["deadline", "replyAddress", "correlation", "task",               "trace"],
-  /** `send` with `controlAttributes: "drop"`. */
+  /** Applies to `send` with `controlAttributes: "drop"`. */
   drop:       [                                                                 "trace"],
   retry:      ["deadline", "replyAddress", "correlation", "task", "checkpoint", "trace", "deduplication"],
   reply:      ["deadline",                 "correlation",                       "trace"],
   deadLetter: [            "replyAddress", "correlation", "task", "checkpoint", "trace"],
   replay:     [            "replyAddress", "correlation", "task", "checkpoint", "trace"],
-  /** `danube consume --json` piped into `danube produce --json`. */
+  /** Applies to `danube consume --json` piped into `danube produce --json`. */
   copy:       ["deadline", "replyAddress", "correlation", "task",               "trace"],
 };
 
@@ -41,18 +41,18 @@ const kinds: ReadonlyMap<string, ControlKind> = new Map(
   Object.entries(names).flatMap(([kind, all]) => all.map((name) => [name, kind as ControlKind] as const)),
 );
 
-/** Whether a message keeps the attribute. The application's own attributes are always kept. */
+/** Whether `operation` preserves the attribute. Application attributes are always preserved. */
 export function isKeptOn(operation: ControlOperation, name: string): boolean {
   const kind = kinds.get(name);
   return kind === undefined || keptOn[operation].includes(kind);
 }
 
-/** A copy with the attributes that `operation` keeps. */
+/** Returns a copy of `attributes` without the control attributes that `operation` removes. */
 export function attributesOn(
   operation: ControlOperation,
   attributes: Readonly<Record<string, string>>,
 ): Record<string, string> {
-  // A spread also copies symbols, with which telemetry marks a message.
+  // A spread also copies symbol keys, which telemetry uses to tag a message.
   const kept = { ...attributes };
   for (const name of kinds.keys()) {
     if (name in kept && !isKeptOn(operation, name)) {

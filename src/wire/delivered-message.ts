@@ -7,10 +7,10 @@ import {
 import { map, string } from "./message.ts";
 import type { RpcMethod } from "./rpc.ts";
 
-/** How many unrelated bytes of the receive buffer a payload may retain, to avoid a copy. */
+/** Maximum number of unrelated receive buffer bytes that a payload may retain before it is copied. */
 const maxBeside = 16_384;
 
-/** A message as brokers deliver it. */
+/** A message received from a broker. */
 export type DeliveredMessage = Omit<StreamMessage, "publishTime"> & { publishTime: number };
 
 /**
@@ -101,7 +101,7 @@ function startsWith(encoded: Uint8Array, start: number, end: number, known: Uint
 }
 
 function readId(encoded: Uint8Array, start: number, end: number): MsgID {
-  // The second byte is the first one of the producer's id, which is a random number.
+  // Index the cache by the first byte of the producer ID, which is random and follows the field tag.
   const slot = encoded[start + 1] ?? 0;
   const origin = origins[slot];
   if (origin && startsWith(encoded, start, end, origin.bytes)) {
@@ -133,7 +133,7 @@ function readName(encoded: Uint8Array, start: number, end: number): string {
   return value;
 }
 
-/** Returns `undefined` if the message requires the generated decoder. */
+/** Decodes a message on the fast path. Returns `undefined` if the message requires the generated decoder. */
 function read(encoded: Uint8Array): DeliveredMessage | undefined {
   // A spread avoids V8's pretenuring: once objects from a literal survive a collection, later ones count as long-lived.
   const result: DeliveredMessage = { ...empty, attributes: {} };
@@ -155,7 +155,7 @@ function read(encoded: Uint8Array): DeliveredMessage | undefined {
         result.msgId = readId(encoded, start, end);
         break;
       case 0x1a:
-        // Not copied here: the application gets its own copy. See also `compact`.
+        // No copy is needed here, because the application gets a separate copy. See also `compact`.
         result.payload = encoded.subarray(start, end);
         break;
       case 0x20:

@@ -11,31 +11,31 @@ type Raw = number | bigint | Uint8Array;
 /** A field descriptor. `V` is the decoded type. */
 export interface Field<V> {
   readonly no: number;
-  /** Varint (0) or length-delimited (2). */
+  /** The Protobuf wire type: varint (0) or length-delimited (2). */
   readonly wireType: 0 | 2;
   /** The default value, which is not encoded. If it is `undefined`, every defined value is encoded. */
   readonly zero: V;
-  /** Returns an array for a repeated field or a map. */
+  /** Converts a value to its wire form. Returns an array for a repeated field or a map. */
   write(value: V): Raw | Raw[];
-  /** `before` is the field's current value. */
+  /** Decodes a wire value. `before` is the field's current value, which repeated fields and maps add to. */
   read(raw: Raw, before: V): V;
 }
 
 /** The codec of a Protobuf message. */
 export interface MessageType<T> {
   encode(message: Partial<T>): Uint8Array;
-  /** Skips unknown fields. Throws `RangeError` for malformed input. */
+  /** Decodes a message, skipping unknown fields. Throws `RangeError` for malformed input. */
   decode(bytes: Uint8Array): T;
 }
 
-/** A message of protobuf-es, as a plain object. */
+/** The plain object type of a protobuf-es message, without `$typeName` and `$unknown`. */
 export type Plain<T> = T extends Uint8Array | string | number | bigint | boolean | undefined
   ? T
   : T extends readonly (infer U)[]
     ? Plain<U>[]
     : { [K in Exclude<keyof T, "$typeName" | "$unknown">]: Plain<T[K]> };
 
-/** Fields are written in the order of the table. */
+/** Creates a message codec from a field table. Fields are encoded in table order. */
 export function messageType<T>(fields: { readonly [K in keyof T]-?: Field<T[K]> }): MessageType<T> {
   const table = Object.entries(fields) as [string, Field<unknown>][];
   return {
@@ -147,7 +147,7 @@ export const string: (no: number) => Field<string> = delimited(
   (value) => utf8.encode(value),
   (raw) => decoder.decode(raw),
 );
-// Copied, so that a retained field does not retain the whole response.
+// Decoding copies the bytes, so that a retained field does not retain the whole response.
 export const bytes: (no: number) => Field<Uint8Array> = /* @__PURE__ */ delimited(
   /* @__PURE__ */ new Uint8Array(0),
   (value) => value,

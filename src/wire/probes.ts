@@ -6,12 +6,12 @@ import type { RpcMethod } from "./rpc.ts";
 
 const empty: MessageType<object> = messageType<object>({});
 
-/** ExtendVisibility without a message, which changes nothing. See protocol/knows-extend-visibility.ts. */
+/** An ExtendVisibility call with an empty request, which has no effect. See protocol/knows-extend-visibility.ts. */
 export const extendNothing: RpcMethod<object, object> = { ...extendVisibility, input: empty, output: empty };
 
 /**
- * Subscribe with only a number, in the field for key filters. Brokers with key-shared subscriptions cannot decode it;
- * older ones skip the field. See protocol/key-shared.ts.
+ * A Subscribe call whose request has only a number, in the key filters field. Brokers that support key-shared
+ * subscriptions fail to decode it; older brokers skip the field. See protocol/key-shared.ts.
  */
 export const subscribeWithNumber: RpcMethod<{ keyFilters: number }, object> = {
   ...subscribe,

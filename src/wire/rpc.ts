@@ -1,6 +1,6 @@
 import type { MessageType } from "./message.ts";
 
-/** A method of a gRPC service. `gen/` has one for each in `proto/`. */
+/** Describes a gRPC method. `gen/` contains a descriptor for each method in `proto/`. */
 export interface RpcMethod<I = unknown, O = unknown> {
   /** Method name, such as `SendMessage`. */
   readonly name: string;
