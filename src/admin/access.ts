@@ -111,7 +111,7 @@ function fromWire({
   };
 }
 
-/** Resolves with `false` if there was nothing to delete. */
+/** Awaits a delete call. Resolves with `false` if the resource did not exist. */
 async function found(work: Promise<unknown>): Promise<boolean> {
   try {
     await work;

@@ -181,7 +181,7 @@ export interface IntentTopicOptions extends Partial<CreateTopicOptions> {
 
 /** Subscription operations, available as {@link Admin.subscriptions}. */
 export interface AdminSubscriptions {
-  /** Lists the names of a topic's subscriptions, including those that so far have only a failure policy. */
+  /** Lists the names of a topic's subscriptions, including those for which only a failure policy has been set. */
   list(topic: string): Promise<string[]>;
   /**
    * Checks whether a subscription exists on every partition of a topic, so that messages are retained for it. A

@@ -16,7 +16,7 @@ const noNamespace = "/";
 export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   const { call } = calls;
 
-  /** Brokers record a state for any ID, even an unknown one. */
+  /** Rejects unless the broker is registered. Brokers would record a state for any ID, even an unknown one. */
   async function checkBroker(broker: unknown): Promise<void> {
     checkNonEmptyString("broker", broker);
     if (!(await registeredBrokers(calls)).some(({ brokerId }) => brokerId === broker)) {
@@ -24,7 +24,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
     }
   }
 
-  /** Returns no topics if the caller may unload brokers but lacks the permission to list their topics. */
+  /** Lists a broker's topics in `namespaces`. Returns none if the caller lacks the permission to list them. */
   async function servedBy(broker: string, namespaces: readonly string[]): Promise<TopicSummary[]> {
     const { topics } = await call(listBrokerTopics, { brokerId: broker }, `broker ${broker}`).catch((error) => {
       if (has(error, "PERMISSION_DENIED")) {
@@ -37,7 +37,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
       .filter(({ topic }) => namespaces.length === 0 || namespaces.includes(namespaceOf(topic)));
   }
 
-  /** Skips non-reliable topics, which brokers 0.17 and earlier would leave without an owner. */
+  /** Unloads only the reliable topics. Danube 0.17 and earlier would leave non-reliable topics without an owner. */
   async function unloadReliable(broker: string, served: readonly TopicSummary[]): Promise<UnloadResult> {
     // Stop new assignments to the broker without moving any topic.
     await call(unloadBroker, { brokerId: broker, namespacesInclude: [noNamespace] }, `broker ${broker}`);
@@ -94,8 +94,8 @@ export async function registeredBrokers({ call }: AdminCalls): Promise<BrokerInf
 }
 
 /**
- * Returns the host and port of a broker's admin API. The scheme is dropped, because brokers report that of the client
- * port. Brokers report their listen address, so a wildcard host is replaced with the client host.
+ * Returns the host and port of a broker's admin API. The scheme is dropped, because brokers report the client port's
+ * scheme. Brokers report their listen address, so a wildcard host is replaced with the host of the client URL.
  */
 export function adminAddressOf({ adminAddr, brokerAddr }: Pick<BrokerInfo, "adminAddr" | "brokerAddr">): string {
   const [, host = "", port] = /^(?:\w+:\/\/)?(.*?)(:\d+)?\/?$/.exec(adminAddr) ?? [];

@@ -25,14 +25,14 @@ import { findOwnPort } from "./own-port.ts";
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
-  /** `about` names the resource in error messages. `url` defaults to the discovered admin URL. */
+  /** Makes a unary call. `about` names the resource in error messages. `url` defaults to the discovered admin URL. */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     about: string,
     url?: string,
   ): Promise<MessageShape<O>>;
-  /** Like `call`, for the RPCs that the regular client also uses. */
+  /** Returns a function like `call`, for the RPC descriptors that are shared with the regular client. */
   ask(about: string, url?: string): Ask;
   /** Resolves a broker's advertised admin address to the URL to connect to. */
   urlOf(adminAddress: string): Promise<string>;
@@ -85,7 +85,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       if (has(error, "UNSUPPORTED")) {
         return findOwnPort(url, { listBrokers, mapBrokerUrl });
       }
-      // The admin API is there, and the token may have other permissions.
+      // PERMISSION_DENIED proves that this is the admin API, and the token may still allow other calls.
       if (!has(error, "PERMISSION_DENIED")) {
         throw error;
       }

@@ -9,9 +9,9 @@ import { deletedWith, namespaceOf, newTopicMs, topicsIn } from "./find-topics.ts
 const { createTopic, deleteTopic, unloadTopic } = TopicAdmin.method;
 
 /**
- * Deletes a topic, consisting of `parts`, from a cluster. Brokers look up the owner by name prefix, skip partitions
- * whose owner they cannot find, and still report success. They also take 50 ms per partition and stop at the call's
- * deadline. So this checks what remains and retries.
+ * Deletes a topic, consisting of `parts`, from a cluster, and retries until no partition remains. Brokers look up the
+ * owner by name prefix, skip partitions whose owner they cannot find, and still report success. They also take 50 ms
+ * per partition and stop at the call's deadline.
  */
 export async function deleteFromCluster(
   calls: AdminCalls,
@@ -25,7 +25,7 @@ export async function deleteFromCluster(
       const failure = await attempt(calls, topic);
       const rest = failure || parts[0]?.topic !== topic ? await remaining(calls, topic) : [];
       vain = rest.length < left.length ? 0 : vain + 1;
-      // Wait one round first: new partitions may be about to get an owner.
+      // Create helper topics only after two rounds without progress: new partitions may be about to get an owner.
       if (vain === 2) {
         helpers = await lendBrokers(calls, rest);
       }
@@ -42,14 +42,14 @@ export async function deleteFromCluster(
   await endForgotten(calls, parts);
 }
 
-/** Lists the parts that still exist. Checks twice, because a deletion takes a moment to reach all brokers. */
+/** Lists the partitions that still exist. Checks twice, because a deletion takes a moment to reach all brokers. */
 async function remaining(calls: AdminCalls, topic: string): Promise<TopicSummary[]> {
   const look = async () => deletedWith(topic, await topicsIn(calls, namespaceOf(topic)));
   const found = await look();
   return found.length > 0 ? sleep(newTopicMs).then(look) : found;
 }
 
-/** Returns the error instead of throwing it if a retry may delete the remaining parts. */
+/** Calls DeleteTopic once. Returns the error instead of throwing it if a retry may delete the remaining partitions. */
 async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
   try {
     await call(deleteTopic, { name: topic }, topic);
@@ -63,8 +63,9 @@ async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
 }
 
 /**
- * In 0.17 and earlier, an unloaded non-reliable topic has no owner and cannot be deleted, so its name is unusable.
- * Creating a helper topic with that name as a prefix makes the owner lookup succeed. Returns the helpers to delete.
+ * Creates helper topics so that ownerless topics can be deleted, and returns the helpers to delete afterwards. In
+ * Danube 0.17 and earlier, an unloaded non-reliable topic has no owner and cannot be deleted, so its name is unusable.
+ * A helper topic with that name as a prefix makes the owner lookup succeed.
  */
 async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): Promise<string[]> {
   const lost = topics.filter(({ broker, dispatch }) => broker === undefined && dispatch === "non-reliable");
@@ -78,15 +79,16 @@ async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): 
 }
 
 /**
- * If one partition name is a prefix of another (`-part-1` and `-part-10`), the deletion may reach the wrong broker, and
- * the real owner keeps serving the partition and its messages. Once the others are gone, unloading finds and stops it.
+ * Unloads deleted partitions that a broker may still serve. If one partition name is a prefix of another (`-part-1` and
+ * `-part-10`), the deletion may reach the wrong broker, and the real owner keeps the partition and its messages. Once
+ * the other partitions are deleted, unloading reaches the real owner.
  */
 async function endForgotten({ call }: AdminCalls, parts: readonly TopicSummary[]): Promise<void> {
   const names = parts.map(({ topic }) => topic).sort((a, b) => b.length - a.length);
   for (const name of names) {
     if (names.some((other) => other !== name && other.startsWith(name))) {
       await call(unloadTopic, { name }, name).catch((error) => {
-        // Either it was deleted properly, or there is only one broker, which is always the owner.
+        // These errors mean that the partition was deleted properly, or that the only broker was its owner.
         if (!says(error, /find topic|single broker/i)) {
           throw error;
         }

@@ -23,11 +23,11 @@ const rows: readonly Row<string>[] = [
   { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "brokers also count topics in namespaces that start with this name" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["DeleteRole"], status: FailedPrecondition, code: "PERMISSION_DENIED" },
-  // There is no broker to take the topics.
+  // No other broker is available to take over the topics.
   { status: FailedPrecondition, code: "UNAVAILABLE", action: "again" },
-  // Arguments are validated before sending, so this broker does not support the value.
+  // Arguments are validated before sending, so INVALID_ARGUMENT means that this broker does not support the value.
   { status: InvalidArgument, code: "UNSUPPORTED" },
-  // Nothing can be written while the brokers elect a leader.
+  // Writes fail while the brokers elect a leader.
   { status: NotFound, code: "UNAVAILABLE", action: "again" },
   { status: Internal, code: "UNAVAILABLE", action: "again" },
 ];

@@ -9,7 +9,7 @@ import { has } from "./errors.ts";
 /** Upper bound on the time that a topic change takes to propagate through a cluster. */
 export const newTopicMs = 500;
 
-/** Deliberately lenient: brokers accept names that the client rejects, and those topics must be deletable. */
+/** Validates a topic name leniently: brokers accept names that the client rejects, and those must be deletable. */
 export function checkName(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   if (!/^\/[^/]*\//.test(topic)) {

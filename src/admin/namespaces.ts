@@ -9,7 +9,7 @@ import { says } from "./errors.ts";
 const { createNamespace, deleteNamespace, getNamespacePolicies } = NamespaceAdmin.method;
 
 export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
-  /** Resolves with `false` if the broker's error message matches `words`. */
+  /** Awaits `work` and resolves with `true`, or with `false` if it fails with a broker error that matches `words`. */
   async function unless(words: RegExp, work: Promise<unknown>): Promise<boolean> {
     try {
       await work;
@@ -44,7 +44,7 @@ export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
   };
 }
 
-/** Accepts only names that are valid in a topic name. */
+/** Throws a `TypeError` unless the namespace is valid as part of a topic name. */
 function checkNamespace(namespace: unknown): asserts namespace is string {
   checkString("namespace", namespace);
   if (!/^(?!\.\.?$)[\w.-]+$/.test(namespace)) {

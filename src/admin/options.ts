@@ -84,7 +84,7 @@ export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): Res
   return { ...others, urls };
 }
 
-/** A bare host has two candidates: the admin port of 0.16 and earlier, then the client port. */
+/** Returns the candidate URLs for an address. A bare host gets the pre-0.17 admin port, then the client port. */
 function resolveUrl(address: string, secure: boolean): string[] {
   const isBare = /^([^:/]+|\[.*\])$/.test(address);
   try {

@@ -8,14 +8,14 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { checkName, namespaceOf, newTopicMs, partsOf, topicNotFound, topicsIn } from "./find-topics.ts";
 
-/** A topic or partition with a route to its owner. Other brokers would respond from their own logs. */
+/** A topic or partition whose calls go to its owner. Other brokers would respond from their local logs. */
 export interface OwnedPart extends TopicSummary {
   /** The owner's admin URL, or `undefined` if there is only one broker. */
   url: string | undefined;
   ask: Ask;
 }
 
-/** The topic itself, or its partitions in order. */
+/** Returns the topic, or its partitions in order, each with a function that calls its owner. */
 export async function ownedParts(calls: AdminCalls, topic: string): Promise<OwnedPart[]> {
   checkName(topic);
   const all = await topicsIn(calls, namespaceOf(topic));

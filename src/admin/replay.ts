@@ -42,7 +42,7 @@ export async function replay(
 ): Promise<ReplayResult> {
   const { subscription, from, limit, isOfBrokers } = request;
   const { topic } = target;
-  // Fix the end now, because messages that fail again are appended during the replay.
+  // Capture the end offset now, because messages that fail again are appended during the replay.
   const { first, end } = await storedRangeOf(source.ask, source.topic);
   const result = { topic, replayed: 0, next: Math.max(from, first) };
   let topicSchema: Promise<SchemaMark | undefined> | undefined;
@@ -100,7 +100,7 @@ export async function replay(
 
   async function replayPage(count: number): Promise<void> {
     const page = await readStored(source.ask, source.topic, result.next, count).catch((error) => {
-      // Without permission to read them, fall back to ReplayDlq: broker-written dead letters have no key or schema.
+      // If reading is not permitted, fall back to ReplayDlq: broker-written dead letters have no key or schema.
       return isOfBrokers && has(error, "PERMISSION_DENIED") ? undefined : Promise.reject(error);
     });
     if (!page) {
@@ -133,7 +133,7 @@ export async function replay(
   }
 }
 
-/** Brokers write dead letters without their keys, but the topic may still have the message. */
+/** Reads a dead letter's key from the original message, if it is still stored. Brokers omit keys from dead letters. */
 async function keyOfOriginal(
   { topic, ask }: OwnedPart,
   { attributes, payload }: PeekedMessage,

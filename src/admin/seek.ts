@@ -32,7 +32,7 @@ export function offsetOfPartitions(topic: string): DanubeError {
   );
 }
 
-/** Accepts both units: clients publish milliseconds, but the admin API declares nanoseconds. */
+/** Converts a publish time in either unit: clients publish milliseconds, but the admin API declares nanoseconds. */
 export function publishTimeOf(time: number): Date {
   return new Date(time > 1e17 ? time / 1e6 : time);
 }
@@ -51,7 +51,8 @@ export async function seek(ask: Ask, topic: string, subscription: string, to: Po
     if (offset < end || (range.lastAt !== undefined && publishTimeOf(range.lastAt) < to)) {
       return offset;
     }
-    // A broker whose search times out moves the cursor to the end. Rewind, to skip nothing if our search fails too.
+    // A broker whose search times out moves the cursor to the end. Rewind first, so that no message is skipped if the
+    // client-side search also fails.
     await move({ toOffset: BigInt(first) });
     const found = await searchByTime(ask, topic, to, range).catch((cause) => {
       const problem = `could not find the offset of ${to.toISOString()} in ${topic} (${errorText(cause)})`;
@@ -67,7 +68,10 @@ export async function seek(ask: Ask, topic: string, subscription: string, to: Po
   return move({ toOffset: BigInt(to === "next" ? end : typeof to === "number" ? Math.max(to, first) : first) });
 }
 
-/** 0.17 expects milliseconds, despite the field's name. A broker that expects nanoseconds goes to the beginning. */
+/**
+ * Seeks to a timestamp, trying milliseconds and then nanoseconds. Danube 0.17 expects milliseconds despite the field's
+ * name. A broker that expects nanoseconds resolves the first attempt to the beginning.
+ */
 async function seekByTime(move: Move, time: Date, { first }: StoredRange): Promise<number> {
   const ms = BigInt(time.getTime());
   const offset = await move({ toTimestampNs: ms });

@@ -29,7 +29,7 @@ async function logsOf(calls: AdminCalls, topic: string, offset?: unknown): Promi
   return parts;
 }
 
-/** One end of a time range. Reads the message if the broker did not report its time. */
+/** Returns the offset and publish time of one end of a range. Reads the message if the broker did not report a time. */
 async function boundOf(
   { topic, ask }: OwnedPart,
   offset: number,
@@ -48,7 +48,7 @@ export function createTopicReads(calls: AdminCalls): Pick<AdminTopics, "peek" | 
     for (let next = from; found.length < limit; ) {
       const count = Math.min(pageSize, limit - found.length);
       let { messages } = await ask(peekMessages, { topic, startOffset: BigInt(next), count });
-      // An empty response is the end of the log, or a read that has timed out.
+      // An empty response means either that the log has ended or that the read timed out.
       if (messages.length === 0) {
         if (next >= (await storedRangeOf(ask, topic)).end) {
           break;
@@ -108,7 +108,7 @@ export function createSubscriptionMoves(
       })),
     );
 
-  /** Connected consumers would discard previously handled messages as duplicates. */
+  /** Rejects if the subscription may have consumers. After a seek, they would discard old messages as duplicates. */
   async function checkNoConsumers(name: string, subscription: string, { topic, ask }: OwnedPart): Promise<void> {
     const diagnosis = toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription);
     const isConsumed = hasConsumers(diagnosis);
@@ -154,7 +154,7 @@ export function createSubscriptionMoves(
       checkInteger("from", from, 0, Number.MAX_SAFE_INTEGER);
       checkInteger("limit", limit, 1, Number.MAX_SAFE_INTEGER);
       const parts = await logsOf(calls, name, options.from);
-      // Rejects with UNSUPPORTED on older brokers.
+      // Check for broker support first: this call rejects with UNSUPPORTED on older brokers.
       await diagnose(parts, subscription);
       const sources = await Promise.all(
         parts.map(({ topic }) => deadLetterTopic ?? deadLettersOf(topic, subscription)),

@@ -27,7 +27,7 @@ const {
 export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions {
   const { call } = calls;
 
-  /** Only the topic's owner can unsubscribe. Other brokers return the same error as for active consumers. */
+  /** Unsubscribes on the topic's owner. Other brokers report active consumers, so that error means trying them all. */
   async function unsubscribeFrom(topic: string, subscription: string): Promise<void> {
     const ask = (url?: string) => call(unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
     try {
@@ -62,7 +62,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
     if (times !== 1) {
       return times > 1;
     }
-    // Danube 0.10 to 0.16 list a name once for each record, so a single one may be a failure policy alone.
+    // Danube 0.10 to 0.16 list a name once per stored record, so a single entry may be only a failure policy.
     const listsOnce = await call(explainConsumerStall, { topic, subscription }, topic).then(
       () => true,
       falseIfUnsupported,
@@ -156,7 +156,7 @@ function mayBeElsewhere({ code, message, cause, retryable }: DanubeError): Danub
 const backoffs = { fixed: Backoff.Fixed, exponential: Backoff.Exponential } as const;
 const poisons = { block: Poison.Block, drop: Poison.Drop, "dead-letter": Poison.DeadLetter } as const;
 
-/** The brokers' defaults. */
+/** The brokers' default failure policy. */
 const defaults: FailurePolicy = {
   ackTimeoutMs: 30_000,
   maxRedeliveryCount: 5,

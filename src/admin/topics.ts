@@ -35,8 +35,8 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Clustered brokers look up a topic's owner by partial name, and may find the owner of a topic with a longer name.
-   * Deleting or unloading on that broker would damage both topics.
+   * Rejects if brokers would mistake the topic for one with a longer name. Clustered brokers look up the owner by
+   * partial name, and deleting or unloading on the wrong broker would damage both topics.
    */
   async function refuseMistaken({ topic, broker }: TopicSummary, all: readonly TopicSummary[]): Promise<void> {
     const longer = all.find((one) => one.topic !== topic && one.topic.startsWith(topic));
@@ -49,8 +49,8 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Lists all topics of the namespace, and the parts of `topic`. The dispatch mode of a new topic propagates through a
-   * cluster last, so an unexpected mode is checked a second time.
+   * Lists all topics of the namespace, and `topic` or its partitions. The dispatch mode of a new topic is the last
+   * property to propagate through a cluster, so an unexpected mode is checked a second time.
    */
   async function look(topic: string, expected: Dispatch): Promise<{ all: TopicSummary[]; parts: TopicSummary[] }> {
     for (let isNew = false; ; isNew = true) {
@@ -63,7 +63,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     }
   }
 
-  /** Older brokers would ignore the intent and create a non-reliable topic. Detects them with a read-only request. */
+  /** Checks that the broker supports intents. Older brokers would ignore the intent and create a non-reliable topic. */
   async function checkIntents(topic: string, nearest: Dispatch): Promise<void> {
     await call(explainConsumerStall, { topic }, topic).catch((cause) => {
       const words = `topic intents require Danube 0.17 or later; the closest alternative is dispatch: "${nearest}"`;
@@ -73,7 +73,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     });
   }
 
-  /** Returns `false` if the topic already exists. */
+  /** Creates one topic or partition. Returns `false` if it already exists. */
   async function createOne(topic: string, dispatch: Dispatch, intent: Intent | undefined): Promise<boolean> {
     const dispatchStrategy = dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable;
     try {
@@ -88,8 +88,8 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Whether no topic has an owner. New topics in a cluster have none either, so if a wrong guess would also delete
-   * `other`, this waits for owners to be assigned and checks again.
+   * Guesses whether the broker is standalone, in which case no topic has an owner. New topics in a cluster have none
+   * either, so if a wrong guess would also delete `other`, this waits for owners to be assigned and checks again.
    */
   async function isStandalone(all: readonly TopicSummary[], other: TopicSummary | undefined): Promise<boolean> {
     const hasNone = (topics: readonly TopicSummary[]) => topics.every(({ broker }) => broker === undefined);
@@ -100,7 +100,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
     return hasNone(await topicsIn(calls, namespaceOf(other.topic)));
   }
 
-  /** Returns `false` if the brokers turn out to be a cluster in which no topic has an owner. */
+  /** Deletes the partitions from a standalone broker. Returns `false` if the broker turns out to be in a cluster. */
   async function deleteFromStandalone(parts: readonly TopicSummary[]): Promise<boolean> {
     try {
       for (const { topic } of parts) {
