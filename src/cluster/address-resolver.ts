@@ -26,9 +26,13 @@ export type AdvertisedAddress = Pick<TopicLookupResponse, "connectUrl" | "broker
 
 /** Converts advertised broker addresses into targets to connect to. */
 export interface AddressResolver {
-  /** Interns a target: many topics share one, and calls find their connection by its identity. */
+  /**
+   * Returns the canonical object for a target. Many topics share a target, and connections are looked up by identity.
+   */
   shared(target: Target): Target;
-  /** The target that a lookup response points to. Throws {@link CallFailure} if it is invalid or not allowed. */
+  /**
+   * Returns the target that a lookup response points to. Throws {@link CallFailure} if it is invalid or not allowed.
+   */
   targetOf(told: AdvertisedAddress, type: "connect" | "redirect", asked: Target): Target;
   /** The seeds that were queried, and the brokers that lookups returned. */
   learned(): Iterable<Target>;
@@ -100,12 +104,12 @@ function quoted(words: string): string {
   return JSON.stringify(printable(words, 200));
 }
 
-/** The broker's advertised name. It need not be an address, and is part of every message ID. */
+/** Returns the broker's advertised name, which is part of every message ID and need not be an address. */
 export function nameIn({ brokerUrl, connectUrl }: AdvertisedAddress, otherwise: string): string {
   return printable(brokerUrl || connectUrl || otherwise, maxNameLength);
 }
 
-/** Behind a proxy, every call has the name in a header. Throws {@link CallFailure} for an invalid header value. */
+/** Validates a broker name for the proxy routing header. Throws {@link CallFailure} if it is not a valid value. */
 function headerOf(name: string, asked: string): string {
   if (!/^[\x21-\x7e]+$/.test(name)) {
     throw new CallFailure("garbled", `invalid broker address ${quoted(name)} advertised by ${asked}`);

@@ -12,7 +12,7 @@ export interface ApiKeyOptions {
   attemptTimeoutMs: number;
 }
 
-/** Brokers do not report the lifetime of a token. The official clients of those versions cache it for an hour. */
+/** Time to cache a token. Brokers do not report its lifetime; the official clients of those versions use an hour. */
 const keptForMs = 3_600_000;
 
 /** Exchanges an API key for a token at the first seed that responds (Authenticate, 0.10 and earlier). */

@@ -20,7 +20,7 @@ const judge = /* @__PURE__ */ judgeWith<string>([
 /** Describes a feature that requires Danube 0.17 or later, for error messages. */
 export interface NewFeature {
   readonly name: string;
-  /** Default `"ManageTopic"`. */
+  /** The permission that the feature requires. Default `"ManageTopic"`. */
   readonly permission?: string;
   /** The alternative to suggest when the feature is unavailable. */
   readonly instead: string;

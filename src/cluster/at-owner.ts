@@ -6,7 +6,7 @@ import { recover } from "./recovery.ts";
 
 /** A call that only a topic's owner can handle. */
 export interface OwnerCall<T> {
-  /** The topic, or the partition. */
+  /** Name of the topic or partition. */
   topic: string;
   /** Stops the retries. */
   signal: AbortSignal;

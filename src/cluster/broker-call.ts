@@ -14,7 +14,7 @@ import { redact } from "./redact.ts";
 export interface CallContext {
   readonly pool: ConnectionPool;
   readonly credentials: Credentials;
-  /** The metadata of a call. */
+  /** Returns the request headers for a call to `target`. */
   headers(target: Target, authorization: string | undefined): Metadata;
   closed(): boolean;
 }
@@ -23,7 +23,7 @@ export interface CallContext {
 export interface BrokerCallRequest<A> {
   readonly target: Target;
   readonly timeoutMs: number;
-  /** Set for the call that obtains the token. */
+  /** Whether to omit the token. Set for the call that obtains it. */
   readonly withoutToken?: boolean | undefined;
   /** Leases a connection. Default: the target's current connection. */
   lease?(pool: ConnectionPool): Lease;
@@ -31,14 +31,14 @@ export interface BrokerCallRequest<A> {
   send(transport: BrokerTransport, header: Metadata, call: BrokerCall<A>): Cancelable | undefined;
   /** Called just before the request is sent. From then on, its outcome can be unknown. */
   onSending(): void;
-  /** The callee must release `lease`. */
+  /** Called with the response. The callee must release `lease`. */
   onAnswer(answer: A, lease: Lease): void;
   onFailure(reason: unknown): void;
 }
 
 /**
  * A call to a broker. Attaches the token, leases a connection, and retries if the token is rejected and another one is
- * available. There is one per message, so it avoids promises and per-instance closures.
+ * available. An instance is created for every message, so the class avoids promises and per-instance closures.
  */
 export class BrokerCall<A> implements Cancelable {
   readonly #context: CallContext;
@@ -74,7 +74,10 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** Like `onFailure`, has no effect after `cancel`: some transports still report the result of a cancelled call. */
+  /**
+   * Handles the response. Like `onFailure`, has no effect after `cancel`, because some transports still report the
+   * result of a cancelled call.
+   */
   onAnswer(answer: A): void {
     const lease = this.#lease;
     if (this.#over || !lease) {
@@ -108,7 +111,7 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** Normalizes and redacts a failure on a lease of this call. */
+  /** Normalizes a failure that occurred on `lease`, and redacts secrets from it. */
   understood(reason: unknown, lease: Lease): unknown {
     return reason instanceof CallFailure
       ? lease.told(redact(withPlainStatus(reason), this.#context.credentials.hide))
@@ -148,7 +151,7 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** The call's timeout also bounds the wait for the token. */
+  /** Waits for the token, at most for the call's timeout, and then sends the request. */
   async #await(ask: (signal: AbortSignal) => Promise<string>): Promise<void> {
     const limit = timeLimit(this.#request.timeoutMs);
     this.#running = { cancel: limit.end };

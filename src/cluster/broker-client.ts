@@ -17,7 +17,7 @@ export interface CallOptions {
   /** Timeout of this attempt, in milliseconds. */
   timeoutMs: number;
   signal?: AbortSignal | undefined;
-  /** Set for the call that obtains the token. */
+  /** Whether to omit the token. Set for the call that obtains it. */
   withoutToken?: boolean | undefined;
 }
 
@@ -91,8 +91,9 @@ interface CallMetadata {
 }
 
 /**
- * Consecutive calls usually have the same metadata, or rotate among brokers behind a proxy. Metadata is built once per
- * target and never mutated, so that transports can cache by its identity.
+ * Creates a function that returns the headers of a call. Consecutive calls usually have the same headers, or rotate
+ * among brokers behind a proxy. Headers are built once per target and never mutated, so that transports can cache them
+ * by identity.
  */
 function createHeaders() {
   const made = new WeakMap<Target, CallMetadata>();

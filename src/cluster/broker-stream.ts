@@ -24,26 +24,26 @@ export interface BrokerStreamRequest<I, O> {
   timeoutMs: number;
 }
 
-/** An open stream. */
+/** A handle to a server-streaming call. */
 export interface BrokerStream extends MessageStream {
   /**
-   * Whether other calls have moved to a new connection. Not every transport detects that the old one is dead. Call it
-   * when the broker reports the stream as open.
+   * Checks whether the pool has replaced the stream's connection, since not every transport detects a dead connection.
+   * Call it when the broker reports the stream as open.
    */
   isLeftBehind(): boolean;
-  /** The target for health checks. Uses the stream's own connection if it has capacity, which proves it alive. */
+  /** The target for health checks. Uses the stream's connection if it has capacity, to verify that it is alive. */
   readonly probe: Target;
 }
 
 /** Receives the events of a stream, in order. Must not throw. */
 export interface BrokerStreamListener<O> {
-  /** The broker started to respond. A server that does so before it checks the token may still reject the call. */
+  /** Called when the broker starts to respond. A server that checks the token later may still reject the call. */
   onOpen(): void;
-  /** A message arrived. Pass `bytes` to {@link MessageStream.taken} once it has been consumed. */
+  /** Called for each message. Pass `bytes` to {@link MessageStream.taken} once the message has been consumed. */
   onMessage(message: O, bytes: number): void;
-  /** The broker ended the stream normally. No events follow. */
+  /** Called when the broker ends the stream normally. No events follow. */
   onEnd(): void;
-  /** The stream failed with a `CallFailure` or a `DanubeError`; see {@link BrokerClient}. No events follow. */
+  /** Called when the stream fails with a `CallFailure` or `DanubeError`; see {@link BrokerClient}. No events follow. */
   onFailure(reason: unknown): void;
 }
 
@@ -64,13 +64,13 @@ export function openBrokerStream<I, O>(
 /** Receives the transport's events for the current attempt. */
 interface AttemptListener {
   opened(): void;
-  /** `stream` is the stream that delivered the message. */
+  /** Called for each message, with the stream that delivered it. */
   came(message: Uint8Array, stream: MessageStream | undefined): void;
   ended(): void;
   failed(failure: CallFailure): void;
 }
 
-/** A class avoids per-instance closures: applications may have thousands of streams open. */
+/** A server-streaming call. A class avoids per-instance closures, since thousands of streams may be open. */
 class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongStream {
   readonly target: Target;
   readonly timeoutMs: number;
@@ -85,7 +85,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   #call: Pick<BrokerCall<void>, "begin" | "cancel"> | undefined;
   // The current attempt. Until a message arrives, the call may be retried with another token.
   #attempt: Attempt | undefined;
-  // Once the call has a response, this object must release the connection.
+  // Whether the call has a response, after which this object must release the connection.
   #isAnswered = false;
   #isOpen = false;
   #isOver = false;
@@ -129,7 +129,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   }
 
   isLeftBehind(): boolean {
-    // Until something arrives, the call still holds the lease.
+    // The call holds the lease until the first message arrives, so take it over here.
     this.#takeLease();
     const connection = this.#connection;
     if (connection?.current && freeOn(connection) <= 0 && this.#forCalls?.current === false) {
@@ -236,7 +236,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
   }
 
-  /** After this, the call is no longer retried. */
+  /** Takes over the connection lease from the call, which is then no longer retried. */
   #takeLease(): void {
     if (!this.#isAnswered) {
       this.#attempt?.call.onAnswer();
@@ -253,18 +253,18 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     this.#connection?.streams.delete(this);
   }
 
-  /** Releases the timer, because the stream may stay open for a long time. */
+  /** Cancels the response timeout and drops the reference to it, because the stream may stay open for a long time. */
   #endWaiting(): void {
     this.#stopWaiting?.();
     this.#stopWaiting = undefined;
   }
 }
 
-/** Listens to the transport. */
+/** One attempt to open the stream. Forwards the transport's events to an {@link AttemptListener}. */
 class Attempt implements StreamListener {
   readonly #told: AttemptListener;
   readonly call: BrokerCall<void>;
-  /** `undefined` while the stream fails synchronously. */
+  /** The transport's stream. Still `undefined` during a synchronous failure. */
   stream: MessageStream | undefined;
 
   constructor(told: AttemptListener, call: BrokerCall<void>) {

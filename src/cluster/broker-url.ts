@@ -1,6 +1,6 @@
 /** Danube's client port, for addresses given as a bare host name. */
 const defaultPort = 6650;
-/** A host name has at most 253 characters. */
+/** Maximum length of a broker URL. A host name has at most 253 characters. */
 const longestUrl = 1_024;
 
 /**
@@ -18,7 +18,7 @@ export function normaliseUrl(address: string, secure: boolean): string {
   const [scheme] = /^[a-z][a-z0-9+.-]*:\/\//i.exec(text) ?? [];
   const authority = inBrackets(text.slice(scheme?.length ?? 0).replace(/\/$/, ""));
   const url = parsed((scheme ?? (secure ? "https://" : "http://")) + authority);
-  // Rejects what URL allows beyond that: credentials, paths, quotes in the host, and a zero or empty port.
+  // Reject the extras that `URL` accepts: credentials, paths, quotes in the host, and a zero or empty port.
   if (!url || !/^https?:\/\/([\w.-]+|\[.+])(:[1-9]\d*)?\/$/.test(url.href) || authority.endsWith(":")) {
     throw new TypeError("expected http://host:port or https://host:port");
   }
@@ -28,7 +28,7 @@ export function normaliseUrl(address: string, secure: boolean): string {
   return url.origin;
 }
 
-/** Like {@link normaliseUrl}, for an address supplied by the user. */
+/** Normalizes a user-supplied address like {@link normaliseUrl}, and rejects a host that would be misread as an IP. */
 export function typedUrl(address: string, secure: boolean): string {
   const url = normaliseUrl(address, secure);
   // URL parses numbers as IP addresses: 6650 is 0.0.25.250, and 010.0.0.1 is 8.0.0.1.
@@ -39,7 +39,7 @@ export function typedUrl(address: string, secure: boolean): string {
   return url;
 }
 
-/** Drops the runtime's error: some runtimes echo the input, which may contain a password. */
+/** Parses a URL, or returns `undefined`. The error is dropped because it may echo a password in the input. */
 function parsed(text: string): URL | undefined {
   try {
     return new URL(text);
@@ -64,7 +64,7 @@ function inBrackets(authority: string): string {
   return readings[0] || authority;
 }
 
-/** Whether `url` has the host and the port of `known`. `http` without a port may mean that of `https`. */
+/** Whether `url` has the same host and port as `known`. An `http` URL without a port also matches `https` on 443. */
 export function isSameHost(url: string, known: string): boolean {
   const other = new URL(url);
   const isSaid = other.port !== "" || known.startsWith("https:");
@@ -83,7 +83,7 @@ export function isLoopback(url: string): boolean {
   return hostname === "localhost" || hostname === "[::1]" || /^127\.\d+\.\d+\.\d+$/.test(hostname);
 }
 
-/** `0.0.0.0` and `::` are addresses to listen on; other machines cannot dial them. */
+/** Whether the host is a wildcard address (`0.0.0.0` or `::`), which other machines cannot connect to. */
 export function isUnspecified(url: string): boolean {
   const { hostname } = new URL(url);
   return hostname === "0.0.0.0" || hostname === "[::]";

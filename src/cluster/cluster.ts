@@ -27,18 +27,21 @@ export interface Cluster {
   readonly creations: TopicCreations;
   readonly brokers: BrokerClient;
   readonly events: EventLog;
-  /** Releases unused resources. */
+  /** Periodically releases unused resources. */
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
   readonly attemptTimeoutMs: number;
-  /** Closes all connections and stops its timers. Idempotent. */
+  /** Closes all connections and stops the cluster's timers. Idempotent. */
   close(): void;
 }
 
 /** Interval between sweeps for unused resources, in milliseconds. */
 const sweepMs = 60_000;
 
-/** Does no I/O. The requests of a Worker share `clientState`. `onConnect` is called before each new connection. */
+/**
+ * Creates a {@link Cluster} without performing I/O. The requests of a Worker share `clientState`. `onConnect` is called
+ * before each new connection.
+ */
 export function createCluster(
   options: ClusterOptions,
   createTransport: CreateTransport,
@@ -75,7 +78,7 @@ export function createCluster(
   function tokens(): Tokens | undefined {
     const { token, apiKey } = options;
     if (apiKey !== undefined) {
-      // Tokens are requested over the connections that they authenticate.
+      // Deferred because of a circular dependency: the token request uses `brokers`, which needs the tokens.
       return (abandoned) => apiKeyTokens(apiKey, { seeds, brokers, attemptTimeoutMs })(abandoned);
     }
     return token === undefined ? undefined : tokensOf(token);

@@ -8,7 +8,7 @@ import { type Connection, type ConnectionOptions, type Lease, openConnection } f
 export interface Target {
   /** The URL that is dialled: a broker, or the proxy in front of it. */
   url: string;
-  /** Behind a proxy, the destination broker, which every call specifies in a header. */
+  /** The destination broker, if `url` is a proxy. Every call specifies it in a header. */
   behindProxy: string | undefined;
   /** The address as a broker advertised it, before normalization and `mapBrokerUrl`. */
   advertised?: string | undefined;
@@ -21,7 +21,7 @@ export function directTarget(url: string): Target {
   return { url, behindProxy: undefined };
 }
 
-/** A map key that is equal for equal targets. */
+/** Returns a map key that identifies a target by value. */
 export function targetKey({ url, behindProxy, nth }: Target): string {
   return `${url} ${behindProxy} ${nth}`;
 }
@@ -50,9 +50,9 @@ export interface ConnectionStatus {
  * and closed when idle. stream-room.ts opens additional ones when streams need them.
  */
 export interface ConnectionPool {
-  /** Returns the target's current connection, and counts one more call on it. */
+  /** Returns the target's current connection and increments its count of in-flight calls. */
   lease(target: Target): Lease;
-  /** Returns the target's current connection without counting a call. */
+  /** Returns the target's current connection without leasing it. */
   connection(target: Target): PooledConnection;
   /** The current connections, by target key. */
   readonly connections: ReadonlyMap<string, PooledConnection>;
@@ -75,11 +75,11 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
   const { events, sweeper, idleMs = 5 * 60_000 } = options;
   // The connections that new calls use.
   const current = new Map<string, PooledConnection>();
-  // Includes replaced connections that still carry calls.
+  // All open connections, including replaced ones that still have calls in flight.
   const all = new Set<PooledConnection>();
   const others = { proven: new Set<string>(), replace, end };
 
-  // Avoids building a key: consecutive calls use the same target object.
+  // Caches connections by target identity to avoid building a key: consecutive calls use the same target object.
   let byTarget = new WeakMap<Target, PooledConnection>();
 
   function connection(target: Target): PooledConnection {

@@ -30,9 +30,9 @@ interface UnansweredCall {
   readonly beganAt: number;
 }
 
-/** A stream that stays open. */
+/** A long-lived stream on a connection. */
 export interface LongStream {
-  /** The connection is over capacity: moves the stream to another one, unless the broker has already opened it. */
+  /** Moves the stream off a connection that is over capacity. Has no effect if the broker has already opened it. */
   move(): void;
 }
 
@@ -43,12 +43,12 @@ export interface Connection<T> extends Lease {
   answers: number;
   current: boolean;
   callsInFlight: number;
-  /** Time of the first sweep that found it idle. Reset by each call. */
+  /** Time at which a sweep first found the connection idle. Reset by each call. */
   idleSince?: number | undefined;
   readonly streams: Set<LongStream>;
   /** The broker's limit of concurrent calls and streams, if known. */
   maxStreams?: number | undefined;
-  /** Called when the broker announces that limit. */
+  /** Called when the broker announces `maxStreams`. */
   onMaxStreams?: () => void;
 }
 
@@ -70,7 +70,7 @@ interface Others<T> {
   end(connection: Connection<T>): void;
 }
 
-/** Tolerance between the timers of transports and calls. */
+/** Allowed difference between the timers of a transport and a call, in milliseconds. */
 const soonMs = 500;
 
 export function openConnection<T extends { url: string }>(
@@ -92,8 +92,9 @@ export function openConnection<T extends { url: string }>(
   let waitedUntil = 0;
 
   /**
-   * How long calls have waited since the broker last responded. One cancelled call proves nothing: another seed may
-   * have won, or its timeout was short. But if all timeouts are short, no call ever reaches its deadline.
+   * Returns how long calls have waited since the broker last responded. A single cancelled call does not indicate a
+   * dead connection: another seed may have responded first, or the timeout was short. The waits are summed because, if
+   * all timeouts are short, no call ever reaches its deadline.
    */
   function silentFor({ beganAt }: UnansweredCall): number {
     if (transport.silentMs) {
@@ -127,8 +128,9 @@ export function openConnection<T extends { url: string }>(
   }
 
   /**
-   * Runtimes differ in whether a transport recovers after a failure, so a failed one is replaced. Its remaining calls
-   * are left to finish, since they may still succeed. Consumers check whether their stream's connection is current.
+   * Handles a failed call, and replaces the connection if it is dead, because not all runtimes recover a failed
+   * transport. Remaining calls are left to finish, since they may still succeed. Consumers check whether their stream's
+   * connection is current.
    */
   function failed(failure: CallFailure, call: UnansweredCall | undefined): void {
     const { kind, message } = failure;

@@ -52,10 +52,10 @@ export interface TokenState {
 
 /** Number of recent tokens to redact: an in-flight call may use one that has since been replaced. */
 const remembered = 8;
-/** Anything shorter is not a real secret, and could match part of any word. */
+/** Minimum length of a secret to redact. A shorter string is not a real secret, and could match part of any word. */
 const shortestSecret = 8;
 
-/** Tokens are renewed this long before they expire, so that none expires in flight. */
+/** Time before expiry at which a token is renewed, so that it does not expire in flight. */
 const expiryMarginMs = 5_000;
 
 /**
@@ -134,7 +134,7 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
   };
 }
 
-/** Adapts the user's `token` option. */
+/** Converts the `token` option to a token provider that wraps errors from the user's function. */
 export function tokensOf(source: TokenSource): Tokens {
   if (typeof source === "string") {
     return source;
@@ -149,12 +149,12 @@ export function tokensOf(source: TokenSource): Tokens {
   };
 }
 
-/** Completes the message "… must be". */
+/** Describes a valid token, for use after "must be" in error messages. */
 export const tokenForm = "printable ASCII without spaces, at most 16,384 characters long";
 
 /**
- * Other characters would make the header invalid or inject another one, and brokers reject longer headers. Trailing
- * newlines, as in token files, are allowed and trimmed later.
+ * Checks that a token is printable ASCII of limited length. Other characters would make the header invalid or inject
+ * another one, and brokers reject longer headers. Trailing newlines, as in token files, are allowed and trimmed later.
  */
 export function isToken(token: unknown): token is string {
   return typeof token === "string" && token.length <= 16_384 && /^[\x21-\x7e]+[\r\n]*$/.test(token);

@@ -39,7 +39,7 @@ export type CallName =
   | "Authenticate";
 
 export type Action =
-  /** Final: the caller gets the error. */
+  /** Do not retry: the caller receives the error. */
   | "fail"
   /** Retry at the same broker, a few times. */
   | "again"
@@ -57,14 +57,14 @@ export interface Row<C extends string = CallName> {
   calls?: readonly C[];
   kind?: FailureKind;
   status?: number;
-  /** Must occur in the broker's message. */
+  /** A pattern that the broker's message must match. */
   text?: RegExp;
-  /** The status of a response that was not gRPC. */
+  /** The HTTP status of a non-gRPC response. */
   httpStatus?: number;
   /** The error code of an RST_STREAM frame. */
   resetCode?: number;
   code: DanubeErrorCode;
-  /** Default `"fail"`. */
+  /** The recovery action. Default `"fail"`. */
   action?: Action;
   /** The outcome of the message, for SendMessage. Default: `"rejected"` for a status, else `"unknown"`. */
   outcome?: SendOutcome;
@@ -123,14 +123,14 @@ const rows: readonly Row[] = [
   { calls: create, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
   // The subject was already resolved, but takes a moment to propagate through a cluster.
   { calls: create, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
-  // RESOURCE_EXHAUSTED, or PERMISSION_DENIED if the broker detects it late.
+  // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
   { calls: create, text: /producer limit/i, code: "PRODUCER_LIMIT" },
   { calls: create, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
   { calls: create, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
 
   // SendMessage. All but three of its failures are PERMISSION_DENIED "Unable to publish the message: …".
   { calls: send, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
-  // INVALID_ARGUMENT, or PERMISSION_DENIED from a second check.
+  // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
   { calls: send, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
   { calls: send, status: PermissionDenied, text: /draining or closed|not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
   // The schema ID propagates through a cluster later than the subject.
@@ -218,7 +218,7 @@ function fits<C extends string>(row: Row<C>, call: C, failure: CallFailure, word
   );
 }
 
-/** Removes the name before matching: a topic may be called "exclusive", or a subject "schema". */
+/** Removes the topic or subject name from a message, so that a name such as "exclusive" cannot match a rule. */
 function withoutName(message: string, name: string): string {
   if (name.startsWith("/")) {
     return message.replaceAll(name, "…");

@@ -25,14 +25,14 @@ export function withPlainStatus(failure: CallFailure): CallFailure {
   return new CallFailure("status", failure.message || told?.errorMessage || "", { status, cause: failure });
 }
 
-/** A transport may drop the metadata. */
+/** Infers the status from the message, for transports that drop the trailer. */
 function withoutTrailer({ status, message }: CallFailure): number | undefined {
   return status === Code.InvalidArgument && /unable to find the (requested )?topic/i.test(message)
     ? Code.NotFound
     : undefined;
 }
 
-/** `undefined` if the trailer is malformed. */
+/** Decodes the base64 error trailer. Returns `undefined` if it is malformed. */
 function decoded(value: string): ErrorMessage | undefined {
   try {
     const bytes = Uint8Array.from(atob(value), (char) => char.charCodeAt(0));

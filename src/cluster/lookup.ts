@@ -23,7 +23,7 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
   brokers: BrokerClient;
   events: EventLog;
   attemptTimeoutMs: number;
-  /** Default: a new resolver. */
+  /** Converts advertised addresses into targets. Default: a new resolver. */
   addressing?: AddressResolver | undefined;
 }
 
@@ -48,7 +48,7 @@ export function createLookup(options: LookupOptions): Lookup {
     }
   }
 
-  /** Topic names that start with `prefix`. Brokers list them when queried for a missing or incomplete name. */
+  /** Lists the topic names that start with `prefix`. Brokers return them for a missing or incomplete topic name. */
   async function namesFrom(asked: Target, prefix: string, signal: AbortSignal): Promise<string[] | undefined> {
     const call = { timeoutMs: attemptTimeoutMs, signal };
     return brokers.unary(asked, topicPartitions, { topic: prefix }, call).then(

@@ -4,7 +4,7 @@ import type { Backoff } from "../lib/backoff.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
 import type { TokenSource } from "./credentials.ts";
 
-/** The options of `connect` that determine how brokers are reached, validated and with their defaults. */
+/** The validated connection options of `connect`, with defaults applied. */
 export interface ClusterOptions {
   seeds: string[];
   /** Whether all seeds use TLS. */

@@ -14,10 +14,10 @@ export interface OutageWatch {
   doubt(): void;
 }
 
-/** A seed counts as unresponsive after this long. Shorter failovers are not worth a warning. */
+/** Time without a response after which a seed counts as unresponsive. Shorter failovers do not need a warning. */
 const silentMs = 1_000;
 const lookMs = 250;
-/** The default attempt timeout. After that, calls fail and are retried. */
+/** Timeout of a probe. Equals the default attempt timeout, after which calls fail and are retried. */
 const doubtMs = 10_000;
 
 export function createOutageWatch(

@@ -13,11 +13,11 @@ export interface Owner {
   /** The broker's advertised name, which is part of every message ID. */
   readonly brokerUrl: string;
   /**
-   * `false` while no broker is known to serve the topic: it does not exist, or has no owner at the moment. The
-   * target is then a seed, which can create it.
+   * Whether a broker is known to serve the topic. If `false`, the topic does not exist or currently has no owner, and
+   * the target is a seed, which can create it.
    */
   readonly assigned: boolean;
-  /** The broker itself claimed the topic (Connect), so it cannot have been confused with a similar name. */
+  /** Whether the broker itself claimed the topic with a Connect response, which rules out a match on a similar name. */
   readonly certain: boolean;
 }
 
@@ -27,7 +27,7 @@ export type Lookup = (topic: string, signal: AbortSignal) => Promise<Owner>;
 /** The cache of topic owners. */
 export interface Ownership {
   /**
-   * The owner, from the cache or a lookup. Concurrent callers share one lookup per topic.
+   * Returns the owner from the cache or a lookup. Concurrent callers share one lookup per topic.
    *
    * The cache is only trusted for a second: a broker that has lost the topic would accept a new producer, and reclaim
    * the topic, if it serves one with the same name prefix (see redirects.ts).
@@ -49,7 +49,7 @@ const trustMs = 1_000;
 /** The cache entry of a topic. */
 interface KnownOwner {
   owner: Owner | undefined;
-  /** Milliseconds since 1970. */
+  /** Time at which the owner was last found, on the monotonic clock. */
   foundAt: number;
   /** Number of evictions. The result of a lookup that started before an eviction is not cached. */
   forgotten: number;

@@ -6,9 +6,9 @@ import { now } from "../lib/time.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { Verdict } from "./error-table.ts";
 
-/** Number of consecutive failures that "again" retries. */
+/** Maximum number of consecutive retries for the "again" action. */
 const maxAgain = 5;
-/** How long "outlast" retries consecutive failures. */
+/** Maximum time that the "outlast" action retries consecutive failures. */
 const outlastMs = 10_000;
 
 export interface RecoveryOptions {
@@ -21,7 +21,7 @@ export interface RecoveryOptions {
   signal: AbortSignal;
   /** Classifies a failed attempt using the error table, with "ask" already resolved. */
   judge(reason: unknown): Promise<Verdict> | Verdict;
-  /** Called for "locate", to discard the cached route. */
+  /** Called for the "locate" action, to discard the cached route. */
   forget?(error: DanubeError): void;
   /** Called before each backoff delay. */
   onRetry?: ((error: DanubeError) => void) | undefined;
@@ -69,7 +69,10 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
   }
 }
 
-/** A custom backoff that throws or returns an invalid value must neither stop the retries nor cause a busy loop. */
+/**
+ * Returns the backoff delay. Falls back to one second if a custom backoff throws or returns an invalid value, so that
+ * it can neither stop the retries nor cause a busy loop.
+ */
 function waitMs(backoff: Backoff, failures: number): number {
   try {
     const ms = syncResult(backoff(failures));

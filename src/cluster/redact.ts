@@ -14,7 +14,10 @@ export function redact(failure: CallFailure, hide: Hide): CallFailure {
   return redactIn([failure], failure, hide);
 }
 
-/** `outer` lists the failures that this one caused. User errors may have cyclic causes and non-string messages. */
+/**
+ * Redacts a failure and its causes. `outer` holds the failures visited so far, because user errors may have cyclic
+ * causes. They may also have non-string messages.
+ */
 function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hide): CallFailure {
   const message = clean(withoutPayload(String(failure.message)), hide);
   const cause = redactCause(outer, failure.cause, hide);
@@ -38,7 +41,7 @@ function clean(text: string, hide: Hide): string {
   return printable(hide(text));
 }
 
-/** Allows newlines, which runtime errors contain. */
+/** Whether `text` is free of secrets and control characters. Allows newlines, which runtime errors contain. */
 function isClean(text: unknown, hide: Hide): boolean {
   if (typeof text !== "string") {
     return false;
@@ -47,7 +50,7 @@ function isClean(text: unknown, hide: Hide): boolean {
   return clean(plain, hide) === plain;
 }
 
-/** Brokers that validate JSON quote the invalid values, which may be the whole payload. */
+/** Removes the details of a broker's JSON validation error, which quote invalid values and may be the whole payload. */
 function withoutPayload(words: string): string {
   return words.replace(
     /(JSON Schema validation failed): .*/is,

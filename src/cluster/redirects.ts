@@ -37,7 +37,7 @@ export interface Inquiry {
   readonly topic: string;
   readonly signal: AbortSignal;
   readonly seeds: readonly string[];
-  /** Sends TopicLookup to one broker. `topic` overrides the topic. Rejects with {@link CallFailure}. */
+  /** Sends TopicLookup to one broker, by default for this lookup's topic. Rejects with {@link CallFailure}. */
   ask(target: Target, topic?: string): Promise<Answer>;
   /** The names that start with `prefix`, or `undefined` if the broker does not list them. */
   namesFrom(target: Target, prefix: string): Promise<string[] | undefined>;
@@ -52,7 +52,7 @@ const settleMs = 3_000;
 const pollMs = 100;
 /** How long to wait for brokers that may be down. */
 const patienceMs = 1_000;
-/** To discover more brokers, up to `maxProbes` topics of the namespace are looked up every `findEvery` rounds. */
+/** Maximum number of other topics in the namespace to look up every `findEvery` rounds, to discover more brokers. */
 const maxProbes = 64;
 const findEvery = 8;
 
@@ -93,7 +93,7 @@ async function leaveCircle(inquiry: Inquiry, redirect: Answer): Promise<Answer> 
   throw new CallFailure("status", message, { status: Code.Unavailable });
 }
 
-/** The topic does not exist: the Redirect matched a longer name. */
+/** Converts a Redirect to "not-found", for a topic that does not exist and only matched a longer name. */
 function notThere(redirect: Answer): Answer {
   return { ...redirect, type: "not-found", target: redirect.asked };
 }
@@ -129,7 +129,7 @@ async function elsewhere(inquiry: Inquiry, redirect: Answer, reason: unknown): P
   throw withDetails(reworded(reason, message, reason), details);
 }
 
-/** A proxy that cannot reach a broker responds with UNAVAILABLE. */
+/** Whether a failure means that the broker is unreachable. A proxy reports that as UNAVAILABLE. */
 function isUnreachable({ kind, status }: CallFailure, proxied: boolean): boolean {
   return kind === "status" ? proxied && status === Code.Unavailable : kind !== "aborted";
 }
@@ -210,7 +210,7 @@ async function anyConnect(
   const connects = others.map(async (target) => {
     const answer = await inquiry.ask(target);
     if (answer.type !== "connect") {
-      // Only signals Promise.any; no caller sees it.
+      // Exclude this broker from `Promise.any`. The error never reaches a caller.
       throw new Error();
     }
     return answer;

@@ -17,9 +17,9 @@ export interface Seeds {
 
 /** The queries since a seed last responded. Plain data, so that the requests of a Worker can share it. */
 interface Silence {
-  /** For each queried seed, when the first query started (by the clock of lib/time), and its last failure. */
+  /** For each queried seed, the start of its first query on the monotonic clock, and its last failure. */
   readonly asked: Map<string, { since: number; failure?: string | undefined }>;
-  /** Whether the warning has been emitted. */
+  /** Whether the `NO_BROKER_ANSWERS` warning has been emitted. */
   told: boolean;
 }
 
@@ -28,7 +28,7 @@ export function createSeeds(urls: readonly string[]): Seeds {
   // When each seed last responded. One that still responds to other calls is only busy, and hedging would not help.
   const answeredAt = new Map<string, number>();
   const isBusy = (url: string) => now() - (answeredAt.get(url) ?? Number.NEGATIVE_INFINITY) < patienceMs;
-  /** Rotates the seeds after a cancelled query. A caller with a short timeout would otherwise never reach the next. */
+  /** Rotates the seeds after a cancelled query, so that a caller with a short timeout can reach the next seed. */
   const leaveAside = (url: string, askedAt: number) => {
     if (urls[first] === url && (answeredAt.get(url) ?? 0) < askedAt) {
       first = (first + 1) % urls.length;
@@ -55,8 +55,8 @@ export function createSeeds(urls: readonly string[]): Seeds {
           } else if (kind === "status" && status !== Code.Unavailable && !isHttpAnswer(reason)) {
             heard();
           } else if (kind) {
-            // Proxies also respond like this when no broker is behind them. A failure without a kind comes from a
-            // user callback, whose message must not be exposed.
+            // Record the failure: a proxy with no broker behind it also responds with UNAVAILABLE or an HTTP error. A
+            // failure without a kind comes from a user callback, whose message must not be exposed.
             doubt.failure = message;
           }
           throw reason;
@@ -75,7 +75,7 @@ export function createSeeds(urls: readonly string[]): Seeds {
   };
 }
 
-/** If a seed has not responded after this long, the next one is queried in parallel. */
+/** Time to wait for a seed before the next one is queried in parallel. */
 export const patienceMs = 1_000;
 
 const saidByAny: readonly (number | undefined)[] = [
@@ -85,7 +85,10 @@ const saidByAny: readonly (number | undefined)[] = [
   Code.FailedPrecondition,
 ];
 
-/** All brokers would repeat an error about a topic or permissions. A non-gRPC response may not be from a broker. */
+/**
+ * Whether every seed would fail in the same way, as with errors about a topic or permissions. Excludes non-gRPC
+ * responses, which may not come from a broker.
+ */
 function anyWouldSay(reason: unknown): boolean {
   return (
     !(reason instanceof CallFailure) || reason.kind === "aborted" || (isSaidByAny(reason) && !isHttpAnswer(reason))
@@ -99,7 +102,7 @@ function isSaidByAny({ status }: CallFailure): boolean {
 /** Failures that a retry does not fix. */
 const hopeless: readonly FailureKind[] = ["garbled", "untrusted", "forbidden"];
 
-/** Combines the messages of all seeds. The kind is that of a cluster-wide error, or else of a transient failure. */
+/** Merges the failures of all seeds into one. Uses the kind of a cluster-wide error, or else of a transient failure. */
 function summary(failures: CallFailure[]): CallFailure {
   const [only] = failures;
   if (failures.length === 1 && only) {

@@ -2,7 +2,10 @@ import type { EventLog, Stall } from "../events.ts";
 import { clearInterval, now, setInterval } from "../lib/time.ts";
 import { unrefTimer } from "../lib/unref-timer.ts";
 
-/** A stall and its effect on `health()`. `"degraded"` only adds a reason: a restart or less traffic would not help. */
+/**
+ * A stall and its effect on `health()`. `"degraded"` only adds a reason to the report, and is used where neither a
+ * restart nor less traffic would help.
+ */
 export interface StallReport extends Stall {
   readonly level: "dead" | "unready" | "degraded";
 }
@@ -15,12 +18,12 @@ export interface ProgressSource {
   stalls(): StallReport[];
 }
 
-/** The one source of stalls for warnings, `health()`, `status()` and metrics. */
+/** Collects the stalls that warnings, `health()`, `status()` and metrics report. */
 export interface StallMonitor {
   watch(source: ProgressSource): void;
   unwatch(source: ProgressSource): void;
   current(): StallReport[];
-  /** When its timer last fired. */
+  /** Returns the time at which the sampling timer last fired. */
   sampledAt(): number;
   close(): void;
 }
@@ -28,11 +31,11 @@ export interface StallMonitor {
 export const sampleMs = 1_000;
 /** Time without progress before a stall is reported. Longer than a slow call or a topic move. */
 export const stalledAfterMs = 20_000;
-/** One outage can stall thousands of topics at once. `status()` has them all. */
+/** Maximum number of warnings per sample, since an outage can stall thousands of topics. `status()` lists them all. */
 const maxWarningsPerSample = 10;
 
 export function createStallMonitor(events: Pick<EventLog, "warn">): StallMonitor {
-  /** The codes that each source had at the last sample. */
+  /** The watched sources, each with the stall codes that it reported at the last sample. */
   const sources = new Map<ProgressSource, readonly string[]>();
   let timer: ReturnType<typeof setInterval> | undefined;
   let isClosed = false;

@@ -4,7 +4,7 @@ import type { ConnectionPool, PooledConnection, Target } from "./connection-pool
 // Each open stream occupies one of its connection's concurrent streams, and proxies allow about a hundred. If streams
 // occupy them all, unary calls wait forever. So one is reserved for calls, and further streams get more connections.
 
-/** Browsers open this many connections per host, and without TLS each carries one call at a time. */
+/** Maximum number of connections that browsers open per host. Without TLS, each carries one call at a time. */
 const browserConnections = 6;
 /** The stream limit of the strictest common proxies. */
 const usualStreams = 100;
@@ -20,7 +20,7 @@ export function enterRoom(pool: ConnectionPool, target: Target, stream: LongStre
   return connection;
 }
 
-/** Routes unary calls over this connection if it has more capacity than their current one. Returns the one they use. */
+/** Routes unary calls over `connection` if it has more spare capacity. Returns the connection that they now use. */
 export function offerRoom(pool: ConnectionPool, connection: PooledConnection): PooledConnection {
   const { nth, ...target } = connection.target;
   const first = pool.connection(target);
@@ -69,7 +69,10 @@ function makeRoom(pool: ConnectionPool, connection: PooledConnection): void {
   }
 }
 
-/** `fetch` and custom transports do not expose the server's limit, and a second one may share the same connection. */
+/**
+ * Warns when the open streams reach a typical limit. `fetch` and custom transports do not expose the server's actual
+ * limit, and a second transport may share the same connection.
+ */
 function warnWhereUnseen({ connections, events }: ConnectionPool, { url }: Target): void {
   const isPage = (globalThis as { location?: unknown }).location !== undefined;
   const [most, remedy] =

@@ -22,10 +22,10 @@ export interface TopicCreations {
   track<T>(work: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
 }
 
-/** When each topic's reservation ends, in epoch milliseconds. Plain data, so that a Worker's requests can share it. */
+/** When each topic's reservation ends, on the monotonic clock. Plain data, so that a Worker's requests can share it. */
 export type CreationState = Map<string, number>;
 
-/** A Worker request may end in the middle of a creation without releasing its reservation. */
+/** Maximum duration of a reservation. A Worker request may end during a creation without releasing it. */
 const longestMs = 10_000;
 const pollMs = 50;
 /** How long a new topic's metadata may take to reach the other brokers. */

@@ -5,8 +5,9 @@ import { withDetails } from "../lib/error-details.ts";
 export const nameHint = 'topic names with dots or a third "/" require Danube 0.17 or later';
 
 /**
- * Brokers accept more than this (letters of any script) but fail on some of it later, and treat every name that
- * contains `-part-` as a partition. In 0.16 and earlier, every call rejects dots and more than two segments.
+ * Validates a topic name, more strictly than brokers do. They accept letters of any script but fail on some of them
+ * later, and treat every name that contains `-part-` as a partition. Danube 0.16 and earlier also reject dots and more
+ * than two segments in every call.
  */
 export function checkTopic(topic: unknown): asserts topic is string {
   checkString("topic", topic);

@@ -7,12 +7,12 @@ import type { Seeds } from "./seeds.ts";
 /** A topic's partition layout: missing, non-partitioned or partitioned. */
 export type TopicShape = { kind: "none" } | { kind: "plain" } | { kind: "partitioned"; partitions: number };
 
-/** 0 for a topic that is plain or missing. */
+/** Returns the number of partitions, or 0 for a non-partitioned or missing topic. */
 export function partitionCount(shape: TopicShape): number {
   return shape.kind === "partitioned" ? shape.partitions : 0;
 }
 
-/** More than any cluster serves, so a larger count is a mistake. */
+/** Maximum number of partitions per topic. No cluster serves this many, so a larger count is a mistake. */
 export const maxPartitions = 10_000;
 
 /** The name of partition `index` of a topic, as brokers know it. */
@@ -20,7 +20,7 @@ export function partitionName(topic: string, index: number): string {
   return `${topic}-part-${index}`;
 }
 
-/** The name of a partition, or of the topic itself where it has none. */
+/** Returns the name of a partition, or the topic name if `partition` is `undefined`. */
 export function nameAtBroker(topic: string, partition: number | undefined): string {
   return partition === undefined ? topic : partitionName(topic, partition);
 }
@@ -47,8 +47,9 @@ export function createShapeLookup({ seeds, brokers, attemptTimeoutMs }: ShapeOpt
 }
 
 /**
- * Brokers list every name that starts with the topic's, but only its own partitions count. Throws `CallFailure` above
- * {@link maxPartitions}: any client that may create topics could have created `-part-4000000000`.
+ * Derives a topic's partition layout from the names that a broker lists, ignoring other topics with the same prefix.
+ * Throws `CallFailure` above {@link maxPartitions}: any client that may create topics could have created
+ * `-part-4000000000`.
  */
 export function shapeOf(topic: string, names: readonly string[]): TopicShape {
   const prefix = `${topic}-part-`;

@@ -7,12 +7,12 @@ import type { Cluster } from "./cluster.ts";
 export interface CallLimits {
   /** The operation's name in error messages. */
   name: string;
-  /** A structured form of `name`, for operations that the CLI words differently. */
+  /** A structured form of `name`, for operations that the CLI describes in its own terms. */
   operation?: TopicOperation;
   timeoutMs: number;
   /** Aborted when the client is closed. */
   closing: AbortSignal;
-  /** The caller's signal. */
+  /** The abort signal passed by the caller. */
   signal?: AbortSignal | undefined;
 }
 
