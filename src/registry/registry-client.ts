@@ -20,7 +20,7 @@ export interface RegistryClient {
   ): Promise<T>;
 }
 
-/** Performs no I/O. */
+/** Creates a {@link RegistryClient} without performing I/O. */
 export function createRegistryClient(cluster: Cluster): RegistryClient {
   const registry = createRegistry(cluster);
   const resolver = createSchemaResolver(registry, cluster.events, cluster.sweeper);
@@ -43,8 +43,9 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
 }
 
 /**
- * Makes a reference that 0.5 brokers ignore. They read a bytes field where the pinned version is, and would otherwise
- * treat the subject as the name of a bytes schema. Brokers 0.6 or later see no change: the last field of a oneof wins.
+ * Adjusts a schema reference so that Danube 0.5 ignores it. Those brokers read a bytes field in place of the pinned
+ * version, and would otherwise treat the subject as the name of a bytes schema. Danube 0.6 or later is unaffected,
+ * because the last field of a oneof wins.
  */
 function unmistakable(reference: SchemaReference): SchemaReference {
   return { pinnedVersion: 1, ...reference };

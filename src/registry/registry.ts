@@ -45,7 +45,7 @@ export interface Registry {
   call<I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, subject: string, signal: AbortSignal): Promise<O>;
 }
 
-/** Tries the seed brokers in turn, since each has the whole registry. Performs no I/O until the first call. */
+/** Creates a {@link Registry} that tries the seeds in turn, since each has the whole registry. Performs no I/O. */
 export function createRegistry(cluster: Cluster): Registry {
   const { seeds, brokers, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
 

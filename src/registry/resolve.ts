@@ -41,7 +41,7 @@ const maxEvolutions = 8;
 /** Maximum attempts to look up a subject that was just registered. */
 const maxLooks = 20;
 
-/** The author of a version, unless the caller specifies one. */
+/** The default author of a registered version. */
 export const defaultCreatedBy = "danube-js";
 
 type Found = Pick<RegisteredSchema, "schemaId" | "version">;

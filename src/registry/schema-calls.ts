@@ -17,7 +17,7 @@ const calls: Readonly<Record<keyof Schemas, true>> = {
 
 export type SchemasMethod = (...args: never[]) => Promise<unknown>;
 
-/** Creates a `danube.schemas` whose methods all come from `call`. */
+/** Builds a `danube.schemas` object, using `call` to create each method from its name. */
 export function schemasBy(call: (name: keyof Schemas) => SchemasMethod): Schemas {
   const names = Object.keys(calls) as (keyof Schemas)[];
   return Object.fromEntries(names.map((name) => [name, call(name)])) as unknown as Schemas;

@@ -21,7 +21,7 @@ import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./s
 export interface TopicSchemas {
   configure(topic: string, options: ValidationOptions & { subject: string }, signal: AbortSignal): Promise<void>;
   validate(topic: string, options: ValidationOptions, signal: AbortSignal): Promise<void>;
-  /** For a partitioned topic, this and `schemaOf` read the first partition. */
+  /** Returns a topic's schema settings. Like `schemaOf`, reads the first partition of a partitioned topic. */
   config(topic: string, signal: AbortSignal): Promise<TopicSchemaConfig>;
   schemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined>;
 }

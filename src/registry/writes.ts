@@ -15,7 +15,7 @@ export interface RegistryWrites {
 }
 
 const pollMs = 20;
-/** Bounds the wait, because another client may have overwritten the change. */
+/** Maximum time to wait for a write to become visible. It may never be, if another client has overwritten it. */
 const patienceMs = 2_000;
 
 export function createRegistryWrites(registry: Registry): RegistryWrites {

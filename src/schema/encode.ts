@@ -6,7 +6,7 @@ import type { Schema } from "./schema.ts";
 
 /** Encodes the values passed to `send`. */
 export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "decode"> & {
-  /** The schema ID and version for messages encoded elsewhere, whose topic need not have the subject. */
+  /** The schema ID and version to attach to already encoded messages. The topic need not have their subject. */
   readonly mark?: SchemaMark | undefined;
 };
 

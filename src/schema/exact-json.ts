@@ -1,6 +1,6 @@
 // Parses JSON while preserving the text of numbers, such as 1.0 and 9007199254740993, and serializes it as brokers do.
 
-/** Numbers are held as strings with this prefix, a Unicode noncharacter. */
+/** Prefix that marks a string as the source text of a number. It is a Unicode noncharacter. */
 const mark = "\uffff";
 
 /** Parses JSON, representing numbers with {@link numeral}. Throws for invalid JSON. */

@@ -2,24 +2,26 @@ import { isError } from "../lib/cross-realm.ts";
 
 // Bounds on the time and memory that one message can take. docs/schemas.md lists them.
 
-/** Levels of nested Avro records, or of JSON objects and arrays under a recursive schema. */
+/** Maximum nesting depth of Avro records, and of JSON objects and arrays under a recursive schema. */
 export const maxDepth = 500;
 
-/** A message exceeds a limit. Unlike a mismatch, this ends the search for a matching branch of a union. */
+/** Thrown when a message exceeds a limit. Unlike a mismatch, it ends the search for a matching union branch. */
 export class LimitError extends Error {}
 
 export function tooDeep(): LimitError {
   return new LimitError(`nesting exceeds the limit of ${maxDepth} levels`);
 }
 
-/** Libraries use stack frames of different sizes, so the stack may overflow before {@link maxDepth}. */
+/**
+ * The error message for a stack overflow, which may occur before {@link maxDepth} because frame sizes vary by library.
+ */
 export const stackLimit: string = `nesting exceeds the limit of ${maxDepth} levels, or about 100 with a recursive JSON Schema`;
 
 export function isStackOverflow(error: unknown): boolean {
   return isError(error) && /^(Maximum call stack size exceeded|too much recursion)/.test(String(error.message));
 }
 
-/** The levels of objects and arrays in parsed JSON. Throws a {@link LimitError} past {@link maxDepth}. */
+/** Returns the nesting depth of parsed JSON. Throws a {@link LimitError} if it exceeds {@link maxDepth}. */
 export function checkDepth(json: unknown, above: number = 0): number {
   if (typeof json !== "object" || json === null) {
     return above;
@@ -36,7 +38,7 @@ export function checkDepth(json: unknown, above: number = 0): number {
   return deepest;
 }
 
-/** An allowance of work for one message. */
+/** Limits the work spent on one message. */
 export class Budget {
   readonly #limit: number;
   readonly #unit: string;
@@ -48,7 +50,7 @@ export class Budget {
     this.#left = limit;
   }
 
-  /** Throws a {@link LimitError} once the budget is used up, and on every later call. */
+  /** Deducts `amount`. Throws a {@link LimitError} once the budget is exhausted, and on every later call. */
   spend(amount: number): void {
     this.#left -= amount;
     if (this.#left < 0) {
@@ -57,17 +59,20 @@ export class Budget {
   }
 }
 
-/** For the values that Avro decodes from `bytes` bytes. Nulls, records and defaults take no bytes. */
+/**
+ * Creates the budget of decoded values for an Avro message. Nulls, records and defaults occupy no bytes, so the message
+ * size alone does not bound their number.
+ */
 export function valueBudget(bytes: number): Budget {
   return new Budget(Math.min(100_000 + 16 * bytes, 5_000_000), "decoded values");
 }
 
-/** For validating `bytes` bytes of JSON. With a recursive union, the steps can multiply at every level. */
+/** Creates the budget for validating `bytes` bytes of JSON. A recursive union can multiply the steps at every level. */
 export function validationBudget(bytes: number): Budget {
   return new Budget(Math.min(50_000 + 32 * bytes, 5_000_000), "validation steps");
 }
 
-/** For a validation that only serves a warning, and so must not delay the message. */
+/** Creates a small budget for a validation that only produces a warning, and so must not delay the message. */
 export function warningBudget(): Budget {
   return new Budget(5_000, "validation steps");
 }

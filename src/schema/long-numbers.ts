@@ -1,11 +1,12 @@
 import { endOfString, parseJson } from "../lib/json.ts";
 
-// JSON.parse rounds numbers to doubles, and Node 20 does not give revivers their source text.
+// Parses JSON without losing the precision of long numbers. JSON.parse rounds them to doubles, and Node 20 does not
+// pass their source text to revivers.
 
 /** A number with a fraction or an exponent that a double may not hold exactly. */
 export class LongNumber {
   readonly text: string;
-  /** Keeps it from being mistaken for a record or a map. */
+  /** Prevents an instance from being mistaken for an Avro record or map. */
   readonly [Symbol.toStringTag] = "LongNumber";
 
   constructor(text: string) {
@@ -14,7 +15,10 @@ export class LongNumber {
 }
 
 const longDigits = /\d[\d.]{15}|\d[eE]\+?\d\d/;
-/** More digits than any integer or decimal type has. The time to parse a bigint grows faster than its length. */
+/**
+ * Maximum length of a number that is parsed exactly. No integer or decimal type has more digits, and the time to parse
+ * a bigint grows faster than its length.
+ */
 const maxLength = 1_000;
 let marker: string | undefined;
 
@@ -57,7 +61,7 @@ function markLongNumbers(text: string, prefix: string): string {
   return marked + text.slice(copied);
 }
 
-/** An integer as a number if that is exact. */
+/** Converts a bigint to a number if it is a safe integer. */
 export function shortest(value: bigint): number | bigint {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;

@@ -135,7 +135,10 @@ export function checkSchemaArguments(subject: unknown, options: SchemaOptions): 
   checkRegister(options.register);
 }
 
-/** Brokers store subjects in a path, which drops a leading or trailing slash, so topics would not find the subject. */
+/**
+ * Validates a subject name. It must not start or end with a slash: brokers store subjects in a path, which drops the
+ * slash, so topics would not find the subject.
+ */
 export function checkSubject(subject: unknown): asserts subject is string {
   checkNonEmptyString("subject", subject);
   if (/^\/|\/$/.test(subject)) {
@@ -158,7 +161,7 @@ function checkVersion(version: unknown): asserts version is SchemaVersion | unde
   checkInteger("version", version, 1, maxVersion);
 }
 
-/** Versions are unsigned 32-bit integers. */
+/** The highest schema version, since versions are unsigned 32-bit integers. */
 export const maxVersion = 0xffff_ffff;
 
 function checkRegister(register: unknown): void {

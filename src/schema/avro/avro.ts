@@ -178,7 +178,10 @@ function datumDecoder(reader: AvroType, definition: string): (data: Uint8Array) 
   };
 }
 
-/** Round-trips through the binary encoding, so that branches are selected as in `send` and results look the same. */
+/**
+ * Creates a plain JSON decoder. It round-trips through the binary encoding, so that union branches are selected as in
+ * `send` and values have the same form as with the other encodings.
+ */
 function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer): (data: Uint8Array) => unknown {
   const decodeDatum = datumDecoder(reader, definition);
   return (data) => {
@@ -187,10 +190,10 @@ function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer):
   };
 }
 
-/** Number of compiled writer schemas that one consumer caches. */
+/** Maximum number of compiled writer schemas that one consumer caches. */
 const maxWriterSchemas = 64;
 
-/** A container embeds the writer's definition, which may be another version than the reader's. */
+/** Creates a decoder for container files, which embed a writer's definition that may differ from the reader's. */
 function containerDecoder(reader: AvroType): (data: Uint8Array) => unknown {
   // Not a Map: comparing a few long strings is faster than hashing one.
   const known: { definition: string; read: (data: Buffer) => unknown }[] = [];
@@ -215,7 +218,7 @@ function compileEmbedded(reader: AvroType, definition: string): (data: Buffer) =
   }
 }
 
-/** avsc reads Buffers only. */
+/** Wraps the bytes in a Buffer without copying them, because avsc only reads Buffers. */
 function asBuffer(data: Uint8Array): Buffer {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }

@@ -41,9 +41,9 @@ const magic = Uint8Array.of(0x4f, 0x62, 0x6a, 1);
 const syncBytes = 16;
 
 const mebibyte = 1024 * 1024;
-/** A small block may inflate to gigabytes. */
+/** Maximum decompressed size of a block. A small block could otherwise inflate to gigabytes. */
 const maxInflatedBytes = 64 * mebibyte;
-/** Each new schema is compiled. */
+/** Maximum size of an embedded schema, since each new one has to be compiled. */
 const maxSchemaBytes = mebibyte;
 
 /** Whether the bytes begin like an object container file. */
@@ -71,7 +71,7 @@ function inflate(codec: string, data: Uint8Array): Uint8Array {
   }
 }
 
-/** Reads the header's metadata map. avsc would trust its counts. */
+/** Reads the header's metadata map. Does not use avsc, which trusts the item counts in the data. */
 function readMetadata(from: AvroCursor): { definition: string; codec: string } {
   const metadata = { definition: "", codec: "null" };
   for (let left = from.block(); left > 0; left = from.block()) {

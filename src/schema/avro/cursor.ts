@@ -4,14 +4,14 @@ import type { Buffer } from "./buffer.ts";
 
 const maxVarintBytes = 10;
 
-/** Reads Avro's binary encoding. Its methods advance, and throw a `TypeError` at the end of the data. */
+/** Reads Avro's binary encoding. Each read advances the position, and throws a `TypeError` if the data is truncated. */
 export class AvroCursor {
   at = 0;
-  /** Number of records that enclose the position. */
+  /** Current nesting depth, in records. */
   depth = 0;
   readonly values: Budget;
   readonly #data: Buffer;
-  /** Reads floats several times faster than Buffer does. */
+  /** A view for reading floats, which is several times faster than using Buffer. */
   #view: DataView | undefined;
 
   constructor(data: Buffer) {
@@ -27,7 +27,7 @@ export class AvroCursor {
     return byte;
   }
 
-  /** A length, a count or an index. */
+  /** Reads a varint that holds a length, a count or an index. */
   int(): number {
     const first = this.byte();
     return first < 0x80 ? (first >>> 1) ^ -(first & 1) : Number(this.#longer(first));
@@ -41,7 +41,7 @@ export class AvroCursor {
     return value;
   }
 
-  /** Returns a number for a safe integer, and otherwise a bigint. */
+  /** Reads a long. Returns a number for a safe integer, and otherwise a bigint. */
   long(): number | bigint {
     const first = this.byte();
     return first < 0x80 ? (first >>> 1) ^ -(first & 1) : this.#longer(first);
@@ -70,11 +70,11 @@ export class AvroCursor {
     return shortest(BigInt.asIntN(64, (value >> 1n) ^ -(value & 1n)));
   }
 
-  /** The number of items in the next block of an array or map; 0 at the end. */
+  /** Reads the item count of the next block of an array or map. Returns 0 after the last block. */
   block(): number {
     const count = this.int();
     if (count < 0) {
-      // The block's size in bytes, for readers that skip it.
+      // A negative count is followed by the block's size in bytes, which is not needed here.
       this.long();
     }
     this.values.spend(Math.abs(count));
@@ -99,7 +99,7 @@ export class AvroCursor {
     return this.#view;
   }
 
-  /** A view of the next bytes. */
+  /** Reads the next `length` bytes without copying them. */
   bytes(length: number): Buffer {
     const start = this.#next(length);
     return this.#data.subarray(start, this.at);

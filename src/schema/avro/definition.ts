@@ -92,7 +92,7 @@ function withLogical(type: unknown, { logicalType, precision, scale }: AvroDefin
   return { logicalType, precision, scale, ...(typeof type === "string" ? { type } : (type as object)) };
 }
 
-/** avsc mistakes symbols that are named like members of `Object.prototype` for duplicates. */
+/** Rejects enum symbols that are named like members of `Object.prototype`, which avsc mistakes for duplicates. */
 function checkSymbols({ type, symbols }: AvroDefinition): void {
   const name = type === "enum" && Array.isArray(symbols) && symbols.find((symbol) => symbol in Object.prototype);
   if (name) {
@@ -122,10 +122,13 @@ function mayBe(type: unknown, initial: unknown): boolean {
     : !["null", "boolean", "number"].includes(kind);
 }
 
-/** Factories for the field defaults that avsc does not know. */
+/** Factories for the field defaults that avsc does not support. */
 export type Defaults = ReadonlyMap<avsc.types.Field, () => unknown>;
 
-/** Throws for a default that matches no branch. `type` must be built from the copy that {@link forAvsc} returns. */
+/**
+ * Builds the field defaults that avsc does not support. Throws for a default that matches no union branch. `type` must
+ * be built from the copy that {@link forAvsc} returns.
+ */
 export function otherDefaults(type: avsc.Type, { plain, others }: ForAvsc): Defaults {
   const defaults = new Map<avsc.types.Field, () => unknown>();
   eachField(type, plain, (field, definition) => {

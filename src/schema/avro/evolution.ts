@@ -10,7 +10,7 @@ export function avroFaults(reader: string, writer: string): string[] {
   const [{ type: reading, defaults }, { type: written }] = [reader, writer].map((text) =>
     writerOf(parseExact(text)),
   ) as [Writer, Writer];
-  // Records may contain themselves.
+  // The record pairs already compared, since records may be recursive.
   const compared = new Set<string>();
 
   function compare(path: string, r: avsc.Type, w: avsc.Type): string[] {
@@ -99,7 +99,7 @@ function lastPart(name: string | undefined): string {
   return name?.slice(name.lastIndexOf(".") + 1) ?? "";
 }
 
-/** The type's name in messages. */
+/** Describes a type for error messages. */
 function named(type: avsc.Type): string {
   if (isLogical(type)) {
     const { logicalType, scale } = type.attributes;

@@ -11,7 +11,7 @@ const logicalTypes: Record<string, string> = {
   "timestamp-millis": "long", "timestamp-micros": "long", "timestamp-nanos": "long",
   "local-timestamp-millis": "long", "local-timestamp-micros": "long", "local-timestamp-nanos": "long",
 };
-/** The attribute that belongs to a type, even if the type is written inline in a field. */
+/** The attribute that defines each complex type. It belongs to the type even if that is written inline in a field. */
 const ownMember: Record<string, string> = { array: "items", map: "values", enum: "symbols", fixed: "size" };
 
 /** Normalizes an Avro schema, parsed by `readExact`, as the brokers' library (apache-avro) serializes it. */

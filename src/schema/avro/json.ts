@@ -11,7 +11,7 @@ import { type AvroType, defaultOf, Misfit, NamedLogicalType, placed } from "./ty
 const { ArrayType, BytesType, DoubleType, FixedType, FloatType, MapType, RecordType } = avsc.types;
 const { UnwrappedUnionType, WrappedUnionType } = avsc.types;
 
-/** `"plain"` has no union wrappers, and decimals as digits. */
+/** The JSON format to write. `"plain"` omits union wrappers and writes decimals as strings of digits. */
 type JsonStyle = "avro" | "plain";
 
 /** Serializes a value returned by `writable`. Throws a `TypeError` for NaN and infinities. */
@@ -77,7 +77,7 @@ export function fromText(reader: AvroType, text: string): unknown {
 
 interface JsonReading {
   readonly reader: AvroType;
-  /** Number of records that enclose the value. */
+  /** Current nesting depth, in records. */
   depth: number;
   readonly values: Budget;
 }

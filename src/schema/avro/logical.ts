@@ -31,7 +31,10 @@ export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
   return logicalType === "date" || logicalType.endsWith("millis") ? Number(value) : value;
 }
 
-/** Whether another union branch may suit the value better: a string parsed as a time, or a Date cut to its day. */
+/**
+ * Whether a conversion is ambiguous or lossy: a string parsed as a time, or a Date truncated to its day. Another union
+ * branch may then be a better match.
+ */
 export function isInexact({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
   if (typeof given === "string") {
     return logicalType !== "decimal" && logicalType !== "uuid";
@@ -85,7 +88,7 @@ function nanosOfText(logicalType: string, given: string): bigint | undefined {
   return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, "0"));
 }
 
-/** More than any decimal has. Keeps `"1e999999999"` from expanding into that many zeros. */
+/** Maximum number of digits in a decimal. Keeps `"1e999999999"` from expanding into that many zeros. */
 const maxDigits = 1_000;
 
 /** Encodes the unscaled value as a big-endian two's complement integer. */
@@ -138,7 +141,7 @@ const writtenByPeople =
 
 /**
  * Whether a JSON string can be treated as the bytes of a decimal, as in Avro's JSON encoding. Any short string is valid
- * as such bytes, so `"N/A"` and `"$5"` would become amounts.
+ * as such bytes, so without this check `"N/A"` and `"$5"` would become amounts.
  */
 export function mayBeDecimalBytes({ attributes }: NamedLogicalType, text: string): boolean {
   if (text.length > maxDigits || writtenByPeople.test(text)) {

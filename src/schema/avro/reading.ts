@@ -48,7 +48,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
 
   function made(type: avsc.Type, writer: avsc.Type): Read {
     if (writer instanceof WrappedUnionType) {
-      // A field that the reader lacks is read by its own type, and dropped.
+      // A field that the reader lacks is decoded with the writer's type, and then dropped.
       const branches = writer.types.map((branch) => readingOf(type === writer ? branch : type, branch));
       return (from) => indexed(branches, from.int(), "branch")(from);
     }
@@ -101,7 +101,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
         targetsBySource.set(source, [...(targetsBySource.get(source) ?? []), { field, i }]);
       }
     }
-    // In the writer's order. A field may fill several reader fields. One that fills none goes to a spare last slot.
+    // Fields are read in the writer's order, and may fill several reader fields. Unused ones go to a spare last slot.
     const steps = writer.fields.flatMap((source) => {
       const places = targetsBySource.get(source) ?? [{ field: source, i: length }];
       return places.map(({ field, i }, n) => {
@@ -162,10 +162,10 @@ function ahead(read: Read): Read {
   };
 }
 
-/** An error costs about as much as decoding this many values. */
+/** Budget charged for a failed union branch. Throwing an error costs about as much as decoding this many values. */
 const retryCost = 100;
 
-/** Returns the result of the first reading that matches the data. */
+/** Tries each read function from the same position, and returns the first result that matches the data. */
 function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
   const { at: start, depth } = from;
   let deepest: Misfit | undefined;
@@ -277,7 +277,7 @@ function scalarReading(type: avsc.Type, writer: avsc.Type): Read {
   }
 }
 
-/** A view would keep the whole message in memory. */
+/** Copies the bytes, because a view would keep the whole message in memory. */
 function copyOf(bytes: Buffer): Buffer {
   return Buffer.from(bytes);
 }

@@ -4,7 +4,7 @@ import { type Defaults, forAvsc, logicalNames, otherDefaults } from "./definitio
 
 // avsc's types, with full 64-bit longs.
 
-/** Uses numbers for safe integers, and bigints beyond. */
+/** A long type that uses numbers for safe integers, and bigints for all other values. */
 const long = avsc.types.LongType.__with({
   // Avoids bigints where possible, because they dominate the run time.
   fromBuffer(bytes: Buffer) {
@@ -36,7 +36,7 @@ const long = avsc.types.LongType.__with({
 /** The path from the root value to a nested one. */
 type Path = readonly (string | number)[];
 
-/** A mismatch between a value and its schema. `what` continues a sentence whose subject is the path. */
+/** A mismatch between a value and its schema. The message consists of `path` followed by `what`. */
 export class Misfit extends TypeError {
   readonly path: Path;
   readonly what: string;
@@ -61,7 +61,7 @@ export class NamedLogicalType extends avsc.types.LogicalType {
     super(schema, options);
     this.attributes = schema as unknown as NamedLogicalType["attributes"];
     if (this.underlyingType.typeName === "long") {
-      // A definition in object form gets avsc's own long type.
+      // Replace avsc's built-in long type, which it uses for a definition in object form.
       Object.assign(this, { _underlyingType: long });
     }
   }
@@ -74,12 +74,12 @@ export class NamedLogicalType extends avsc.types.LogicalType {
   override _resolve(): undefined {}
 }
 
-/** Types by name. It has no prototype, because avsc adds the schema's types, and one may be called `constructor`. */
+/** Creates avsc's type registry. It has no prototype, because a schema may define a type named `constructor`. */
 const registry = () => Object.assign(Object.create(null), { long }) as { [name: string]: avsc.Type };
 
 const logicalTypes = Object.fromEntries(logicalNames.map((name) => [name, NamedLogicalType]));
 
-/** A schema's type, and the field defaults that avsc does not know. */
+/** A compiled schema, with the field defaults that avsc does not support. */
 export interface AvroType {
   readonly type: avsc.Type;
   readonly defaults: Defaults;
@@ -101,7 +101,10 @@ export function readerOf(schema: unknown): AvroType {
   return { type, defaults: otherDefaults(type, definition) };
 }
 
-/** The writer's type of a message. Its defaults are never read, and avsc would expand nested ones without bound. */
+/**
+ * Compiles a writer's schema without its defaults. They are never read, and avsc would expand nested ones without
+ * bound.
+ */
 export function writtenType(schema: unknown): avsc.Type {
   const { plain } = forAvsc(withoutDefaults(schema), false);
   return avsc.Type.forSchema(plain, { registry: registry(), wrapUnions: true });
@@ -118,7 +121,7 @@ function withoutDefaults(schema: unknown): unknown {
   return Object.fromEntries(members.map(([name, inner]) => [name, withoutDefaults(inner)]));
 }
 
-/** The value of a field that is missing from the data. */
+/** Returns the default for a field that is missing from the data. Throws if the field has none. */
 export function defaultOf({ defaults }: AvroType, field: avsc.types.Field): unknown {
   const value = defaults.has(field) ? defaults.get(field)?.() : field.defaultValue();
   if (value === undefined) {

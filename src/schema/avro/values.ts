@@ -23,9 +23,9 @@ interface Taking {
   readonly strict: boolean;
   /** Set if the value is parsed JSON, where bytes are strings of the characters 0 to 255. */
   readonly json: { readonly origin: JsonOrigin; readonly values: Budget } | undefined;
-  /** Number of records that enclose the value. */
+  /** Current nesting depth, in records. */
   depth: number;
-  /** The attempts so far, by object and branch. A recursive union would otherwise repeat them at every level. */
+  /** Cached conversion attempts, by object and branch. A recursive union would otherwise repeat them at every level. */
   attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
   readonly unknown: UnknownField[];
   /** Whether a conversion was lossy or ambiguous, such as a rounded number or a string parsed as a date. */
@@ -33,8 +33,10 @@ interface Taking {
 }
 
 /**
+ * The source of a JSON value, which determines how unions and decimals are read:
+ *
  * - `"any"`: Avro's JSON encoding or any other JSON; union wrappers are preferred.
- * - `"dump"`: the same, written by the CLI, so a string in a decimal is never a mistake.
+ * - `"dump"`: like `"any"`, but written by the CLI, so a string is always accepted as the bytes of a decimal.
  * - `"plain"`: JSON without union wrappers.
  */
 export type JsonOrigin = "any" | "dump" | "plain";
@@ -131,7 +133,7 @@ function scalar(type: avsc.Type, given: unknown, taking: Taking): unknown {
   if (given instanceof LongNumber) {
     return Number(given.text);
   }
-  // JSON has one kind of number.
+  // JSON does not distinguish integers from floats, so a large integer is valid as a float or a double.
   return taking.json && typeof given === "bigint" && (type instanceof DoubleType || type instanceof FloatType)
     ? Number(given)
     : given;
@@ -155,7 +157,7 @@ function isLong({ typeName }: avsc.Type): boolean {
   return typeName === "abstract:long";
 }
 
-/** The members of an object, or of a Map. */
+/** Returns the entries of an object or a Map, or `undefined` for any other value. */
 function entriesOf(given: unknown): [unknown, unknown][] | undefined {
   const kind = typeof given === "object" ? classOf(given) : "";
   return kind === "Map"
@@ -324,7 +326,7 @@ function kindBeside(found: unknown, { typeName }: avsc.Type): string {
     : kindOf(found);
 }
 
-/** avsc only accepts Buffers. */
+/** Wraps binary data in a Buffer, because avsc only accepts Buffers. Returns any other value unchanged. */
 function bufferOf(given: unknown): unknown {
   const bytes = bytesIn(given);
   return bytes ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength) : given;

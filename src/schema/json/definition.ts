@@ -12,7 +12,7 @@ type JsonSchemaNode = Readonly<Record<string, unknown>>;
 export interface ValidatorInput {
   readonly schema: Definition | boolean;
   readonly draft: SchemaDraft;
-  /** The list that the rules for `uniqueItems` share, if there are any. */
+  /** The array that all rewritten `uniqueItems` rules share, or `undefined` if the schema has none. */
   readonly withDuplicates: unknown[] | undefined;
 }
 
@@ -42,7 +42,7 @@ const maps: readonly string[] = [
 /** Keywords whose values are data, even if they look like schemas. */
 const data: readonly string[] = ["const", "enum", "default", "examples"];
 
-/** Throws a `TypeError` for a schema that cannot be rewritten for the validator. */
+/** Rewrites a schema so that the validator accepts the same values as brokers. Throws a `TypeError` if it cannot. */
 export function forValidator(schema: unknown): ValidatorInput {
   const named = isObject(schema) ? String(schema["$schema"]) : "";
   const [, old, later] = /draft-0?(4|6|7)|draft\/(2019|2020)-/.exec(named) ?? [];
@@ -83,7 +83,10 @@ function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
   return { ...rest, allOf: [...(Array.isArray(allOf) ? allOf : []), uniqueItemsRule(withDuplicates)] };
 }
 
-/** The validator leaves a union branch at its first mismatch, which should come before the recursive properties. */
+/**
+ * Moves `const` and `enum` properties first. The validator abandons a union branch at its first mismatch, so this
+ * avoids descending into the recursive properties of the wrong branch.
+ */
 function discriminatorsFirst(properties: JsonSchemaNode): JsonSchemaNode {
   const rank = (schema: unknown) => (isObject(schema) && ("const" in schema || "enum" in schema) ? 0 : 1);
   return Object.fromEntries(Object.entries(properties).sort(([, a], [, b]) => rank(a) - rank(b)));
@@ -130,8 +133,9 @@ interface Anchor {
 }
 
 /**
- * A `$dynamicRef` resolves to the outermost schema in the dynamic scope that has the anchor. That is static if the root
- * resource has the anchor, or only one schema does. Otherwise it depends on the value, which the validator cannot do.
+ * Replaces each `$dynamicRef` with a `$ref`. A dynamic reference resolves to the outermost schema in the dynamic scope
+ * that has the anchor, which is static if the root resource or only one schema has it. Otherwise the target depends on
+ * the value, which the validator does not support, and this function throws.
  */
 function withoutDynamicReferences(schema: unknown): unknown {
   const anchors: Anchor[] = [];

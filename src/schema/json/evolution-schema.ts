@@ -18,9 +18,12 @@ export interface Constraints {
 /** One alternative of a schema. A value matches it by meeting all of these constraints. */
 export type Form = readonly Constraints[];
 
-/** Each `anyOf` or `oneOf` multiplies the number of forms. */
+/** Maximum number of alternatives to expand a schema into. Each `anyOf` or `oneOf` multiplies their number. */
 const maxForms = 100;
-/** The targets of references. `isAlone`: in draft 7 and earlier, keywords next to `$ref` are ignored. */
+/**
+ * Maps each schema with a `$ref` to its target. `isAlone` is set for draft 7 and earlier, which ignore the keywords
+ * next to `$ref`.
+ */
 const targets = new WeakMap<object, { schema: unknown; isAlone: boolean }>();
 
 /** Parses a definition, and drops the keywords that its draft does not have. */
@@ -99,7 +102,9 @@ function modern({
   ];
 }
 
-/** Rewrites `unevaluatedProperties` and `unevaluatedItems` as rules for what the form does not list. */
+/**
+ * Rewrites `unevaluatedProperties` and `unevaluatedItems` as rules for the properties and items that are not listed.
+ */
 function unevaluated(owner: Constraints, certain: Form, inner: (schema: unknown) => Form[]): Form {
   const { unevaluatedProperties, unevaluatedItems } = owner;
   if (unevaluatedProperties === undefined && unevaluatedItems === undefined) {
@@ -130,7 +135,7 @@ function unevaluated(owner: Constraints, certain: Form, inner: (schema: unknown)
   return rules;
 }
 
-/** The values that the constraints of a form have for a keyword. */
+/** Collects the values of `keyword` from all constraints of a form. */
 export function valuesOf<T = unknown>(form: Form, keyword: string): T[] {
   return form.map((one) => one[keyword] as T).filter((value) => value !== undefined);
 }
@@ -145,7 +150,7 @@ export function matches(pattern: string, text: string): boolean {
 
 const choices = new WeakMap<object, { anyOf: unknown[] }[]>();
 
-/** Returns the same object for the same branches, so that a comparison can detect cycles by identity. */
+/** Returns an `anyOf` schema. The same branches yield the same object, so that cycles can be detected by identity. */
 export function anyOf(owner: object, branches: unknown[]): object {
   const known = choices.get(owner) ?? [];
   const same = known.find(

@@ -1,4 +1,4 @@
-// Types, enums and limits: the keywords without subschemas.
+// Compatibility checks for the JSON Schema keywords that have no subschemas: types, enums and limits.
 
 import { sameDefinition } from "../definitions.ts";
 import { type Constraints, type Form, matches, valuesOf } from "./evolution-schema.ts";
@@ -28,7 +28,7 @@ export function named(form: Form): string {
   return valuesOf(form, "type").length === 0 ? "anything" : typesOf(form).join(" or ");
 }
 
-/** All values of a form that enumerates them. */
+/** Returns the values that a form's `enum` keywords allow, or `undefined` if it has none. */
 export function listOf(form: Form): unknown[] | undefined {
   const [first, ...others] = valuesOf<unknown[]>(form, "enum");
   return first?.filter(
@@ -36,7 +36,7 @@ export function listOf(form: Form): unknown[] | undefined {
   );
 }
 
-/** Describes exactly one value, using every keyword that applies to it. */
+/** Builds constraints that match only `value`, using every keyword that applies to it. */
 export function exactly(value: unknown): Constraints {
   const type = typeOf(value);
   const parts = Object.entries(typeof value === "object" ? (value ?? {}) : {});
@@ -61,7 +61,7 @@ const limitsOf: Readonly<Record<string, readonly string[]>> = {
   object: ["minProperties", "maxProperties"],
 };
 
-/** The limits that other keywords imply. */
+/** Derives the size limits that other keywords imply, such as `maxItems` from `items: false`. */
 function implied(form: Form): Form {
   const closed = form.map(({ items, prefixItems = [], additionalProperties, patternProperties, properties = {} }) => ({
     ...(items === false && { maxItems: prefixItems.length }),
@@ -102,7 +102,7 @@ function limitFaults(reading: Constraints, writing: Form, type: string): string[
 export const unknownRule = (keyword: string): string =>
   `the reader has a "${keyword}" constraint that the writer may not satisfy`;
 
-/** The ways in which `reading` rejects written values of one type. */
+/** Lists the reasons why `reading` may reject values of `type` that `writing` allows. */
 export function valueFaults(reading: Constraints, writing: Form, type: string): string[] {
   const known = listOf(writing) ?? (type === "null" ? [null] : type === "boolean" ? [true, false] : undefined);
   const { enum: readable, pattern, multipleOf } = reading;

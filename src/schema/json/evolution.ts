@@ -26,7 +26,7 @@ import {
 // are mutually exclusive.
 
 type Fault = readonly [path: string, words: string];
-/** The written value satisfies all schemas in `writing`. */
+/** Lists the reasons why `reading` may reject a value that satisfies all schemas in `writing`. */
 type Compare = (reading: unknown, writing: readonly unknown[], step?: string) => Fault[];
 
 const maxFaults = 50;
@@ -42,7 +42,7 @@ export function jsonFaults(reader: string, writer: string): string[] {
     const writing = [...new Set(all.map(referred))];
     const key = [reading, ...writing].map(idOf).join();
     if (!compared.has(key) && reading !== true) {
-      // Schemas may contain themselves.
+      // Record an empty result first, so that recursive schemas terminate.
       compared.set(key, []);
       const forms = formsOf(reading);
       compared.set(
@@ -59,7 +59,7 @@ export function jsonFaults(reader: string, writer: string): string[] {
   return [...new Set(faults.map(([path, words]) => at(path.replace(/^\./, ""), words)))];
 }
 
-/** `forms` are the reader's alternatives, one of which must match. */
+/** Compares one of the writer's alternatives with `forms`, the reader's alternatives, one of which must match. */
 function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fault[] {
   function ofType(type: string, form: Form): Fault[] {
     const faults = forms
@@ -88,7 +88,7 @@ function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fa
   );
 }
 
-/** The schemas that a property has to meet. */
+/** Returns the subschemas that apply to the property `name`. */
 function schemasOf(
   { properties = {}, patternProperties = {}, additionalProperties }: Constraints,
   name: string,
@@ -129,7 +129,8 @@ function propertyFaults(compare: Compare, reading: Constraints, writing: Form): 
       );
     }
   }
-  // In each part, an unlisted property satisfies a pattern or `additionalProperties`. It matches no pattern in `but`.
+  // The writer's schemas for an unlisted property that matches no pattern in `but`. In each constraint, such a property
+  // satisfies either a pattern's schema or `additionalProperties`.
   const unlisted = (pattern?: string, but: object = {}) =>
     writing.map(({ patternProperties: own = {}, additionalProperties = true }) => {
       const possible = Object.entries(own).flatMap(([one, schema]) => (one in but ? [] : [schema]));

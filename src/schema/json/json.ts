@@ -126,7 +126,7 @@ export function json(
     subject,
     type: "json_schema",
     compare: jsonFaults,
-    // Without a definition here, an existing subject may have any.
+    // If the definition is omitted, any definition of an existing subject is accepted.
     ...(definition !== undefined && { definition }),
     ...(standard && definition !== undefined && { isSame: (other: string) => sameMeaning(definition, other) }),
     ...options,
@@ -179,7 +179,7 @@ export function json(
   };
 }
 
-/** A check that only serves a warning has a small budget, and never fails the message. */
+/** Validates a value for a warning only. Uses a small budget, and returns `undefined` if a limit is exceeded. */
 function quickComplaint(check: Check, value: unknown): string | undefined {
   try {
     return check(value, warningBudget()).complaint;
@@ -221,7 +221,7 @@ function parsedOrThrow(text: string): unknown {
   }
 }
 
-/** `allowsBigints`: they become strings of digits, which a Standard Schema can convert back. */
+/** Serializes a value. With `allowsBigints`, bigints become digit strings, which a Standard Schema can convert back. */
 function stringify(value: unknown, allowsBigints: boolean): string {
   let text: string | undefined;
   try {

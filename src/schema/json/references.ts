@@ -8,7 +8,7 @@ export class JsonReferences {
   readonly bases: Map<Node, string> = new Map();
   readonly #places = new Map<string, { schema: unknown; pointer: string }>();
 
-  /** `pointer` is the location of the document in the bundle. */
+  /** Indexes a document under `url`. `pointer` is the location of the document in the bundle. */
   add(document: unknown, url: string, pointer: string = ""): this {
     const [, old] = /draft-0?([467])/.exec(String(Object(document).$schema)) ?? [];
     const visit = (schema: unknown, outer: string, pointer: string): void => {
@@ -92,7 +92,7 @@ export function bundleJson(
     if (pointer !== undefined) {
       schema["$ref"] = `#${pointer}`;
     }
-    // Pointers are relative to the nearest ID, so nested IDs must go.
+    // Remove nested IDs, because pointers are relative to the nearest ID.
     for (const name of schema === root ? [] : ["$id", "id", "$schema", "$anchor"]) {
       delete schema[name];
     }

@@ -11,7 +11,10 @@ function isGenerated(first: unknown, second: unknown): boolean {
   return textWithBigints(first) !== textWithBigints(second) || hasCurrentTime(first);
 }
 
-/** Two readings of a clock are often equal. */
+/**
+ * Checks whether a value contains a time within a day of now. Comparing two results does not detect such a default,
+ * because consecutive clock readings are often equal.
+ */
 function hasCurrentTime(value: unknown): boolean {
   const isNow = (ms: number) => Math.abs(ms - Date.now()) < dayMs;
   if (typeof value === "number" || typeof value === "bigint" || classOf(value) === "Date") {
@@ -41,7 +44,7 @@ function memberOf(parent: unknown, key: string | number): unknown {
   return (parent as Record<string, unknown> | null | undefined)?.[key];
 }
 
-/** Whether a JSON Schema has an optional property. Only those have defaults, and finding them costs a pass. */
+/** Whether a JSON Schema has an optional property. If not, the extra pass that finds defaults can be skipped. */
 export function mayHaveDefaults(schema: unknown): boolean {
   if (typeof schema !== "object" || schema === null) {
     return false;
@@ -56,7 +59,7 @@ type OnAdded = (input: Container, output: Container, path: Path, key: string) =>
 
 const isObjectOrArray = (value: unknown): value is Container => typeof value === "object" && value !== null;
 
-/** Calls `onAdded` for each property that the schema has added to `input`. `path` leads to its object. */
+/** Calls `onAdded` for each property that the schema has added to `input`, with the path of its parent object. */
 function forEachAdded(input: unknown, output: unknown, onAdded: OnAdded, path: Path = []): void {
   if (input === output || !isObjectOrArray(input) || !isObjectOrArray(output)) {
     return;
@@ -103,8 +106,8 @@ function copyOf(value: unknown, enclosing: ReadonlySet<unknown>): unknown {
 }
 
 /**
- * The JSON to send for `text`. It includes the generated defaults of `output`, so that every consumer and attempt gets
- * the same ones. `outputOf` validates JSON text, and returns `undefined` if that fails.
+ * Returns `text` with the generated defaults of `output` added, so that every consumer and delivery attempt sees the
+ * same ones. `outputOf` validates JSON text, and returns `undefined` if that fails.
  */
 export function withGeneratedDefaults(
   text: string,
@@ -124,7 +127,7 @@ export function withGeneratedDefaults(
   if (!hasAdded) {
     return text;
   }
-  // A default that went through a transform would be transformed twice.
+  // Keep the original text if the output changes, as it does when a default would be transformed twice.
   const completed = textWithBigints(input) as string;
   return textWithBigints(outputOf(completed)) === textWithBigints(output) ? completed : text;
 }

@@ -3,9 +3,9 @@
 export interface Issue {
   readonly message: string;
   readonly path?: readonly unknown[] | undefined;
-  /** Not in the standard, but Zod, Valibot and ArkType have it. */
+  /** The expected type. Not in the standard, but provided by Zod, Valibot and ArkType. */
   readonly expected?: unknown;
-  /** Zod: the issues of each branch of a union, with paths from the union. */
+  /** The issues of each union branch, with paths relative to the union. Only provided by Zod. */
   readonly errors?: unknown;
 }
 
@@ -18,19 +18,19 @@ export function describeIssues(issues: readonly Issue[]): string {
   return complaints.join("; ");
 }
 
-/** Valibot and ArkType 2 quote the value. Names of types, as in "received undefined", stay. */
+/** Removes the invalid value that Valibot and ArkType 2 quote. Keeps type names, as in "received undefined". */
 function withoutValue(message: string): string {
   return message.replace(/(?: but received|: Received| \(was) [-"\d[{].*| \(["\d].*\)(?= must be)/s, "");
 }
 
-/** A part of a path is a key, or an object that has it. */
+/** Returns an issue's path as strings. Libraries report each segment as a key or as a `{ key }` object. */
 function pathOf({ path = [] }: Issue): string[] {
   return Array.from(path, (part) => String(typeof part === "object" && part ? (part as { key: unknown }).key : part));
 }
 
 /**
- * JSON holds dates and bigints as strings. Converts those back where `issues` show that the schema expects them, as
- * `z.date()` does. Changes `root.value` in place, and returns whether it did.
+ * Converts strings back to dates and bigints where `issues` show that the schema expects them, as `z.date()` does.
+ * Modifies `root.value` in place, and returns whether anything changed.
  */
 export function reviveExpected(
   root: { value: unknown },

@@ -8,11 +8,11 @@ import { describeIssues, type Issue, reviveExpected } from "./standard-issues.ts
 interface Checked {
   readonly value?: unknown;
   readonly complaint?: string | undefined;
-  /** What a transform or refinement threw. */
+  /** The error thrown by a transform or refinement. */
   readonly cause?: unknown;
 }
 
-/** Throws a `LimitError` if the value is too deep, or `budget` does not suffice. */
+/** Validates parsed JSON. Throws a `LimitError` if the value is nested too deeply or `budget` is exhausted. */
 export type Check = (value: unknown, budget: Budget) => Checked;
 
 /**
@@ -40,7 +40,10 @@ interface WithJsonSchema {
   readonly jsonSchema?: { input(options: { target: string; libraryOptions?: object | undefined }): object };
 }
 
-/** Anything that JSON Schema cannot express, such as a date, is left unconstrained: the schema itself checks it. */
+/**
+ * Per-library options that leave types unconstrained if JSON Schema cannot express them, such as dates. The Standard
+ * Schema still validates those values.
+ */
 const lenientOptions: Readonly<Record<string, object>> = {
   zod: { unrepresentable: "any" },
   valibot: { errorMode: "ignore" },
@@ -52,13 +55,13 @@ export function isStandardSchema(schema: unknown): schema is StandardSchema {
   return canValidate && !isConvertedToJsonSchema(schema as object);
 }
 
-/** `z.toJSONSchema()` returns a plain JSON Schema, with the Zod schema's `~standard` as a hidden property. */
+/** Detects the result of `z.toJSONSchema()`: a plain JSON Schema with a non-enumerable `~standard` property. */
 function isConvertedToJsonSchema(schema: object): boolean {
   const property = Object.getOwnPropertyDescriptor(schema, "~standard");
   return isPlain(schema) && property?.enumerable === false && property.value?.vendor === "zod" && !("_zod" in schema);
 }
 
-/** The JSON Schema that the library generates. Not all libraries support that. */
+/** Generates a JSON Schema using the schema's library. Returns `undefined` if the library does not support that. */
 export function jsonSchemaOf({ "~standard": standard }: StandardSchema): object | undefined {
   const { vendor = "", jsonSchema } = standard as WithJsonSchema;
   const convert = () => jsonSchema?.input({ target: "draft-2020-12", libraryOptions: lenientOptions[vendor] });
@@ -72,7 +75,10 @@ export function jsonSchemaOf({ "~standard": standard }: StandardSchema): object 
 
 const asynchronous = '"schema" must not be asynchronous; run asynchronous checks in the handler';
 
-/** Zod only turns asynchronous for values that reach an async check, so this searches its definition. */
+/**
+ * Searches a Zod definition for async functions. A trial validation would miss them, because Zod only returns a promise
+ * for values that reach an async check.
+ */
 function hasAsyncPart(part: unknown, seen: Set<unknown> = new Set()): boolean {
   if (typeof part !== "object" || part === null || seen.has(part)) {
     return classOf(part) === "AsyncFunction";
@@ -95,7 +101,7 @@ function isAsync(schema: StandardSchema): boolean {
   }
 }
 
-/** Values that are deeper than this are validated with a budget first, if the schema may be recursive. */
+/** Nesting depth above which a value is first validated with a budget, if the schema may be recursive. */
 const maxUnmeteredDepth = 8;
 
 export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): Check {
@@ -105,7 +111,7 @@ export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): 
   return (value, budget) => {
     if (mayBeRecursive && checkDepth(value) > maxUnmeteredDepth) {
       validate(schema, metered(value, budget));
-      // The library may have caught the error.
+      // Throw if the budget is exhausted, since the library may have caught the `LimitError`.
       budget.spend(0);
     }
     const root = { value };
@@ -114,7 +120,7 @@ export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): 
       result = validate(schema, root.value);
     }
     if ("thrown" in result) {
-      // Only the name: a message such as "Cannot convert 12,99 to a BigInt" quotes the payload.
+      // Report only the error's name: a message such as "Cannot convert 12,99 to a BigInt" quotes the payload.
       const name = isError(result.thrown) ? result.thrown.name : "an error";
       return { complaint: `a transform or refinement threw ${name}`, cause: result.thrown };
     }
@@ -128,7 +134,7 @@ function validate(schema: StandardSchema, value: unknown): Result & { thrown?: u
     if (!("then" in result)) {
       return result;
     }
-    // Zod turns asynchronous after any exception. Its own method throws that one.
+    // Zod returns a promise after any exception. Its synchronous `safeParse` throws the original error.
     (schema as { safeParse?(value: unknown): unknown }).safeParse?.(value);
   } catch (thrown) {
     if (isStackOverflow(thrown)) {
@@ -141,7 +147,7 @@ function validate(schema: StandardSchema, value: unknown): Result & { thrown?: u
   throw new TypeError(asynchronous);
 }
 
-/** A view of parsed JSON that spends a step on each read. */
+/** Wraps parsed JSON in a proxy that charges `budget` one step for each property read. */
 function metered(value: unknown, budget: Budget): unknown {
   if (typeof value !== "object" || value === null) {
     return value;

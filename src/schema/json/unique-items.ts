@@ -36,7 +36,7 @@ function longArraysIn(json: unknown, found: unknown[][]): unknown[][] {
   return found;
 }
 
-/** Equal for equal values, whatever the order of their properties. */
+/** Serializes a value so that equal values yield the same text, regardless of property order. */
 function canonicalText(json: unknown): string {
   if (typeof json !== "object" || json === null) {
     return JSON.stringify(json);

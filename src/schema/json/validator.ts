@@ -40,13 +40,13 @@ export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: stri
     throw new Error(`cannot resolve $ref ${JSON.stringify(reference)}; external references are not fetched`);
   }
   let current = validationBudget(0);
-  // Otherwise the schema itself bounds the depth, and the steps for each part of a value.
+  // Only recursive schemas need a budget. Other schemas bound both the depth and the steps per part of a value.
   const isRecursive = hasCycle(schema, subschemas);
   if (isRecursive) {
     onEachUse(Object.values(subschemas), () => current.spend(1));
   }
 
-  /** All errors, unless finding them takes too long. */
+  /** Collects all validation errors. Returns `undefined` if that exceeds the budget. */
   function allErrors(value: unknown): OutputUnit[] | undefined {
     try {
       return library.validate(value, schema, draft, subschemas, false).errors;
@@ -87,7 +87,10 @@ function hasCycle(root: unknown, subschemas: Readonly<Record<string, unknown>>):
   return visit(root);
 }
 
-/** The library has no hook for its steps, but reads `type` whenever it applies a subschema. These are our copies. */
+/**
+ * Calls `listener` whenever the library applies a subschema. The library has no hook for this but always reads `type`,
+ * so a getter is installed there. The subschemas are copies, and safe to modify.
+ */
 function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () => void): void {
   for (const subschema of new Set(subschemas)) {
     if (typeof subschema === "object") {
@@ -111,7 +114,7 @@ function describeErrors(errors: readonly OutputUnit[]): string {
   return complaints.join("; ");
 }
 
-/** Errors about numbers start with the value, which is part of the payload. */
+/** Removes the payload value from the start of an error message about a number. */
 function withoutValue(complaint: string): string {
   return complaint.replace(/^-?\d\S* is (not a multiple|greater|less)/, "Number is $1");
 }

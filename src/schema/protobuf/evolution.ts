@@ -62,7 +62,9 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
   const names = (all: ProtobufMessages) => [...all.values()].map(({ name }) => name).join(" or ");
   const faults = pairs.size === 0 ? [`written as ${names(written)}, read as ${names(readable)}`] : [];
 
-  /** On the wire, a map is a list of messages with the key as field 1 and the value as field 2. */
+  /**
+   * Compares a map with a list of messages. On the wire, a map entry has the key as field 1 and the value as field 2.
+   */
   function fitsAsEntries(reading: ProtobufField, writing: ProtobufField): boolean {
     const [readKey, readValue] = entryFields(reading, readable);
     const [writtenKey, writtenValue] = entryFields(writing, written);
@@ -91,7 +93,7 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
     );
   }
 
-  // The loop also visits the pairs that their fields add.
+  // The loop also visits the pairs that `fits` adds for nested messages.
   for (const pair of pairs) {
     const [read = "", full = ""] = pair.split(" ");
     const { name, fields } = written.get(full) ?? {};
@@ -104,7 +106,7 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
           shown(writing) === shown(reading) ? [writing.type, reading.type] : [shown(writing), shown(reading)];
         add(`written as ${was}, read as ${is}`);
       }
-      // Usually a reused field number.
+      // A changed name usually means that the field number was reused.
       if (writing && writing.name !== reading.name) {
         add(`written as "${writing.name}", read as "${reading.name}"`);
       }

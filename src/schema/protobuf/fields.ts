@@ -40,7 +40,7 @@ export function fieldsOf(descriptor: DescMessage, given: Fields, path: string): 
   return fields;
 }
 
-/** A oneof in the form of protobuf-es, `{ case: "email", value: "…" }`. */
+/** Validates and converts a oneof in protobuf-es form, such as `{ case: "email", value: "…" }`. */
 function chosen(group: DescOneof, given: unknown, path: string): unknown {
   const { case: name, value } = Object(given) as { case?: unknown; value?: unknown };
   if (
@@ -56,7 +56,7 @@ function chosen(group: DescOneof, given: unknown, path: string): unknown {
     throw new TypeError(`"${path}" must be { case, value }, where case is one of ${names.join(", ")}`);
   }
   if (value === undefined && field.message) {
-    // An empty message.
+    // A missing value stands for an empty message.
     return given;
   }
   if (value === undefined || value === null) {
@@ -66,7 +66,7 @@ function chosen(group: DescOneof, given: unknown, path: string): unknown {
   return fitted === value ? given : { case: name, value: fitted };
 }
 
-/** `path` and `name` are only joined when needed, because that is slow. */
+/** Validates and converts a field's value. `path` and `name` are only joined when needed, because joining is slow. */
 function fieldValue(field: DescField, given: unknown, path: string, name: string): unknown {
   if (field.fieldKind === "list") {
     // Typed arrays such as Int32Array are accepted too.
@@ -132,7 +132,7 @@ function single(field: DescField, given: unknown, path: string, name: string): u
   return fieldsOf(message, given, at);
 }
 
-/** Accepts plain objects and class instances. */
+/** Whether a value is a plain object or a class instance. */
 function isFields(given: unknown): given is Fields {
   return (
     typeof given === "object" &&
@@ -162,7 +162,7 @@ function scalar(type: ScalarType, given: unknown, path: string, name: string): u
   return given;
 }
 
-/** A Struct holds JSON values. protobuf-es would turn a Date into an empty object, and a bigint into null. */
+/** Checks that a Struct holds only JSON values. protobuf-es would turn a Date into `{}`, and a bigint into null. */
 function checkJson(given: unknown, path: string): void {
   if (["bigint", "function", "symbol"].includes(typeof given)) {
     throw new TypeError(`"${path}" must be a JSON value, received ${typeof given}`);

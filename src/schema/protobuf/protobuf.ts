@@ -77,7 +77,10 @@ export function protobuf<D extends DescMessage>(
   };
 }
 
-/** Without this check, a value of another type or with other fields would silently become an empty message. */
+/**
+ * Validates and converts a payload. A value of another type or with other fields would otherwise silently become an
+ * empty message.
+ */
 function fitted<D extends DescMessage>(descriptor: D, value: MessageInitShape<D>): MessageInitShape<D> {
   if (isMessage(value, descriptor)) {
     return value;
@@ -88,7 +91,7 @@ function fitted<D extends DescMessage>(descriptor: D, value: MessageInitShape<D>
   return fieldsOf(descriptor, value, "payload") as MessageInitShape<D>;
 }
 
-/** Lists each file after its imports, as protoc does. */
+/** Builds a base64 FileDescriptorSet that lists each file after its imports, as protoc does. */
 function descriptorSet(file: DescFile): string {
   const files = new Set<DescFile>();
   const add = (one: DescFile) => {
