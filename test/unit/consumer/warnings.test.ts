@@ -145,6 +145,22 @@ test("MESSAGES_DROPPED: drops and counts the oldest unconsumed messages of a non
   expect((await subscription.run(() => {}, { limit: 20 - dropped })).handled).toBe(20 - dropped);
 });
 
+test("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable topic", async () => {
+  const broker = await start();
+  await broker.createTopic(topic, { dispatch: "non-reliable" });
+  const { danube, told } = client(broker);
+  const subscription = await danube.subscribe({ topic, subscription: "s" });
+  for (let i = 0; i < 10_005; i++) {
+    await broker.publish(topic, String(i));
+  }
+  await expect.poll(() => subscription.status().received, patience).toBe(10_005);
+  await told("MESSAGES_DROPPED");
+  expect(subscription.status().dropped).toBe(5);
+  const texts: string[] = [];
+  await subscription.run(({ text }) => texts.push(text()), { limit: 1 });
+  expect(texts).toEqual(["5"]);
+});
+
 test("SUBSCRIPTION_BEHIND: pauses reading an unconsumed reliable topic without losing messages", async () => {
   const broker = await start({ maxUnackedMessages: 100 });
   await broker.createTopic(topic);
