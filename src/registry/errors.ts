@@ -25,7 +25,7 @@ export type RegistryCall = (typeof subjects)[number] | TopicSchemaCall;
 const registry: readonly RegistryCall[] = [...subjects, ...topicSchema];
 
 // Brokers report every failure inside the registry as INTERNAL "Failed to …: …".
-// biome-ignore format: a table, with a row a line
+// biome-ignore format: one table row per line
 const registryRows: readonly Row<RegistryCall>[] = [
   // The embedded broker is missing an optional package.
   { calls: registry, status: Unimplemented, text: /npm install/, code: "UNSUPPORTED" },
