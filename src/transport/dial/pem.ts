@@ -11,8 +11,11 @@ export interface Pems {
   key?: string;
 }
 
-/** Whether `X509Certificate.checkPrivateKey` works. It throws in older Deno, where the handshake reports a mismatch. */
-const canMatchKeys = !isRuntimeBefore("Deno", "2.8");
+/**
+ * Whether `X509Certificate.checkPrivateKey` works. It throws in older Deno, and in older Bun it makes a later garbage
+ * collection crash the process. Without it, a mismatch fails the handshake.
+ */
+const canMatchKeys = !isRuntimeBefore("Deno", "2.8") && !isRuntimeBefore("Bun", "1.2.23");
 
 type Name = "ca" | "cert" | "key";
 

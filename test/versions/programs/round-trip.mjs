@@ -1,9 +1,13 @@
 // Publishes and consumes 1 MB messages at the same time, with the options of connect() in its argument.
 import { deepEqual } from "node:assert/strict";
 import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@danube-messaging/client";
 
 const danube = connect(JSON.parse(process.argv[2]));
+// Older versions of Bun can crash when they collect the objects that validated the TLS settings.
+await sleep(10);
+globalThis.Bun?.gc(true);
 const topic = "/default/large";
 const subscription = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
 const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
