@@ -102,6 +102,7 @@ export function createCluster(
       brokers.close();
       sweeper.close();
       stalls.close();
+      outages.close();
     },
   };
 }

@@ -12,6 +12,8 @@ export interface OutageWatch {
   trying(timeoutMs: number): () => void;
   /** Probes the seeds. Called when a broker is unresponsive while messages wait, but no call has failed yet. */
   doubt(): void;
+  /** Stops the timer, even if a probe or an operation has not ended yet. */
+  close(): void;
 }
 
 /** Time without a response after which a seed counts as unresponsive. Shorter failovers do not need a warning. */
@@ -31,10 +33,11 @@ export function createOutageWatch(
   let longestMs = 0;
   let wasSilent = false;
   let doubting = false;
-  let stop: () => void;
+  let isClosed = false;
+  let stop: (() => void) | undefined;
 
   function watch(): void {
-    stop = delay(look, lookMs);
+    stop = isClosed ? undefined : delay(look, lookMs);
   }
 
   function look(): void {
@@ -65,7 +68,7 @@ export function createOutageWatch(
     }
     return () => {
       if (--running === 0) {
-        stop();
+        stop?.();
         longestMs = 0;
         // No call is waiting for a response any more.
         asked.clear();
@@ -85,6 +88,10 @@ export function createOutageWatch(
         };
         ask((url) => brokers.unary(directTarget(url), healthCheck, {}, { timeoutMs: doubtMs })).then(over, over);
       }
+    },
+    close() {
+      isClosed = true;
+      stop?.();
     },
   };
 }

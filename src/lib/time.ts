@@ -10,7 +10,7 @@ const performance: Performance = real("performance");
 
 /**
  * A monotonic clock in milliseconds, for durations. Use `Date.now()` only for times that are shared or stored, such as
- * token expiry, publish times and the age of a cache entry.
+ * token expiry, publish times and the age of a `cacheIn` entry.
  */
 export const now: () => number = performance.now.bind(performance);
 

@@ -39,6 +39,7 @@ function trial(says: Record<string, Says>, token?: TokenSource) {
   const outages = createOutageWatch(seeds, brokers, events, 60_000);
   return {
     doubt: outages.doubt,
+    close: outages.close,
     says,
     told,
     /** Retries until a seed responds, as recovery does. Returns a function that stops the retries. */
@@ -206,4 +207,12 @@ test("leaves no timer after all calls have ended", async () => {
     end();
   }
   expect(vi.getTimerCount()).toBe(0);
+});
+
+test("does not warn after close(), even if a probe is still pending", async () => {
+  const { doubt, close, told } = trial({ [a]: "nothing" });
+  doubt();
+  close();
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(told).toEqual([]);
 });
