@@ -52,7 +52,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   const sweeper = { add() {}, close() {} };
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
-    outages: { trying: () => () => {}, doubt() {} },
+    outages: { trying: () => () => {}, doubt() {}, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     shape: async () => ({ kind: "none" }),
