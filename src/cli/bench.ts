@@ -16,14 +16,18 @@ const options = {
     type: "string",
     short: "r",
     value: "N",
-    help: "target rate in messages/s (default: half the measured maximum)",
+    help: "target rate in messages/s (default: half the measured maximum throughput)",
   },
   for: { type: "string", value: "TIME", help: "duration of each measurement (default: 5s)" },
   size: { type: "string", value: "BYTES", help: "message size (default: 1024)" },
-  "at-once": { type: "string", value: "N", help: "messages in flight while measuring throughput (default: 64)" },
+  "at-once": {
+    type: "string",
+    value: "N",
+    help: "number of messages in flight while measuring throughput (default: 64)",
+  },
   "non-reliable": { type: "boolean", help: "use a non-reliable topic (default: reliable)" },
-  namespace: { type: "string", value: "NAME", help: "namespace of the temporary topic (default: default)" },
-  json: { type: "boolean", help: "print one line of JSON" },
+  namespace: { type: "string", value: "NAME", help: 'namespace of the temporary topic (default: "default")' },
+  json: { type: "boolean", help: "print the results as one line of JSON" },
   quiet: { type: "boolean", short: "q", help: "print only errors and warnings to standard error" },
   ...ownPortOption,
 } as const;
@@ -47,7 +51,7 @@ async function run(values: BenchValues): Promise<number> {
   const rate = wholeNumber("rate", values.rate, 1, 1_000_000);
   const forMs = duration("for", values.for) ?? 5_000;
   const size = wholeNumber("size", values.size, smallestSize, 4_000_000) ?? 1_024;
-  // A subscription that falls 256 messages behind loses messages.
+  // The maximum stays below 256, because a subscription loses messages once it falls that far behind.
   const atOnce = wholeNumber("at-once", values["at-once"], 1, 200) ?? 64;
   const dispatch = values["non-reliable"] ? "non-reliable" : "reliable";
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;

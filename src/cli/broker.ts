@@ -12,19 +12,19 @@ export const broker: Command = command({
   about: `
 Run the embedded broker, an in-memory implementation of the Danube protocol for development and testing. Press Ctrl-C to stop.
 
-  danube broker                 # port 6650, the default of other commands
+  danube broker                 # one broker on the default port, 6650
   danube broker --brokers 3     # a cluster on ports 6650 to 6652
   danube broker --web           # also serve gRPC-Web on port 6680`,
   options: {
     port: {
       type: "string",
       value: "PORT",
-      help: "port of the first broker; additional brokers use consecutive ports, and 0 picks free ports (default: 6650)",
+      help: "port of the first broker; additional brokers use consecutive ports; use 0 to select free ports automatically (default: 6650)",
     },
     "admin-port": {
       type: "string",
       value: "PORT",
-      help: "admin port of the first broker; additional brokers use consecutive ports (default: 50051, or a free port if 50051 is in use or --port is set; none for 0.17 or later)",
+      help: "admin port of the first broker; additional brokers use consecutive ports (default: 50051, or a free port if 50051 is in use or --port is set; no separate admin port when emulating Danube 0.17 or later)",
     },
     host: { type: "string", value: "ADDRESS", help: "address to listen on (default: 127.0.0.1)" },
     "advertised-host": { type: "string", value: "NAME", help: "host name advertised to clients (default: --host)" },
@@ -41,7 +41,7 @@ Run the embedded broker, an in-memory implementation of the Danube protocol for 
       help: "Danube version to emulate (default: 0.15)",
       choices: generations,
     },
-    proxy: { type: "boolean", help: "run behind a proxy that emulates Danube's Envoy setup" },
+    proxy: { type: "boolean", help: "run the brokers behind a proxy that emulates Danube's Envoy configuration" },
     "connect-url": { type: "string", value: "URL", help: "URL of an external proxy to advertise to clients" },
     web: { type: "boolean", help: "also serve gRPC-Web, for browsers and edge runtimes" },
     "web-port": {
@@ -57,7 +57,7 @@ Run the embedded broker, an in-memory implementation of the Danube protocol for 
     },
     "enforce-exclusive": {
       type: "boolean",
-      help: "reject additional producers on a topic with an exclusive producer (Danube 0.15.1 and earlier do not)",
+      help: "reject additional producers on a topic that has an exclusive producer (Danube 0.15.1 and earlier accept additional producers)",
     },
     "failover-ms": {
       type: "string",
@@ -67,7 +67,7 @@ Run the embedded broker, an in-memory implementation of the Danube protocol for 
     faults: {
       type: "string",
       value: "NAMES",
-      help: `known broker bugs to emulate: comma-separated names, or a version (${faultyVersions.join(", ")}) for all of its bugs`,
+      help: `known broker bugs to emulate; specify comma-separated bug names, or a Danube version (${faultyVersions.join(", ")}) to emulate all bugs of that version`,
     },
     json: { type: "boolean", help: "print the broker URLs as one line of JSON when ready" },
   },

@@ -9,7 +9,7 @@ const passing: readonly (readonly [folder: RegExp, call: string])[] = [
   [/[\\/]@danube-messaging[\\/]client[\\/]\d/, "deno run -A npm:"],
 ];
 
-/** Returns the command that invokes this CLI again. `script` is the path of the running file or of its symlink. */
+/** Returns the shell command that starts this CLI. `script` is the path of the running file or of a symlink to it. */
 export function callOf(script: string, env: Readonly<Record<string, string | undefined>>): string {
   const [, call] = passing.find(([folder]) => folder.test(script)) ?? [];
   if (call !== undefined) {

@@ -7,10 +7,11 @@ import { parse, UsageError } from "./usage.ts";
 /** A CLI command. */
 export interface Command {
   help: string;
-  /** The options, for shell completion. File names are completed if `arguments` contains `FILE`. */
+  /** The command's options, which are used for shell completion. */
   options?: Options;
+  /** The names of the positional arguments. Shells complete file names if a name contains `FILE`. */
   arguments?: readonly string[];
-  /** Runs the command with the arguments after its name. Resolves with the exit code. */
+  /** Runs the command. `args` are the arguments that follow the command name. Resolves with the exit code. */
   run(args: string[]): Promise<number>;
 }
 
@@ -18,7 +19,7 @@ export interface Command {
 export interface Definition<O extends Options> {
   /** The full command name, such as `schema register`. */
   name: string;
-  /** Positional arguments, with optional ones in brackets: `TOPIC`, `[FILE|-]`. */
+  /** The names of the positional arguments, such as `TOPIC`. Optional arguments are in brackets, as in `[FILE|-]`. */
   arguments?: readonly string[];
   /** Help text. Indented lines are examples and are printed verbatim; other lines are wrapped. */
   about: string;

@@ -1,7 +1,8 @@
 import { self } from "./called.ts";
 import { type CommandGroup, listOf } from "./command.ts";
 
-// Commands are loaded lazily: the embedded broker alone takes longer to load than everything `produce` needs.
+// Commands are loaded lazily for fast startup. Loading the embedded broker would more than double the load time of
+// `produce`.
 const commands: CommandGroup["commands"] = {
   produce: {
     summary: "publish messages from files, standard input or arguments",

@@ -49,7 +49,7 @@ export const accessOptions = {
     type: "string",
     multiple: true,
     value: "FROM=TO",
-    help: "connect to TO when a broker advertises FROM, e.g. broker1:6650=localhost:6650 for a container; may be repeated",
+    help: "connect to the address TO when a broker advertises the address FROM, as in broker1:6650=localhost:6650 for a broker in a container; may be repeated",
   },
 } as const;
 
@@ -81,7 +81,7 @@ export const ownPortOption = {
   admin: {
     type: "string",
     value: "URL",
-    help: "admin API URL, for Danube 0.16 and earlier with an admin port other than 50051 (default: $DANUBE_ADMIN_URL, or derived from --broker)",
+    help: "admin API URL; required for Danube 0.16 and earlier if the admin port is not 50051 (default: $DANUBE_ADMIN_URL, or derived from --broker)",
   },
 } as const;
 
@@ -145,7 +145,7 @@ export function accessOf(values: Values<typeof accessOptions>, urls: readonly st
   };
 }
 
-/** Normalizes broker URLs. The error for an invalid URL names the flag or variable that it came from. */
+/** Normalizes broker URLs. If a URL is invalid, the error names the flag or environment variable that supplied it. */
 export function urlsOf(
   { broker }: Values<typeof seedOptions>,
   brokers: readonly string[],
@@ -163,7 +163,7 @@ function readPem(from: string, file: string | undefined): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, "utf8");
   } catch (error) {
-    // Do not echo the value: it may be the key itself, as PEM or as base64 (which has no dots).
+    // Do not print the value unless it looks like a file name, because it may be a private key in PEM or base64 form.
     const { code, message } = error as NodeJS.ErrnoException;
     const isFileName = /^.{1,255}\.\w{1,5}$/.test(file ?? "");
     const problem = isFileName

@@ -27,13 +27,13 @@ const options = {
     type: "string",
     short: "s",
     value: "NAME",
-    help: "durable subscription to join or create; its consumers share the messages (default: a temporary subscription that receives every message and is deleted on exit)",
+    help: "durable subscription to join or create; consumers of the same subscription share its messages (default: a temporary subscription that receives every message and is deleted on exit)",
   },
   type: {
     type: "string",
     short: "t",
     value: "TYPE",
-    help: "subscription type (default: shared with --subscription, otherwise exclusive, which preserves order)",
+    help: "subscription type (default: shared if --subscription is set; otherwise exclusive, which preserves message order)",
     choices: [...subscriptionTypes, "fail-over"],
   },
   name: { type: "string", value: "NAME", help: "consumer name" },
@@ -41,7 +41,7 @@ const options = {
     type: "string",
     multiple: true,
     value: "PATTERN",
-    help: "key filter for a key-shared subscription; * matches any string and ? one byte; may be repeated",
+    help: "key filter for a key-shared subscription; * matches any string and ? matches one byte; may be repeated",
   },
   partition: {
     type: "string",
@@ -53,13 +53,13 @@ const options = {
   create: {
     type: "string",
     value: "DISPATCH",
-    help: "create a missing topic with this dispatch mode (default: wait for the topic)",
+    help: "if the topic does not exist, create it with this dispatch mode (default: wait for the topic to be created)",
     choices: ["reliable", "non-reliable"],
   },
   "timeout-ms": {
     type: "string",
     value: "MS",
-    help: "timeout for subscribing, including waiting for brokers and the topic (default: 60000, or --for if shorter, but at least 5000)",
+    help: "timeout for subscribing, including the wait for brokers and for the topic (default: 60000, or the value of --for clamped between 5000 and 60000)",
   },
 
   ...rangeOptions,
@@ -80,7 +80,7 @@ const options = {
     type: "string",
     short: "o",
     value: "FORMAT",
-    help: "output format (jsonl matches the official Danube CLI)",
+    help: "output format (default: text); jsonl matches the output of the official Danube CLI",
     choices: ["text", "jsonl"],
   },
   format: {
@@ -101,7 +101,7 @@ const options = {
   },
   raw: {
     type: "boolean",
-    help: "do not escape control characters (as \\x1b) on a terminal",
+    help: "print control characters unchanged (default: escape them, as in \\x1b, if the output is a terminal)",
   },
   schema: { type: "string", value: "SCHEMA", help: "decode payloads with one of these schemas:", forms: schemaForms },
   "protobuf-message": protobufMessageOption,
@@ -120,7 +120,7 @@ Print the messages of a topic to standard output, one per line. By default, star
   danube consume /default/logs --from beginning --until-end
   danube consume /default/orders --subscription billing --format '%k: %s'
 
-A message is acknowledged after it is written or, when writing to a pipe, after the reader has read it. If the reader exits, as head does, the
+A message is acknowledged after it is written or, if the output is a pipe, after the next process has read it. If that process (such as head) exits, the
 command stops and unread messages remain available to other consumers.`,
   options: { ...options, ...connectionOptions },
   run,
@@ -152,7 +152,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
     limit,
     idleMs: duration("idle", values.idle),
     keepGoing: values["keep-going"] ?? false,
-    // A temporary subscription has no other consumers, so filter locally and avoid the brokers' key-shared bugs.
+    // A temporary subscription has no other consumers, so filter keys locally. This avoids key-shared bugs in brokers.
     wants: own && type !== "key-shared" ? keyFilter(values.keys) : () => true,
   };
   const createTimeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? timeToSubscribe(forMs);
@@ -188,7 +188,7 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
     tell(`subscribed to ${topic} ${own ? `from ${start}` : `as ${given} (${type})`}; press Ctrl-C to stop`);
     const line = jsonLine(isJson);
     const schemaOf = lineSchemas(danube.schemas);
-    // A decoded payload no longer matches its schema, so omit the schema.
+    // Omit the schema from the output if the payload is decoded, because the schema describes the encoded form.
     const whole = async (message: Message<Payload>) => line(message, schema ? undefined : await schemaOf(message));
     const write = openOutput();
     const isSafe = values.raw || !process.stdout.isTTY;
@@ -233,7 +233,7 @@ function timeToSubscribe(forMs: number | undefined): number | undefined {
   return forMs === undefined ? undefined : Math.min(60_000, Math.max(5_000, forMs));
 }
 
-/** Ignores Ctrl-Z with a warning. Danube 0.15.1 and earlier block producers while a connected consumer is stalled. */
+/** Ignores Ctrl-Z and prints a warning, because a stalled consumer blocks producers on Danube 0.15.1 and earlier. */
 function refuse(): void {
   printError("danube: cannot suspend: a stalled consumer would block the topic's producers; press Ctrl-C to stop");
 }

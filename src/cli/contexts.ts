@@ -1,5 +1,5 @@
-// Connection contexts of the official Danube CLI. They apply only with `--context`, so that switching contexts never
-// redirects an existing script.
+// Reads the connection contexts of the official Danube CLI. A context is used only if `--context` is passed, so that
+// switching contexts never redirects an existing script to another cluster.
 
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -15,7 +15,7 @@ export const contextOptions: Options = {
   context: {
     type: "string",
     value: "NAME",
-    help: 'connect using a context from the official Danube CLI\'s contexts.toml; "current" selects the active one',
+    help: 'connect using a context from the contexts.toml file of the official Danube CLI; "current" selects the active context',
   },
 };
 
@@ -68,7 +68,10 @@ function settingsOf(given: string): Settings {
   return { ...settings, endpoint };
 }
 
-/** Translates `--endpoint` and `--context`. Precedence follows the official CLI: flags, environment, then context. */
+/**
+ * Translates `--endpoint` and `--context` into connection options. As in the official CLI, flags override environment
+ * variables, and environment variables override the context.
+ */
 export function withContext({ endpoint, context, ...values }: Record<string, unknown>): Record<string, unknown> {
   if (endpoint !== undefined && values["broker"] !== undefined) {
     throw new UsageError("--endpoint and --broker are mutually exclusive");
@@ -95,7 +98,7 @@ export function withContext({ endpoint, context, ...values }: Record<string, unk
   };
 }
 
-/** Warns if no broker is specified and the official CLI would connect to a different one. */
+/** Warns if the CLI falls back to the default broker while the official CLI is configured to use a different broker. */
 export function hintAtContext({ broker, admin }: Record<string, unknown>): void {
   try {
     const isNamed = broker ?? admin ?? variable("DANUBE_URL") ?? variable("DANUBE_ADMIN_URL");

@@ -14,11 +14,9 @@ const noText: readonly [begin: readonly number[], what: string, remedy: (file: s
   [[0xff, 0xfe, 0x00, 0x00], "encoded as UTF-32", () => "save it as UTF-8"],
 ];
 
-/**
- * Number of bytes buffered before detecting the format, unless a newline comes first. Detecting UTF-16 without a BOM
- * uses up to `sampleBytes`.
- */
+/** Number of bytes to buffer before detecting the format. A newline triggers detection earlier. */
 const enough = 8;
+/** Maximum number of bytes that are inspected to detect UTF-16 without a BOM. */
 const sampleBytes = 4_096;
 
 interface Decoder {
@@ -42,8 +40,9 @@ export function checkEncoding(name: string): void {
 }
 
 /**
- * Converts text to UTF-8 without a byte order mark. Without `encoding`, detects UTF-16 from its BOM or its zero bytes,
- * throws for known binary formats, and passes anything else through. With `binary`, passes everything through.
+ * Converts text to UTF-8 without a byte order mark (BOM). If `encoding` is not set, detects UTF-16 from its BOM or its
+ * zero bytes, throws for known binary formats, and leaves other input unchanged. If `encoding` is `"binary"`, leaves
+ * all input unchanged.
  */
 export async function* decoded(
   name: string,
@@ -79,7 +78,7 @@ function decoderOf(name: string, head: Uint8Array, encoding: string | undefined)
   return encoding === undefined && label === "utf-8" ? unmarked(head) : converter(name, label);
 }
 
-/** Strips a UTF-8 BOM without validating the rest. */
+/** Strips a UTF-8 BOM. The remaining bytes are not validated. */
 function unmarked(head: Uint8Array): Decoder {
   let mark = head[0] === 0xef && head[1] === 0xbb && head[2] === 0xbf ? 3 : 0;
   return {
@@ -129,7 +128,7 @@ function utf16Of(head: Uint8Array): string | undefined {
   if (Math.max(high, low) > 0.7 * (sample.length / 2) && Math.min(high, low) === 0) {
     return low > 0 ? "utf-16le" : "utf-16be";
   }
-  // Non-Latin scripts have few zero bytes, at either position.
+  // Non-Latin UTF-16 text has few zero bytes, at both even and odd offsets, so try decoding it in both byte orders.
   const [label, ...others] = isUtf8(sample) ? [] : ["utf-16le", "utf-16be"].filter((one) => isPlainText(one, sample));
   return others.length === 0 ? label : undefined;
 }

@@ -7,8 +7,8 @@ const width = 80;
 const textColumn = 27;
 
 /**
- * Word-wraps text and replaces `danube` with the name that the CLI was invoked with. Empty and indented lines
- * (examples) are not wrapped.
+ * Word-wraps text and replaces `danube` with the name that the CLI was invoked with. Empty lines and indented example
+ * lines are not wrapped.
  */
 export function wrap(text: string, indent: string = ""): string {
   const lines: string[] = [];

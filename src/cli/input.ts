@@ -20,7 +20,7 @@ export async function open(file: string): Promise<Input> {
   if (file === "-") {
     return { name: "standard input", chunks: process.stdin, size: undefined };
   }
-  // Avoid FileHandle: Node complains if one is garbage-collected while open, which happens after a failed line.
+  // Avoid FileHandle. A failed line can leave the file open, and Node warns when it garbage-collects an open handle.
   const fd = await promisify(openFile)(file, "r");
   const stats = fstatSync(fd);
   if (stats.isDirectory()) {

@@ -18,7 +18,7 @@ for (const name of ["dispose", "asyncDispose"]) {
   }
 }
 
-/** Command names used by other tools, for suggestions. */
+/** Maps command names from other tools to the command that this CLI suggests instead. */
 const otherNames: Readonly<Record<string, string>> = {
   publish: "produce",
   send: "produce",
@@ -29,7 +29,7 @@ const otherNames: Readonly<Record<string, string>> = {
 
 const isHelp = (word: string | undefined) => word === "--help" || word === "-h";
 
-/** Dispatches `words` within `group`, whose command path is `before`. Resolves with the exit code. */
+/** Runs the subcommand of `group` that `words` selects, and resolves with its exit code. `before` is the group path. */
 async function main(group: CommandGroup, words: string[], before: string[] = []): Promise<number> {
   const [name, ...rest] = words;
   if (name === "help" && rest.length > 0) {

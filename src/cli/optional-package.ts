@@ -1,4 +1,7 @@
-/** Loads a module that depends on an optional package. `purpose` starts the error message, as in "Avro requires". */
+/**
+ * Loads a module that depends on an optional package. If the package is missing, throws an error whose message starts
+ * with `purpose`, such as "Avro requires".
+ */
 export async function withPackage<T>(name: string, purpose: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();

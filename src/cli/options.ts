@@ -8,7 +8,7 @@ export interface Option {
   readonly value?: string;
   /** The allowed values. */
   readonly choices?: readonly string[];
-  /** Accepted values or prefixes, with their descriptions. The command validates them itself. */
+  /** Accepted values or value prefixes, with their help text. Unlike `choices`, these are validated by the command. */
   readonly forms?: Readonly<Record<string, string>>;
   /** Starts a new help section with this heading. */
   readonly heading?: string;

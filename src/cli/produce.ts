@@ -19,7 +19,7 @@ import { recordObjects } from "./produce/record-objects.ts";
 import { readSource, type Source, wholeFile, wholeSource } from "./produce/source.ts";
 import { checked, oneOf, UsageError, wholeNumber } from "./usage.ts";
 
-/** Maximum number of messages read ahead. It is small because queued messages are still sent after Ctrl-C. */
+/** Maximum number of messages to read ahead. The limit is low because queued messages are still sent after Ctrl-C. */
 const maxQueued = 500;
 
 const options = {
@@ -39,15 +39,15 @@ const options = {
     help: "ordering guarantee:",
     forms: {
       partition: "preserve input order by sending one message at a time per partition (default)",
-      key: "preserve order per key; much faster with many keys",
-      none: "send up to --max-in-flight messages concurrently, in any order; at least five times faster",
+      key: "preserve the order of messages with the same key; much faster if there are many keys",
+      none: "send up to --max-in-flight messages concurrently, in any order; at least five times faster than the default",
     },
     heading: "Delivery",
   },
   "max-in-flight": {
     type: "string",
     value: "N",
-    help: "maximum number of messages in flight, where --order allows it (default: 256)",
+    help: "maximum number of messages in flight; --order may restrict this further (default: 256)",
   },
   reliable: {
     type: "boolean",
@@ -67,7 +67,7 @@ const options = {
     value: "MS",
     help: "per-message timeout, including queueing and retries (default: 60000)",
   },
-  "keep-going": { type: "boolean", help: "continue after a failed line" },
+  "keep-going": { type: "boolean", help: "continue if a line cannot be published" },
   quiet: { type: "boolean", short: "q", help: "do not print progress or a summary" },
   ...connectionOptions,
 } as const;
@@ -126,7 +126,7 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
   };
   const danube = await connectTo(values, { createTimeoutMs: timeoutMs, sendTimeoutMs: timeoutMs });
   try {
-    // Check the files first, so that an unreadable one does not leave a new topic behind.
+    // Check the files before creating the producer, so that an unreadable file does not leave an unused topic behind.
     await Promise.all(files.slice(1).map((file) => file === "-" || access(file)));
     const first = await inputs[0]?.open();
     const isDump = values.format === "messages";
@@ -137,7 +137,7 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
     let code = 0;
     for (const [i, { table, keyOf: plain, open }] of inputs.entries()) {
       const objectOf = types && recordObjects(table, types);
-      // A single column that is not a field of the schema holds the whole JSON value.
+      // If the only column does not match a schema field, its cells contain complete JSON values.
       const isRecord = ({ names = [] }: Table) =>
         values.objects || names.length > 1 || (types && types(names[0] ?? "").length > 0);
       const keyOf = (line: Uint8Array) =>
@@ -163,7 +163,7 @@ function sourceOf(values: Values<typeof options>, file: string | undefined, tabl
   if ([file, message, files].filter((one) => one !== undefined).length > 1) {
     throw new UsageError("FILE, --message and --file are mutually exclusive");
   }
-  // A line may be longer than its message: Avro is more compact than JSON, where one escaped byte takes up to six.
+  // An input line may be larger than the message that it encodes, because JSON uses up to six bytes to escape one byte.
   const isLonger = /^avro/.test(values.schema ?? "") || values.format === "messages";
   const maxBytes = isLonger ? 6 * brokerMessageLimit : brokerMessageLimit;
   if (message) {

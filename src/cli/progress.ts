@@ -16,7 +16,7 @@ export interface Terminal {
 }
 
 const everyMs = 100;
-/** Redraw interval when there are no updates, during which the average rate still changes. */
+/** Redraw interval while there are no updates. Redrawing is needed because the average rate keeps changing. */
 const idleMs = 1_000;
 const barWidth = 24;
 

@@ -28,9 +28,9 @@ export interface ProtobufJson {
 }
 
 /**
- * Creates a JSON converter for a Protobuf message type. `definition` is a .proto file or a base64 FileDescriptorSet,
- * the format that the library registers. `name` selects the message type, and defaults to the only one that no other
- * message references.
+ * Creates a JSON converter for a Protobuf message type. `definition` is the text of a .proto file, or a base64
+ * FileDescriptorSet as registered by the client. `name` selects the message type. It can be omitted if exactly one
+ * message type is not referenced by any other.
  */
 export async function protobufJson(definition: string, name: string | undefined): Promise<ProtobufJson> {
   const registry = await typesIn(definition);
@@ -105,7 +105,7 @@ async function parsed(text: string): Promise<wellKnown.FileDescriptorProto[]> {
   return parsedProto(text);
 }
 
-/** Prepends imported well-known files, which protoc omits without `--include_imports`. */
+/** Prepends the files of imported well-known types. protoc omits them unless `--include_imports` is passed. */
 function withImports(files: readonly wellKnown.FileDescriptorProto[]): wellKnown.FileDescriptorProto[] {
   const found = new Map(files.map((file) => [file.name, file]));
   const known = (Object.values(wellKnown) as Partial<DescFile>[]).filter(({ kind }) => kind === "file") as DescFile[];

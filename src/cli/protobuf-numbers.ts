@@ -15,8 +15,8 @@ export function jsonTypeOf(scalar: ScalarType): "boolean" | "string" | "number" 
 }
 
 /**
- * Prepares the result of `parseExact` for protobuf-es: 64-bit integers become strings. Throws if one has lost
- * precision. `message` is `undefined` for JSON without a type, as in a `Struct`.
+ * Prepares the result of `parseExact` for protobuf-es by converting 64-bit integers to strings. Throws if an integer
+ * has lost precision. `message` is `undefined` for untyped JSON, such as the contents of a `Struct`.
  */
 export function withExactIntegers(message: DescMessage | undefined, json: unknown, registry: Registry): unknown {
   function ofMessage(type: DescMessage | undefined, value: unknown): unknown {
@@ -46,7 +46,7 @@ export function withExactIntegers(message: DescMessage | undefined, json: unknow
   return ofMessage(message, json);
 }
 
-/** Checks whether a message type represents arbitrary JSON, whose keys must not be matched to its field names. */
+/** Checks whether a message type holds arbitrary JSON. The JSON keys of such a type are not Protobuf field names. */
 function isJsonType({ typeName }: DescMessage): boolean {
   return typeName === "google.protobuf.Struct" || typeName === "google.protobuf.Value";
 }

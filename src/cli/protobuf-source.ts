@@ -4,9 +4,9 @@ import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetS
 import protobufjs from "protobufjs";
 
 /**
- * Parses a .proto file into descriptors, imports first, because protobuf-es has no parser. Every file is converted to
- * edition 2023, with explicit encoding features on each field. This module is loaded lazily, so that users of
- * descriptor sets do not need `protobufjs`.
+ * Parses a .proto file into descriptors, with imported files first. Uses `protobufjs`, because protobuf-es has no
+ * parser. Every file is converted to edition 2023, with explicit encoding features on each field. This module is loaded
+ * lazily, so that users of descriptor sets do not need `protobufjs`.
  */
 export function parsedProto(
   text: string,
@@ -17,7 +17,7 @@ export function parsedProto(
   const files: (() => JsonObject)[] = [];
 
   function add(file: string, source: string): void {
-    // Parse it separately to find out which types of its package this file declares.
+    // Parse the file in isolation to determine which types it declares, because several files can share a package.
     const { root: alone, imports = [], package: name = "" } = protobufjs.parse(source, { keepCase: true });
     for (const other of imports) {
       if (!seen.has(other)) {

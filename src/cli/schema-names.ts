@@ -5,13 +5,13 @@ import { oneOf } from "./usage.ts";
 export const protobufMessageOption = {
   type: "string",
   value: "NAME",
-  help: "Protobuf message type (default: the only one that no other message references)",
+  help: "Protobuf message type (default: the type that no other message references, if there is exactly one)",
 } as const;
 
 interface Named {
   /** The type name in the registry. */
   readonly type: SchemaType;
-  /** How an input line is interpreted. Absent for `number`, which may be an int64 or a double. */
+  /** The format of an input line. Not set for the `number` type, which may be either an int64 or a double. */
   readonly kind?: string;
 }
 
@@ -35,7 +35,7 @@ export function typeNamed(option: string, name: string | undefined): SchemaType 
   return known === undefined ? undefined : names[known]?.type;
 }
 
-/** Resolves a schema type name to its line format. Returns `name` if it has none. */
+/** Resolves a schema type name to its line format. Returns `name` unchanged if the type has no line format. */
 export function lineKindNamed(name: string): string {
   return (Object.hasOwn(names, name) && names[name]?.kind) || name;
 }

@@ -1,11 +1,11 @@
-/** Returns the word in `known` that `typed` is most likely a typo of, if any. */
+/** Returns the word in `known` that the user most likely meant to type, or `undefined` if no word is close enough. */
 export function similar(typed: string, known: readonly string[]): string | undefined {
   const word = typed.toLowerCase();
   const [nearest] = known
     .map((other) => ({ other, distance: distance(word, other.toLowerCase()) }))
     .filter(({ other, distance }) => distance <= Math.max(word.length, other.length) / 3)
     .toSorted((a, b) => a.distance - b.distance);
-  // Fall back to a unique prefix match in either direction: `consumer`, `--attr`.
+  // Fall back to a unique prefix match, so that `consumer` suggests `consume` and `attr` suggests `attribute`.
   const begun = known.filter((other) => word.length > 1 && (other.startsWith(word) || word.startsWith(other)));
   return nearest?.other ?? (begun.length === 1 ? begun[0] : undefined);
 }

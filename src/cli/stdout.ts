@@ -2,7 +2,7 @@ import process from "node:process";
 import { printError } from "./output.ts";
 
 function end(error: NodeJS.ErrnoException): void {
-  // A reader that closes the pipe, such as head, is not an error.
+  // It is not an error if the reader closes the pipe early, as `head` does.
   if (error.code === "EPIPE") {
     process.exit(0);
   }
@@ -14,7 +14,7 @@ function unwritable({ message }: Error): string {
   return `cannot write to standard output: ${message}`;
 }
 
-/** Exits the process if writing to standard output fails. Node reports that only through an asynchronous event. */
+/** Exits the process if a write to standard output fails. Node reports such failures only through an `error` event. */
 export function watchOutput(): void {
   process.stdout.on("error", end);
   process.stderr.on("error", () => {});

@@ -2,7 +2,7 @@ import process from "node:process";
 
 const leastWidth = 8;
 
-/** Returns the terminal width, or infinity for piped output, so that each row stays on one line. */
+/** Returns the terminal width. Returns infinity if the output is not a terminal, so that rows are not wrapped. */
 const screenWidth = () => (process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY);
 
 /** Formats a table, wrapping the widest columns to fit. Control characters in cells are replaced with spaces. */

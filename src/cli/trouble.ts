@@ -23,7 +23,7 @@ export function tellTrouble(
       isTold = false;
     } else if (event.type === "retrying") {
       const { attempt, error } = event;
-      // The first three retries take about 300 ms in total. Stay quiet for a broker that is just starting.
+      // Do not report the first three retries (about 300 ms in total), because the broker may still be starting.
       if (!hasAnswered && !isTold && attempt > 3 && error.code === "UNAVAILABLE") {
         isTold = true;
         const reason = error.cause instanceof Error ? error.cause.message : error.message;

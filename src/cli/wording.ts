@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { detailsOf, type ErrorDetails } from "../lib/error-details.ts";
 import { self } from "./called.ts";
 
-/** The CLI names of library options, where they differ from the option name in kebab case. */
+/** Maps library options to their CLI names. Options that are not listed map to their name in kebab case. */
 const flags: Readonly<Record<string, string>> = {
   attributes: "--attribute",
   brokers: "--broker",
@@ -65,7 +65,7 @@ function flagOf(option: string, sources: Readonly<Record<string, string>>): stri
   if (known !== undefined) {
     return known;
   }
-  // Members of other options, such as a single attribute, have no flag.
+  // A nested value, such as a single entry of `attributes`, has no flag of its own.
   const hasFlag = /^(tls\.)?\w+$/.test(name);
   return hasFlag ? `--${name.replace(".", "-").replace(/[A-Z]/g, "-$&").toLowerCase()}` : `"${option}"`;
 }

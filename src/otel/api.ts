@@ -1,7 +1,6 @@
 /**
- * The subset of `@opentelemetry/api` that the client uses. Pass the module from
- * `import * as api from "@opentelemetry/api"`; the client does not depend on that package. `Context` is the package's
- * `Context` type.
+ * The subset of `@opentelemetry/api` that the client uses. The client does not depend on that package, so import it
+ * with `import * as api from "@opentelemetry/api"` and pass `api`. The type parameter is the package's `Context` type.
  */
 export interface OpenTelemetryApi<Context> {
   /** The empty root context. */
@@ -19,7 +18,7 @@ export interface OpenTelemetryApi<Context> {
   readonly propagation: {
     /** Writes `context` into message attributes. */
     inject(context: Context, carrier: Record<string, string>): void;
-    /** Extracts a context from message attributes. Returns `context` if they contain none. */
+    /** Extracts a trace context from message attributes. Returns `context` unchanged if no trace context is found. */
     extract(context: Context, carrier: Readonly<Record<string, string>>): Context;
   };
   /** The tracing API. */

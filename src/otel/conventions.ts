@@ -18,7 +18,7 @@ export const ageBounds: readonly number[] = [0.01, 0.05, 0.25, 1, 5, 15, 60, 300
 
 /** The topic and subscription of an operation. */
 export interface Place {
-  /** The topic, without the partition. */
+  /** The topic name, without a partition suffix. */
   topic?: string | undefined;
   subscription?: string | undefined;
 }
@@ -69,7 +69,7 @@ export function errorType(reason: unknown): string {
 /** The error codes whose messages may quote errors thrown by application code. */
 const quoting: ReadonlySet<string> = new Set(["SCHEMA_REJECTED", "HANDLER_FAILED", "UNSUPPORTED"]);
 
-/** Returns the error message if it is safe to record. Some, like those of `JSON.parse`, include payload data. */
+/** Returns the error message if it is safe to record. Some messages, such as `JSON.parse` errors, quote the payload. */
 export function errorWords(reason: unknown): string | undefined {
   return isDanubeError(reason) && !quoting.has(reason.code) ? reason.message : undefined;
 }

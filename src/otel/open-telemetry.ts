@@ -13,8 +13,8 @@ import { instrumentSubscription, type Process } from "./subscription.ts";
 /** The OpenTelemetry integration returned by {@link openTelemetry}. Pass it as the `telemetry` option of `connect`. */
 export interface OpenTelemetry<Context> extends Telemetry {
   /**
-   * Returns the trace context of a message: the context of its processing span once the application has received it,
-   * otherwise the context in which it was sent.
+   * Returns the trace context of a message. After the message has been delivered to the application, this is the
+   * context of its processing span. Before delivery, it is the context in which the message was sent.
    *
    * This context is already active in `run` handlers and `for await` loops. Elsewhere, pass it to `api.context.with`.
    *
@@ -76,7 +76,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       }
       // Retries do not count as new deliveries.
       const delivered = messages.filter(({ attempt }) => attempt === 1);
-      // The producer's clock may be ahead of ours.
+      // The producer's clock may be ahead of the local clock, so clamp each age to 0.
       const ages = delivered.map(({ publishedAt }) => Math.max(0, Date.now() - publishedAt.getTime()) / 1_000);
       const running = begin({
         ...about,
@@ -106,7 +106,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     const client = new ClientReadings(danube);
     const open = new Set<Source>();
 
-    /** Starts reporting a source's metrics. A client starts with its first producer or subscription. */
+    /** Starts reporting a source's metrics. Client metrics start when the first producer or subscription is created. */
     function begin(source: Source): void {
       if (!open.has(source)) {
         open.add(source);

@@ -26,7 +26,7 @@ interface BeginOptions<Context> {
   partition?: number | undefined;
   /** The broker URL. Set at the start because samplers see only a span's initial attributes. */
   url?: string | undefined;
-  /** Backdates the start by this many milliseconds. */
+  /** Backdates the start of the span by this many milliseconds. */
   agoMs?: number;
   /** Number of messages in the batch. Not set for a single message. */
   count?: number | undefined;
@@ -34,9 +34,9 @@ interface BeginOptions<Context> {
   delivered?: number;
   /** The ages of the delivered messages, in seconds. */
   ages?: readonly number[];
-  /** Span-only attributes, whose cardinality is too high for metrics. */
+  /** Attributes that are recorded only on the span, because their cardinality is too high for metrics. */
   details?: Attributes;
-  /** Whether this span is the creation context that is propagated to consumers. */
+  /** Whether the context of this span is propagated to consumers as the message's creation context. */
   isCreation?: boolean;
 }
 
@@ -44,11 +44,11 @@ interface BeginOptions<Context> {
 export interface OperationEnd {
   /** Set if the operation failed. */
   error?: { reason: unknown } | undefined;
-  /** The partition, if it was unknown at the start. */
+  /** The partition number, if it was not known when the operation started. */
   partition?: number | undefined;
   /** The broker URL. */
   url?: string | undefined;
-  /** Span-only attributes. */
+  /** Attributes that are recorded only on the span. */
   details?: Attributes;
   /** True if the message was not sent. */
   isUnsent?: boolean;
@@ -63,7 +63,7 @@ export interface Running<Context> {
 /** Begins an operation. */
 export type Operation<Context> = (options: BeginOptions<Context>) => Running<Context>;
 
-/** Creates an {@link Operation}. Reuse the result across messages, because it caches their common attributes. */
+/** Creates an {@link Operation}. Reuse the operation across messages, because it caches the attributes they share. */
 export type Operations<Context> = (options: OperationOptions) => Operation<Context>;
 
 export function createOperations<Context>(api: OpenTelemetryApi<Context>): Operations<Context> {
@@ -96,7 +96,7 @@ export function createOperations<Context>(api: OpenTelemetryApi<Context>): Opera
       "messaging.operation.type": type,
     };
     const title = `${name} ${where.topic}`;
-    // Cached by partition, broker and error type, which have few combinations.
+    // Attributes are cached by partition, broker and error type. There are few combinations, so the cache stays small.
     const known = new Map<string, { all: Attributes; own: Attributes }>();
 
     /** Returns the cached attributes for a partition, broker and error type. `own` excludes the common attributes. */

@@ -12,14 +12,14 @@ export interface Outbox {
   inFlight: number;
   /** The broker to which the latest message was sent. */
   url?: string;
-  /** Keeps the readings alive for as long as the outbox is referenced. */
+  /** Prevents the `ClientReadings` from being garbage-collected while the outbox is in use. */
   readonly of: ClientReadings;
 }
 
 export class ClientReadings implements Source {
   readonly #status: Danube["status"];
   readonly #outboxes = new Map<string, Outbox>();
-  /** Past stalls, which are reported as 0 because OpenTelemetry treats an unreported value as unchanged. */
+  /** Stalls that have ended. They are reported as 0, because OpenTelemetry treats an unreported value as unchanged. */
   readonly #pastStalls = new Map<string, Measurement>();
 
   constructor({ status }: Danube) {
@@ -74,7 +74,7 @@ export class SubscriptionReadings implements Source {
     this.#status = status;
   }
 
-  /** The URL of the broker that delivered the messages, if they all came from the same one. */
+  /** Returns the URL of the broker that delivered the messages, or `undefined` if they came from different brokers. */
   urlOf(messages: readonly Pick<Message, "topic" | "partition">[]): string | undefined {
     if (now() - this.#urlsReadAt >= trustMs) {
       this.#urlsReadAt = now();

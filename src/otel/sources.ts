@@ -1,7 +1,8 @@
 import type { Meter, ObservableInstrument, OpenTelemetryApi } from "./api.ts";
 import { scope } from "./conventions.ts";
 
-// Metrics that the client tracks itself and reports on collection. The semantic conventions do not define them.
+// Metrics that the client tracks itself and reports whenever OpenTelemetry collects metrics. They are not part of the
+// semantic conventions.
 
 const counters = {
   retries: ["client.retries", "{call}", "Number of calls retried after a transient failure."],
@@ -38,7 +39,7 @@ export interface Source {
  * OpenTelemetry would keep only one of them.
  */
 export interface Sources {
-  /** Starts reading a source. It is referenced weakly. */
+  /** Starts collecting measurements from a source. The registry holds only a weak reference to the source. */
   add(source: Source): void;
   /** Takes a final reading and stops reading the source. */
   end(source: Source): void;

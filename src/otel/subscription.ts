@@ -6,11 +6,11 @@ import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import type { Running } from "./operations.ts";
 
-/** Starts the processing span for a message or a batch. `around` is the context in which the application reads it. */
+/** Starts the processing span for a message or batch. `around` is the application's active context at delivery. */
 export type Process<Context> = (
   messages: Message<unknown> | readonly Message<unknown>[],
   around: Context,
-  /** How long the loop waited for the messages. */
+  /** How long the application waited to receive the messages, in milliseconds. */
   waitedMs?: number,
 ) => Running<Context>;
 
@@ -32,8 +32,8 @@ export function instrumentSubscription<T, Context>(
     }
 
     /**
-     * Starts the processing span and wraps the iterator result. The getters run inside the caller's loop, which lets
-     * them activate the span's context there.
+     * Starts the processing span and wraps the iterator result. The result's getters run inside the caller's loop, so
+     * they can make the span's context active for the loop body.
      */
     function given(result: IteratorResult<V>, outside: Context, askedAt: number): IteratorResult<V> {
       const { done, value } = result;
@@ -131,7 +131,7 @@ function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>,
   if (contexts.attach) {
     contexts.attach(context);
   } else {
-    // Emulates `attach` for `@opentelemetry/api` 1.9 and earlier, the last versions that support Node 20.
+    // Emulate `attach` for `@opentelemetry/api` 1.9 and earlier. Later versions do not support Node 20.
     const { _getContextManager } = contexts as { _getContextManager?(): ContextManager };
     _getContextManager?.call(contexts)._asyncLocalStorage?.enterWith?.(context);
   }

@@ -14,7 +14,7 @@ import { Connection, Listeners } from "./connection.ts";
 export interface DanubeClientOptions extends CommonOptions {
   /** Options for the producers that `emit` uses. `dispatch` defaults to `"reliable"`. */
   producer?: Omit<ProducerOptions, "topic" | "schema"> | undefined;
-  /** The reply topic and subscription for the requests that `send` makes. */
+  /** The topic and subscription on which `send` receives replies. */
   requester?: Pick<RequesterOptions, "replyTopic" | "replySubscription"> | undefined;
 }
 
@@ -39,6 +39,8 @@ export class DanubeRecord<T = unknown> {
 }
 
 /**
+ * The events that a {@link DanubeClient} emits:
+ *
  * - `connect`: a broker is reachable.
  * - `close`: the brokers became unreachable, or the client was closed.
  * - `error`: an outage began, or an event could not be published.
@@ -87,8 +89,8 @@ export class DanubeClient extends ClientProxy {
   }
 
   /**
-   * Resolves with the underlying Danube client immediately; sends wait for a broker to become available. Creates a new
-   * client if called after `close()`.
+   * Resolves immediately with the underlying Danube client, without waiting for a broker. Messages are sent once a
+   * broker is available. If called after `close()`, creates a new Danube client.
    */
   async connect(): Promise<Danube> {
     if (this.#session.connection.isClosed) {
@@ -168,7 +170,7 @@ export class DanubeClient extends ClientProxy {
   #messageOf({ pattern, data: given, metadata }: ReadPacket): { topic: string; payload: string; options: SendOptions } {
     const { data, options } = given instanceof DanubeRecord ? given : new DanubeRecord(given);
     const attributes: Record<string, string> = { ...metadata, ...options.attributes };
-    // Drop an attribute inherited from a request, because it would make an event handler reply instead of failing.
+    // If inherited from a request, this attribute would make an event handler reply instead of failing.
     if (options.controlAttributes === "drop") {
       delete attributes[outcomeAttribute];
     }

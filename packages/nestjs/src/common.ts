@@ -9,8 +9,8 @@ export interface CommonOptions extends ConnectOptions<TlsSource>, TelemetryOptio
 export type DanubeHealth = Record<string, { status: "up" | "down"; reasons: string[] }>;
 
 /**
- * The attribute that marks a request as accepting an {@link Outcome} reply, and a reply as containing one. Other
- * clients exchange plain JSON.
+ * On a request, this attribute indicates that the caller accepts an {@link Outcome} as the reply. On a reply, it
+ * indicates that the payload is an `Outcome`. Clients other than `DanubeClient` exchange plain JSON.
  */
 export const outcomeAttribute = "x-nest-outcome";
 
@@ -21,8 +21,8 @@ export interface Outcome {
 }
 
 /**
- * Maps a route (a pattern as Nest normalizes it, with objects as JSON) to a topic. Dots are replaced like other
- * punctuation, because Danube 0.16 and earlier reject them.
+ * Maps a route to a topic name. A route is a pattern that Nest has normalized to a string. Dots are replaced along with
+ * other punctuation, because Danube 0.16 and earlier reject dots in topic names.
  */
 export function topicOf(route: string, namespace: string = "default"): string {
   return /^\/[^/]+\/./.test(route) ? route : `/${namespace}/${route.match(/[\p{L}\d_-]+/gu)?.join("-") ?? ""}`;

@@ -6,7 +6,7 @@ const probeEveryMs = 2_000;
 
 type Listener = (error?: unknown) => void;
 
-/** One Danube client and its connection status. A transport that restarts after `close` creates a new instance. */
+/** Holds a Danube client and its connection status. A transport that restarts after `close` creates a new instance. */
 export class Connection {
   readonly danube: Danube;
   isClosed = false;
@@ -17,7 +17,7 @@ export class Connection {
   #isProbing = false;
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  /** Creates the client. `connectedEvent` is `connect` or `listening`, the event names of Nest's TCP transport. */
+  /** Creates the client. `connectedEvent` is the event to emit once connected, named as in Nest's TCP transport. */
   constructor(
     options: Omit<CommonOptions, "namespace">,
     status: Subject<string>,

@@ -7,7 +7,7 @@ export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerCont
   readonly message: Message<unknown> = this.args[0];
   /** Aborts when the handler should stop, for example because it timed out. */
   readonly signal: AbortSignal = this.args[1].signal;
-  /** Saves the handler's progress, so that it can resume if the message is redelivered. */
+  /** Saves the handler's progress, so that processing can resume if the message is redelivered. */
   readonly checkpoint: HandlerContext["checkpoint"] = this.args[1].checkpoint;
 
   /** Returns the handler's pattern. An object pattern is returned as JSON. */

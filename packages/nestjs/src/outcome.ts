@@ -13,9 +13,7 @@ export function isRequest({ attributes }: Message<unknown>): boolean {
   return replyAttribute in attributes;
 }
 
-/**
- * Returns the time until the caller times out, or `undefined` for an event, whose handler is not subject to a deadline.
- */
+/** Returns the time in milliseconds until the caller times out. Returns `undefined` for events, which never expire. */
 function remainingMs(message: Message<unknown>): number | undefined {
   const deadline = Number(message.attributes[deadlineAttribute]);
   const ms = Math.min(deadline - message.publishedAt.getTime(), deadline + skewMs - Date.now());
@@ -51,15 +49,15 @@ export function collect(result: Observable<unknown>, { message, signal }: Danube
 }
 
 /**
- * Converts an error to a serializable value. Nest's transports serialize only enumerable fields, so an error without
- * any would arrive as `{}`.
+ * Converts an error to a serializable value. Nest's transports serialize only enumerable fields, so an error that has
+ * no enumerable fields would arrive as `{}`.
  */
 function transferable(error: unknown): unknown {
   const isEmpty = !error || (error instanceof Error && Object.keys(error).length === 0);
   return isEmpty ? { status: "error", message: String(error) } : error;
 }
 
-/** Sends an outcome to a `DanubeClient`, or a generic error if the outcome is too large or cannot be serialized. */
+/** Replies to a `DanubeClient` with an outcome. Sends a generic error if the outcome is oversized or unserializable. */
 export async function replyWith(
   { reply }: Message<unknown>,
   outcome: Outcome,

@@ -16,13 +16,15 @@ export interface DanubeServerOptions extends CommonOptions {
 }
 
 /**
+ * The events that a {@link DanubeServer} emits:
+ *
  * - `listening`: a broker is reachable.
  * - `close`: the brokers became unreachable, or the server was closed.
  * - `error`: an outage began, or the consumer for a pattern stopped.
  */
 type Events = { listening: () => void; close: () => void; error: (error: unknown) => void };
 
-/** The delay before resuming a consumer that stopped because of failed events. Doubles while the failures continue. */
+/** The initial delay before resuming a consumer that stopped after handler failures. It doubles on each new failure. */
 const firstResumeMs = 5_000;
 const maxResumeMs = 60_000;
 
@@ -81,7 +83,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   }
 
   override addHandler(...[pattern, ...rest]: Parameters<Server["addHandler"]>): void {
-    // A new application can reuse the strategy of a closed one, as in end-to-end tests.
+    // A new application can reuse the strategy of a closed application, for example in end-to-end tests.
     if (this.#connection.isClosed) {
       this.messageHandlers.clear();
       this.#connection = this.#connect();
@@ -113,7 +115,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
         optionsOf(route, handler);
         routes.set(topic, route);
       }
-      // Sorted, because brokers reject a new topic whose name is a prefix of an existing one.
+      // Subscribe in sorted order, because brokers reject a new topic whose name is a prefix of an existing topic name.
       for (const topic of [...routes.keys()].sort()) {
         await this.#read(topic, routes.get(topic) as string);
       }
@@ -219,8 +221,8 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   }
 
   /**
-   * Invokes a handler and collects its outcome. Nest's `handleEvent` does not wait for observables, so using it would
-   * acknowledge messages too early.
+   * Invokes a handler and collects its outcome. Nest's `handleEvent` is not used, because it does not wait for
+   * observables to complete, so messages would be acknowledged too early.
    */
   async #call(handler: MessageHandler, context: DanubeContext): Promise<Outcome | undefined> {
     const { payload } = context.message;

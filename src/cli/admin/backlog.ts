@@ -6,7 +6,7 @@ import { DanubeError } from "../../errors.ts";
 export interface Backlog {
   topic: string;
   subscription: string;
-  /** Number of messages, or `null` if the broker does not report it. */
+  /** Number of messages in the backlog, or `null` if the broker does not report a backlog. */
   backlog: number | null;
 }
 
@@ -17,7 +17,7 @@ interface BacklogOptions {
   readonly timeoutMs: number;
 }
 
-/** Reads the backlog of each subscription and partition from broker metrics. The admin API does not report it. */
+/** Reads the backlog of each subscription and partition from broker metrics, because the admin API does not list it. */
 export async function readBacklogs(admin: Admin, topic: string, options: BacklogOptions): Promise<Backlog[]> {
   const { partitions, subscriptions } = await admin.topics.describe(topic);
   const brokers = await admin.brokers.list();
@@ -43,8 +43,8 @@ export async function readBacklogs(admin: Admin, topic: string, options: Backlog
 }
 
 /**
- * Returns the metrics URLs of the topic's current owners, because a former owner may report stale values. Uses all
- * brokers if no owner is listed, as in standalone mode.
+ * Returns the metrics URLs of the brokers that currently own the topic, because a former owner may report stale values.
+ * If the owner is unknown, as in standalone mode, returns the URLs of all brokers.
  */
 function metricsUrls(brokers: readonly BrokerSummary[], serving: readonly (string | undefined)[]): string[] {
   return brokers

@@ -7,7 +7,7 @@ import { checked, UsageError, wholeNumber } from "../usage.ts";
 import { inFlags } from "../wording.ts";
 
 const ownOptions = {
-  json: { type: "boolean", help: "print JSON" },
+  json: { type: "boolean", help: "print the result as JSON" },
   "timeout-ms": { type: "string", value: "MS", help: "timeout for each request (default: 10000)" },
   broker: {
     type: "string",

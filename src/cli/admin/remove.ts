@@ -10,16 +10,16 @@ import { adminOptions, withAdmin } from "./connection.ts";
 export const removeOptions: typeof confirmOptions & typeof adminOptions = { ...confirmOptions, ...adminOptions };
 
 interface Removal<T> {
-  /** Identifies the resource, innermost name first: `{ subscription, topic }`. */
+  /** The names that identify the resource, most specific first, such as `{ subscription, topic }`. */
   readonly of: Readonly<Record<string, string>>;
-  /** Resolves with `undefined`, or rejects with `TOPIC_NOT_FOUND`, if the resource does not exist. */
+  /** Looks up the resource. If it does not exist, resolves with `undefined` or rejects with `TOPIC_NOT_FOUND`. */
   find(admin: Admin): Promise<T | undefined>;
-  /** Describes the consequences, to complete the sentence "This deletes NAME, …". */
+  /** Describes the consequences of the deletion. The text completes the prompt "This deletes NAME, …". */
   loss(found: T): string;
   remove(admin: Admin): Promise<unknown>;
 }
 
-/** Deletes a resource, if it exists, after confirmation. Resolves with the exit code. */
+/** Prompts for confirmation and deletes a resource, if it exists. Resolves with the exit code. */
 export async function remove<T>(
   values: Values<typeof removeOptions>,
   { of, find, loss, remove }: Removal<T>,

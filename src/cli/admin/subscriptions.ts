@@ -39,7 +39,7 @@ export const backlog: Listed<Command> = {
   ...command({
     name: "subscriptions backlog",
     arguments: ["TOPIC"],
-    about: `Show how many messages each subscription of a reliable topic is behind, according to broker metrics. Brokers report a backlog only
+    about: `Show the backlog of each subscription of a reliable topic, according to broker metrics. Brokers report a backlog only
 after the first acknowledgement, and update it only while a consumer is connected. An unknown backlog is shown as "?".`,
     options: {
       metrics: {
@@ -147,9 +147,9 @@ async function partitionsWithout(admin: Admin, topic: string, subscription: stri
 }
 
 /**
- * Returns the empty partitions on which the subscription may still need to be created. Danube 0.17 or later also lists
- * a subscription that has only a failure policy and retains no messages. Non-empty partitions get only a warning,
- * because creating the subscription there could deliver a message.
+ * Returns the empty partitions on which the subscription may still need to be created. Danube 0.17 or later lists a
+ * subscription even if only its failure policy exists, in which case no messages are retained. For a non-empty
+ * partition, this function only prints a warning, because creating the subscription there could deliver a message.
  */
 async function partitionsInDoubt(admin: Admin, topic: string, subscription: string): Promise<(number | undefined)[]> {
   const [diagnoses, ranges] = await Promise.all([
@@ -169,7 +169,7 @@ async function partitionsInDoubt(admin: Admin, topic: string, subscription: stri
   });
 }
 
-/** Rejects if the broker is older than Danube 0.10, which is detected by its lack of failure policy support. */
+/** Rejects if the broker is older than Danube 0.10. Such brokers are detected by their lack of failure policies. */
 async function refuseForgetful(admin: Admin, topic: string, subscription: string): Promise<void> {
   try {
     await admin.subscriptions.failurePolicy(topic, subscription);
@@ -216,14 +216,14 @@ export const policy: Listed<Command> = {
     name: "subscriptions policy",
     arguments: ["TOPIC", "SUBSCRIPTION"],
     about: `Show or set how the broker handles unacknowledged messages of a subscription on a reliable topic. Omitted settings keep their current values.
-Set the policy before the first consumer connects, because that is when brokers read it.
+Set the policy before the first consumer connects, because brokers read the policy only at that time.
 
   danube subscriptions policy /default/orders billing --ack-timeout-ms 600000`,
     options: { ...policyOptions, ...adminOptions },
     async run(values, [topic = "", subscription = ""]) {
       const changes = changesIn(values);
       const found = await withAdmin(values, async (admin) => {
-        // Check that the topic exists: for a missing topic, brokers just report no policy.
+        // Check that the topic exists, because brokers report "no policy" instead of an error for a missing topic.
         await admin.topics.describe(topic);
         const before = await admin.subscriptions.failurePolicy(topic, subscription);
         if (Object.keys(changes).length === 0) {
@@ -273,7 +273,7 @@ export const unsubscribe: Listed<Command> = {
         of: { subscription, topic },
         find: async (admin) =>
           (await admin.topics.describe(topic)).subscriptions.includes(subscription) ||
-          // Brokers truncate listed names at the first slash.
+          // Brokers truncate listed subscription names at the first slash, so also check for a failure policy.
           (await admin.subscriptions.failurePolicy(topic, subscription)),
         loss: () => "including its cursor, so its unacknowledged messages will never be delivered",
         remove: (admin) => admin.subscriptions.unsubscribe(topic, subscription),

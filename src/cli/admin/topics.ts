@@ -115,7 +115,10 @@ export const unload: Listed<Command> = {
     about: `Move a reliable topic to another broker in the cluster. Producers and consumers reconnect automatically.
 
 Non-reliable topics cannot be moved; they are reassigned when their broker stops.`,
-    options: { yes: { type: "boolean", short: "y", help: "ignored; this command does not prompt" }, ...adminOptions },
+    options: {
+      yes: { type: "boolean", short: "y", help: "has no effect, because this command never prompts for confirmation" },
+      ...adminOptions,
+    },
     async run(values, [topic = ""]) {
       await withAdmin(values, (admin) => admin.topics.unload(topic));
       print(values.json ? toJson({ topic, unloaded: true }) : `${topic}: moving to another broker`);
@@ -126,7 +129,7 @@ Non-reliable topics cannot be moved; they are reassigned when their broker stops
 
 type Listing = Omit<TopicDescription, "subscriptions">;
 
-/** Groups partitions, which brokers list individually, by topic. */
+/** Groups partitions by topic. Brokers list each partition as a separate topic. */
 function grouped(all: readonly TopicSummary[]): Listing[] {
   const topics = new Map<string, Listing>();
   for (const one of all) {

@@ -2,9 +2,9 @@
 export interface Latencies {
   add(ms: number): void;
   readonly count: number;
-  /** The latency at a percentile, in milliseconds. 100 returns the maximum. */
+  /** Returns the latency at a percentile, in milliseconds. The 100th percentile is the maximum latency. */
   percentile(percent: number): number;
-  /** Number of samples in each bucket. `borders` are the exclusive upper bounds, in ascending order. */
+  /** Returns the number of samples in each bucket. `borders` lists the exclusive upper bounds in ascending order. */
   between(borders: readonly number[]): number[];
 }
 

@@ -14,7 +14,7 @@ export interface Load {
   signal: AbortSignal;
 }
 
-/** Number of messages completed, and the elapsed time. */
+/** The number of messages that completed during a measurement, and the duration of that measurement. */
 export interface Rate {
   messages: number;
   ms: number;
@@ -24,13 +24,13 @@ export interface Rate {
 export interface Arrivals {
   /** Resolves when the message with the given number arrives or the subscription ends. */
   of(number: number): Promise<void>;
-  /** Called for each message. Can be reassigned. */
+  /** Called with the number of each received message. Each measurement can replace this callback. */
   onMessage: (number: number) => void;
   /** Resolves when the subscription ends. */
   readonly ended: Promise<void>;
 }
 
-/** The minimum payload size: four bytes for the message number. */
+/** The minimum payload size in bytes. The first four bytes of each payload hold the message number. */
 export const smallestSize = 4;
 /** How long to wait after the last send before counting a missing message as lost. */
 const patienceMs = 5_000;
@@ -111,10 +111,10 @@ export interface Timed {
   ms: number;
 }
 
-/** Timer jitter in milliseconds, which is not counted as broker latency. */
+/** Tolerated timer jitter, in milliseconds. A shorter delay before a send is not counted as broker latency. */
 const timerMs = 2;
 /**
- * Sends `rate` messages per second on a fixed schedule, without waiting for earlier ones. This avoids coordinated
+ * Sends `rate` messages per second on a fixed schedule, without waiting for acknowledgements. This avoids coordinated
  * omission: a sender that waited for a stalled broker would not measure the messages that the stall delays.
  */
 export async function onSchedule(

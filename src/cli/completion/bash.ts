@@ -29,7 +29,7 @@ _danube_words() {
 ${words.join("\n")}
   esac
 }
-# Prints the values of an option: FILE for a file, - for a free-form value, or nothing if it takes no value.
+# Prints the allowed values of an option: FILE for a file name, - for a free-form value, or nothing for a boolean flag.
 _danube_values() {
   case "$1" in
 ${values.join("\n")}

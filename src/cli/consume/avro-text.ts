@@ -15,8 +15,8 @@ type Decode = (data: Uint8Array) => unknown;
 /**
  * Decodes Avro to JSON text. This module is loaded on demand, so that `avsc` is required only for Avro.
  *
- * Messages do not declare their encoding, so it is detected: containers start with `Obj`, and a binary Avro record is
- * in practice never valid JSON.
+ * Messages do not declare their encoding, so it is detected from the payload. Container files start with `Obj`, and
+ * in practice a binary Avro record is never valid JSON.
  */
 export function avroText(subject: string, definition: string): PayloadDecoder<string> {
   const as = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding });
@@ -56,12 +56,13 @@ function isJson(data: Uint8Array): boolean {
 }
 
 /**
- * Serializes a value in the form that `danube produce --schema avro:…` reads: longs with all their digits, and bytes
- * as in Avro's JSON encoding. Decimals are also written as bytes, unless those could be mistaken for a decimal string.
+ * Serializes a value in the form that `danube produce --schema avro:…` reads. Longs keep all their digits, and bytes
+ * use Avro's JSON encoding. A decimal is written as bytes too, unless its bytes could be mistaken for a decimal string.
  */
 function toJson(value: unknown, type: avsc.Type | undefined): string {
   if (type instanceof WrappedUnionType) {
-    // If branches differ only by name, avsc wraps the value in an object with that name and an `unwrap` method.
+    // If union branches differ only by name, avsc wraps the value in an object that is keyed by the branch name and
+    // has an `unwrap` method.
     const [[name, inner] = [""]] = typeof Object(value).unwrap === "function" ? Object.entries(Object(value)) : [];
     const named = type.types.find(({ branchName }) => branchName === name);
     return named ? `{${JSON.stringify(name)}:${toJson(inner, named)}}` : toJson(value, branchOf(type, value));
@@ -99,7 +100,7 @@ function memberOf(type: avsc.Type | undefined, name: string): avsc.Type | undefi
       : undefined;
 }
 
-/** Finds the union branch of an unwrapped value, among the branches that can contain decimals. */
+/** Finds the union branch that matches an unwrapped value. Only branches that can contain decimals are considered. */
 function branchOf({ types }: avsc.types.WrappedUnionType, value: unknown): avsc.Type | undefined {
   return types.find((type) =>
     isBytes(value)

@@ -7,7 +7,7 @@ import { isText, type Payload } from "./payload.ts";
 /** Formats a message for output. */
 type OutputFormat = (message: Message<Payload>) => Uint8Array;
 
-/** The placeholders supported by `--format`. They match those of kcat where Danube has an equivalent. */
+/** The placeholders that `--format` supports. Where possible, they are the same as kcat's placeholders. */
 export const fields: Readonly<Record<string, readonly [meaning: string, of: (message: Message<Payload>) => Payload]>> =
   {
     "%s": ["message payload", ({ payload }) => payload],
@@ -28,8 +28,8 @@ function pairs(attributes: Readonly<Record<string, string>>): string {
 }
 
 /**
- * Formats each message with `template`, followed by a delimiter. The delimiter defaults to a newline, unless the
- * template already ends with one, as kcat templates do.
+ * Formats each message with `template`, followed by a delimiter. The default delimiter is a newline. It is omitted if
+ * the template already ends with a newline, as kcat templates do.
  */
 export function formatOf(template: string = "%s", given?: string): OutputFormat {
   const delimiter = given ?? (unescaped(template).endsWith("\n") ? "" : "\n");
@@ -56,7 +56,7 @@ function partOf(text: string): (message: Message<Payload>) => Payload {
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "0": "\0", "\\": "\\" };
 
-/** Expands backslash escapes such as `\n`, which shells pass through. */
+/** Expands backslash escapes such as `\n`, because shells do not expand them. */
 function unescaped(text: string): string {
   return text.replace(/\\(?:x([\da-f]{2})|(.))/gis, (all, hex: string | undefined, letter: string) =>
     hex === undefined ? (escapes[letter] ?? all) : String.fromCharCode(Number.parseInt(hex, 16)),
@@ -77,7 +77,7 @@ export function jsonLine(decoded: boolean): (message: Message<Payload>, schema?:
   };
 }
 
-/** Formats a message with the same fields as `-o jsonl` of the official Danube CLI. */
+/** Formats a message as a line of JSON, with the fields that the official Danube CLI prints for `-o jsonl`. */
 export function officialLine({
   id,
   topic,

@@ -14,7 +14,7 @@ export function newName(): string {
   return `danube-consume-${crypto.randomUUID().slice(0, 8)}`;
 }
 
-/** Maximum number of delete attempts, 100 ms apart. Brokers take a moment to notice that a consumer disconnected. */
+/** Maximum number of delete attempts. Retries are needed because brokers detect a disconnect only after a delay. */
 const attempts = 20;
 
 /** Deletes the subscription via the admin API. Prints a warning if that fails. */

@@ -9,7 +9,7 @@ import { withPackage } from "../optional-package.ts";
 import { lineKindNamed } from "../schema-names.ts";
 import { UsageError } from "../usage.ts";
 
-/** A payload ready for output: the raw bytes, or the text that a schema decoded from them. */
+/** A payload that is ready for output: either the raw bytes or the decoded text. */
 export type Payload = string | Uint8Array;
 
 export interface Decoding {
@@ -98,7 +98,7 @@ const asItIs: Decoding = { schema: undefined, isJson: false };
 
 /** Returns the decoder for a schema kind that needs no definition. */
 function plainly(kind: string): Decoding | undefined {
-  // The subject is a placeholder: only producers use it.
+  // The subject name is a placeholder, because decoding does not use it.
   const numbers: Record<string, Schema<never, unknown>> = { int64: int64("any"), double: double("any") };
   const number = Object.hasOwn(numbers, kind) ? numbers[kind] : undefined;
   if (number) {
@@ -110,7 +110,7 @@ function plainly(kind: string): Decoding | undefined {
   return kind === "json" ? { schema: { decode: jsonText }, isJson: true } : undefined;
 }
 
-/** Returns a JSON payload on one line. The text is validated but not re-serialized, which would round large numbers. */
+/** Returns a JSON payload on one line. The text is not re-serialized, because that would round large numbers. */
 function jsonText(data: Uint8Array): string {
   const text = utf8.decode(data);
   parseJson(text);

@@ -4,8 +4,9 @@ import process from "node:process";
 import { setImmediate } from "node:timers";
 import { sleep } from "../../lib/sleep.ts";
 
-// Data written to a pipe stays buffered until the reader consumes it, and is never read if the reader exits. Node
-// reports neither. On Linux, a process can reopen its pipe to check for unread data, and /proc lists the readers.
+// Data written to a pipe stays buffered until the reader consumes it, and is lost if the reader exits first. Node does
+// not report when the data is read or when the reader exits. On Linux, a process can reopen its pipe to check for
+// unread data, and can find the readers in /proc.
 
 /** The pipe connected to standard output. */
 export interface Pipe extends Disposable {
@@ -29,8 +30,8 @@ export function outputPipe(): Pipe | undefined {
   const gone = new AbortController();
   const pipe = readlinkSync(itself);
   let readers = readersOf(pipe);
-  // A reader that belongs to another user, or runs outside this container, is invisible. Only the next write then
-  // reveals that it has exited, so messages must not wait for the pipe to drain.
+  // A reader is not visible in /proc if it belongs to another user or runs outside this container. Its exit is then
+  // detected only by the next write, so do not wait for the pipe to drain.
   const isWatched = readers.length > 0;
   const watch = setInterval(() => {
     readers = readers.filter((end) => isReader(end, pipe) ?? isRunning(end));
@@ -127,7 +128,7 @@ function isEmpty(): Promise<boolean> {
       resolve(is);
     };
     socket.on("error", () => end(false));
-    // The first callback may run before the event loop has polled the pipe.
+    // Wait two event loop iterations, because the first callback may run before the pipe has been polled.
     setImmediate(() => setImmediate(() => end(true)));
   });
 }

@@ -59,22 +59,25 @@ export interface RangeEnd {
   /** Called for each message. Returns whether it is the last one in the range. */
   isLast(message: Message<unknown>): boolean;
   /**
-   * Asks the broker whether the subscription has reached the end. The last message may never arrive if it has expired
-   * or was delivered to another consumer.
+   * Queries the broker to check whether the subscription has reached the end. This is needed because the last message
+   * never arrives if it has expired or was delivered to another consumer.
    */
   isCaughtUp(quietMs: number): Promise<boolean>;
 }
 
 /**
- * Idle time after which `--until-end` exits without confirmation from the broker. On Danube 0.17, the backlog of an
- * idle subscription never reaches 0, and it is unknown if the subscription name contains a slash.
+ * Idle time after which `--until-end` exits without confirmation from the broker. Danube 0.17 never reports a backlog
+ * of 0 for an idle subscription, and reports no backlog at all if the subscription name contains a slash.
  */
 const staleAfterMs = 10_000;
 
 type WithAdmin = <T>(work: (admin: Admin) => Promise<T>) => Promise<T>;
 type Wanted = { topic: string; subscription: string; partitions: number[] | undefined };
 
-/** Seeks for `--last` and records the end offsets for `--until-end`. Call it before opening the subscription. */
+/**
+ * Moves the subscription's cursor if `--last` is set, and records the end offsets that `--until-end` needs. Must be
+ * called before the subscription is opened.
+ */
 export async function prepareRange(
   withAdmin: WithAdmin,
   { topic, subscription, partitions }: Wanted,

@@ -12,9 +12,9 @@ import type { RangeEnd } from "./range.ts";
 export interface Writing {
   format(message: Message<Payload>): Uint8Array | Promise<Uint8Array>;
   wants(message: Message<Payload>): boolean;
-  /** Writes to the output. Resolves with `false` if the reader has closed it. */
+  /** Writes data to the output. Resolves with `false` if the reader has closed the output. */
   write(data: Uint8Array): Promise<boolean>;
-  /** Resolves with whether the reader has consumed all output. Undefined if that cannot be detected. */
+  /** Resolves with `true` once the reader has consumed all output. Not set if reads cannot be detected. */
   taken: ((signal: AbortSignal) => Promise<boolean>) | undefined;
   limit: number | undefined;
   end: RangeEnd | undefined;

@@ -10,9 +10,9 @@ export interface AvroOfJson {
 }
 
 /**
- * Creates an Avro schema for JSON input. Accepts both Avro's JSON encoding, which wraps a union value in its branch
- * name (`{"string": "x"}`), and plain JSON, which does not. Bytes are strings of the code points 0 to 255, as in Avro's
- * JSON encoding. This module is loaded on demand, so that `avsc` is required only for Avro.
+ * Creates an Avro schema for JSON input. Accepts both plain JSON and Avro's JSON encoding, which wraps each union value
+ * with its branch name, as in `{"string": "x"}`. Bytes are written as strings with one code point (0 to 255) per byte.
+ * This module is loaded on demand, so that `avsc` is required only for Avro.
  */
 export function avroOfJson(subject: string, options: AvroOptions & { schema: string }): AvroOfJson {
   return { schema: avro(subject, options), fromJson: (text, origin) => new JsonValue(text, origin) };

@@ -1,6 +1,6 @@
 // Parses numbers in the formats that spreadsheets and databases export.
 
-/** The decimal separator of a file. The other character is the thousands separator. */
+/** The decimal separator of a file. A decimal point implies a comma as the thousands separator, and vice versa. */
 export type Convention = "point" | "comma";
 
 /** The decimal separator detected so far. `isAssumed` is true if it was guessed from an ambiguous number like 1.250. */
@@ -33,7 +33,7 @@ function parse(text: string, convention: Convention): Numeral | undefined {
   return { sign: sign && sign !== "+" ? "-" : "", whole: digits, fraction, exponent };
 }
 
-/** Detects the decimal separator of a cell. Returns `undefined` unless the number is valid with exactly one of them. */
+/** Detects whether a cell uses a decimal point or a decimal comma. Returns `undefined` if both or neither are valid. */
 export function conventionOf(text: string): Convention | undefined {
   if (!text.includes(".") && !text.includes(",")) {
     return undefined;
@@ -57,7 +57,7 @@ export function learnConvention(state: NumberState, text: string): void {
 
 /**
  * Converts a cell to a JSON number, or returns `undefined` if it is not a number. Throws if the number is ambiguous,
- * or if it was rounded and `mustBeExact` is set. Call {@link learnConvention} first.
+ * or if `mustBeExact` is set and the number was rounded on export. Call {@link learnConvention} first.
  */
 export function numberOf(state: NumberState, text: string, mustBeExact: boolean): string | undefined {
   const numeral = parse(text, state.convention ?? "point");

@@ -45,7 +45,10 @@ export function timeOf(text: string, type: string): string {
 
 const unitsPerSecond: Readonly<Record<string, number>> = { millis: 1e3, micros: 1e6, nanos: 1e9 };
 
-/** Checks whether a number looks like a recent timestamp in a coarser unit, or a spreadsheet date (days since 1900). */
+/**
+ * Checks whether a number is probably in the wrong unit: either a recent timestamp in a coarser unit than the field's,
+ * or a spreadsheet date (days since 1900).
+ */
 function looksLikeOtherUnit(count: number, perSecond: number): boolean {
   const isRecentIn = (unit: number) => unit < perSecond && count >= 1e9 * unit && count < 4e9 * unit;
   return [1, 1e3, 1e6].some(isRecentIn) || (count >= 36_526 && count < 73_051);
@@ -55,7 +58,7 @@ function whyNoTime(text: string): string {
   if (/^\d\d?[/.-]\d\d?[/.-]\d{2,4}\b/.test(text)) {
     return "the order of day and month is ambiguous";
   }
-  // Spreadsheets count days from 1900, and Avro from 1970.
+  // A plain number is ambiguous, because spreadsheets count days from 1900 while Avro counts them from 1970.
   return /^[\d.,]+$/.test(text) ? "a plain number is ambiguous as a date or time" : "invalid date or time";
 }
 

@@ -3,8 +3,9 @@ import { listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import type { Schema } from "../../schema/schema.ts";
 
 /**
- * Returns the types that a field accepts: JSON type names, `"decimal"`, `"date"`, `"timestamp"` or an Avro timestamp
- * type, and `"symbol"` for strings that the schema validates itself. Empty if the schema has no such field.
+ * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
+ * name, `"decimal"`, `"date"`, `"timestamp"`, an Avro timestamp type, or `"symbol"`. A symbol is a string that the
+ * schema validates, such as an enum value.
  */
 export type ColumnTypes = (name: string) => readonly string[];
 

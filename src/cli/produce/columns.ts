@@ -5,22 +5,22 @@ import type { Convention } from "./cell-numbers.ts";
 export interface Table {
   /** The column separator. */
   separator?: string | undefined;
-  /** The separator implied by the file extension. Used if it occurs in the first records. */
+  /** The separator that the file extension implies. It is used only if it occurs in the first records. */
   likely?: string | undefined;
-  /** Whether `\"` escapes a quote in a quoted cell in addition to `""`, as in Spark, Hadoop and MySQL exports. */
+  /** Whether quoted cells may escape a quote as `\"` as well as `""`, as Spark, Hadoop and MySQL exports do. */
   hasEscapes?: boolean | undefined;
   /** Whether the first record contains the column names. */
   hasHeader?: boolean | undefined;
   /** Whether the key is read from a CSV column, which may be quoted and contain newlines. */
   isCsv?: boolean | undefined;
-  /** The name of the key column, to look up in the header. */
+  /** The name of the key column, which is looked up in the header. */
   wanted?: string | undefined;
-  /** Whether all column names are needed. They are then read from the header into `names`. */
+  /** Whether to read all column names from the header into `names`. */
   wantsNames?: boolean | undefined;
   names?: readonly string[] | undefined;
-  /** The 1-based position of `wanted`. */
+  /** The 1-based position of the key column in the header. */
   place?: number | undefined;
-  /** The number convention of each column in the records before `--from-line`. */
+  /** The decimal separator of each column, as detected in the records that `--from-line` skips. */
   skippedConventions?: (Convention | undefined)[] | undefined;
 }
 
@@ -33,7 +33,7 @@ export interface Cell {
   readonly to: number;
 }
 
-/** Throws an error for a line that lacks the requested part. Unlike `throw`, it can be used in an expression. */
+/** Throws an error for a line that has no usable key or cell. Unlike `throw`, this can be used in an expression. */
 export function missing(why: string): never {
   throw new Error(why);
 }
@@ -43,7 +43,7 @@ export function only(columns: number): string {
   return `too few columns: found ${columns}`;
 }
 
-/** Parses `N` or `N,SEPARATOR`. */
+/** Parses the column specifier of `--key-from`, which is either `N` or `N,SEPARATOR`. */
 export function columnOf(kind: string, rest: string): { column: number; separator: string | undefined } {
   const [, column, , separator] = /^([1-9]\d{0,5})(,(.*))?$/su.exec(rest) ?? [];
   if (column === undefined || separator === "") {
@@ -142,9 +142,9 @@ export function shapeOf(line: string, { separator, hasEscapes }: Dialect, open: 
 }
 
 /**
- * Checks whether a quote may be literal text, as in tab- and pipe-separated files, which are often written without
- * quoting. A quote is treated as literal if the quoted text would contain both separators and newlines, or would end
- * before the cell does.
+ * Checks whether files with this separator may contain quotes as literal text. Tab- and pipe-separated files are often
+ * written without quoting. In such files, a quote is treated as literal if the quoted text would contain both
+ * separators and newlines, or if the closing quote is not at the end of the cell.
  */
 export function mayHaveLoneQuotes(separator: string): boolean {
   return separator === "\t" || separator === "|";
@@ -188,7 +188,7 @@ function isEscaped(text: string, from: number, at: number): boolean {
   return (at - before) % 2 === 1;
 }
 
-/** The end of a quoted cell, including spaces after the closing quote. `undefined` if other text follows the quote. */
+/** Returns the end index of a quoted cell, including trailing spaces, or `undefined` if text follows the last quote. */
 function afterQuotes(text: string, close: number, separator: string): number | undefined {
   let to = close + 1;
   while (text[to] === " " && !text.startsWith(separator, to)) {

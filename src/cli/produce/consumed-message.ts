@@ -20,7 +20,7 @@ export function consumedMessage(line: Line): Line {
     const message = Object(parseJson(text)) as Consumed;
     const { key, attributes = {}, schema, time } = message;
     if ("msg_id" in message) {
-      throw new Error("the line is -o jsonl output, which omits binary payloads");
+      throw new Error("the line was written with --output jsonl, which omits binary payloads");
     }
     if (key !== undefined && typeof key !== "string") {
       throw new Error("the key must be a string");
@@ -43,8 +43,8 @@ export function consumedMessage(line: Line): Line {
 }
 
 /**
- * Extracts the payload of a line. JSON embedded by `consume --schema` is copied as text, because parsing could round
- * large numbers.
+ * Extracts the payload of a line. If `consume --schema` embedded the payload as JSON, its source text is copied,
+ * because parsing it could round large numbers.
  */
 function payloadOf({ payload, payloadBase64 }: Consumed, text: string): Uint8Array {
   if (typeof payloadBase64 === "string") {

@@ -15,8 +15,8 @@ export interface CsvOptions {
 }
 
 /**
- * Groups lines into CSV records (RFC 4180): lines that a quoted cell spans are joined, otherwise unchanged. Detects
- * the separator, unless `table` specifies it, and the quote escaping style.
+ * Groups lines into CSV records (RFC 4180) by joining the lines that a quoted cell spans. The text is not modified.
+ * Also detects how quotes are escaped, and detects the separator if `table` does not specify one.
  */
 export async function* csvRecords(
   groups: AsyncIterable<Line[]>,
@@ -35,7 +35,7 @@ export async function* csvRecords(
   };
   const unended = () => refused("unterminated quoted field");
 
-  /** Appends the records that this line completes to `records`. */
+  /** Processes one line and appends any completed records to `records`. */
   const read = (line: Line, records: Line[]): void => {
     if (held.length === 0 && !line.data.includes(0x22)) {
       records.push(line);
@@ -101,7 +101,7 @@ export async function* csvRecords(
   }
 }
 
-/** Whether a line is only valid if `\"` is read as an escaped quote. `columns` is the width of the first record. */
+/** Checks whether a line is valid only if `\"` is read as an escaped quote. `columns` is the expected column count. */
 function escapes(text: string, dialect: Dialect, columns: number): boolean {
   const escaped = { ...dialect, hasEscapes: true };
   const plainly = shapeOf(text, dialect, false);

@@ -35,7 +35,7 @@ export function separatorOf(lines: readonly Line[], { name, table, say }: Detect
   if (named.length > 0) {
     best = named;
   }
-  // Prefer another separator if the commas look like decimal commas inside its cells.
+  // Prefer a separator other than the comma if the resulting cells look like numbers with a decimal comma.
   const others = best.filter(
     ({ separator }) => separator !== "," && sample.some((text) => hasDecimals(text, separator)),
   );
@@ -64,7 +64,7 @@ function hasDecimals(text: string, separator: string): boolean {
   return text.split(separator).some((cell) => /^[-+]?\d[\d.]*,\d+$/.test(cell.trim()));
 }
 
-/** Empties quoted cells, for any candidate separator, so that their contents do not affect detection. */
+/** Removes the contents of quoted cells, so that they do not affect separator detection. */
 function withoutQuotedText(text: string): string {
   const opening = /(?:^|[\n,;\t|]) *"/g;
   let result = "";
@@ -78,7 +78,7 @@ function withoutQuotedText(text: string): string {
       copied = close;
       opening.lastIndex = close + 1;
     } else if (closes[0] === undefined && text.includes("\n", from)) {
-      // The sample ends within this cell. Its first line may still be a record with a lone quotation mark.
+      // The sample ends inside this cell. Keep the cell's first line, because the quote may be literal text.
       return result + text.slice(copied, text.indexOf("\n", from));
     }
   }

@@ -19,7 +19,7 @@ function locate(text: string, path: readonly string[]): { members: Member[]; ind
   let index = -1;
   for (const step of path) {
     members = membersAt(text, at);
-    // With duplicate names the last one wins, as in JSON.parse.
+    // If a name occurs more than once, use the last occurrence, as JSON.parse does.
     index = members.findLastIndex(({ name }) => name === step);
     at = (members[index] as Member).value;
   }

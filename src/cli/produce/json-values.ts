@@ -16,14 +16,14 @@ const isBlank = (byte: number) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d
 const strict = new TextDecoder("utf-8", { fatal: true });
 
 /**
- * Splits JSON text into values, regardless of line breaks: each element of a top-level array, and each other top-level
- * value. Values are unchanged except that whitespace between tokens is removed. `number` counts values, not lines.
+ * Splits JSON text into top-level values, regardless of line breaks. A top-level array is split into its elements.
+ * Whitespace between tokens is removed. The `number` field of each result counts values instead of lines.
  */
 export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Line[]> {
   let value = Buffer.alloc(4_096);
   let size = 0;
   let count = 0;
-  // The bracket depth, and how much of it belongs to the top-level array instead of the current value.
+  // `depth` is the bracket depth. `outside` is 1 inside a top-level array, whose brackets are not part of any value.
   let depth = 0;
   let outside = 0;
   let inString = false;
@@ -103,7 +103,7 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
   for await (const chunk of chunks) {
     for (const byte of chunk) {
       read(byte);
-      // Yield errors immediately: the caller may stop at the first, and a chunk can produce one per byte.
+      // Yield errors immediately, because the caller may stop at the first error and every byte could cause another.
       if (hasFailed) {
         yield found;
         found = [];

@@ -89,7 +89,7 @@ function without(text: string, from: number, to: number, separator: string): str
     : text.slice(0, Math.max(0, from - separator.length));
 }
 
-/** The key of a line, if it has one, and the payload, from which the key may have been removed. */
+/** The key and payload of a line. With `--strip-key`, the payload excludes the key. */
 export interface Keyed {
   readonly key: string | undefined;
   readonly data: Uint8Array;
@@ -97,7 +97,8 @@ export interface Keyed {
 
 /**
  * Parses `--key-from` into a function that extracts the routing key of a line. That function throws if the key is
- * missing or empty, unless `isOptional` is set. `takesOut` removes the key from the line, even if the key is empty.
+ * missing or empty, unless `isOptional` is set. If `takesOut` is set, it also removes the key field from the line, even
+ * if the field is empty.
  */
 export function parseKeyFrom(
   spec: string,

@@ -15,18 +15,18 @@ export const keyOptions = {
   "key-from": {
     type: "string",
     value: "FROM",
-    help: "extract the routing key from each line; lines without a key fail. FROM is one of",
+    help: "extract the routing key from each line; a line without a key is an error. FROM is one of:",
     forms: {
-      "csv:NAME": "CSV column by name (requires --header)",
-      "csv:N[,SEP]": "CSV column N (1-based), optionally quoted; SEP is auto-detected if omitted",
+      "csv:NAME": "CSV column named NAME (requires --header)",
+      "csv:N[,SEP]": "CSV column N (1-based), which may be quoted; the separator SEP is auto-detected if omitted",
       "field:N[,SEP]":
-        "column N, without quote handling; SEP defaults to tab in tab-separated input, otherwise to whitespace; use \\t for tab",
+        "column N, with quotes treated as ordinary text; the separator SEP defaults to whitespace, or to tab for tab-separated input; use \\t for tab",
       "json:PATH":
-        "string, number (digits preserved) or boolean in a JSON line. PATH is user.id, items.0.id or, for names with dots, /log.level",
+        "string, number or boolean at PATH in a JSON line, such as user.id or items.0.id; for names that contain dots, use a JSON Pointer such as /log.level; numbers are not rounded",
       "match:REGEX": "first capture group of REGEX, or the whole match if it has no groups",
     },
   },
-  "key-optional": { type: "boolean", help: "send a line without a key if --key-from finds no key" },
+  "key-optional": { type: "boolean", help: "if --key-from finds no key in a line, send the line without a key" },
   "strip-key": { type: "boolean", help: "remove the --key-from field from the payload, even if the field is empty" },
 } as const;
 

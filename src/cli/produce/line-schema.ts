@@ -14,14 +14,14 @@ export const schemaOptions = {
   schema: {
     type: "string",
     value: "KIND:SUBJECT",
-    help: "input type and registry subject for the messages; invalid lines fail. KIND is one of",
+    help: "input type and registry subject of the messages; lines that do not match the schema are rejected. KIND is one of:",
     forms: {
       "json:": "JSON, sent unchanged",
       "avro:": "Avro JSON or plain JSON, encoded as Avro",
       "protobuf:": "JSON, encoded as Protobuf",
       "text:": "UTF-8 text",
       "bytes:": "arbitrary bytes",
-      "int64:": "integer, encoded as 8 big-endian bytes (as digits before Danube 0.6)",
+      "int64:": "integer, encoded as 8 big-endian bytes (or as decimal text before Danube 0.6)",
       "double:": "floating-point number, encoded as 8 big-endian bytes",
     },
     heading: "Schemas",
@@ -37,8 +37,9 @@ export const schemaOptions = {
     value: "ENCODING",
     help: "encoding of Avro payloads",
     forms: {
-      container: "embeds the schema, so any consumer can decode it and brokers can validate it (default)",
-      datum: "compact binary; consumers need the writer's schema",
+      container:
+        "container file with an embedded schema, which any consumer can decode and brokers can validate (default)",
+      datum: "compact binary encoding; consumers need the writer's schema to decode it",
       json: "Avro JSON encoding",
       "plain-json": "JSON without union wrappers",
     },
@@ -51,7 +52,7 @@ export const schemaOptions = {
   "schema-version": {
     type: "string",
     value: "V",
-    help: "schema version: latest, a number, or min:N for the latest version if it is at least N (default: the newest version that matches --schema-file, otherwise latest)",
+    help: "schema version to use: a version number, latest, or min:N, which selects the latest version and requires it to be at least N (default: the newest version that matches --schema-file, otherwise latest)",
   },
   register: {
     type: "string",
@@ -76,7 +77,7 @@ export interface SchemaContext {
   isDump?: boolean;
 }
 
-/** Creates the schema for input lines from the options. Returns `undefined` without `--schema`. */
+/** Creates the schema that encodes input lines. Returns `undefined` if `--schema` is not set. */
 export async function lineSchema(
   given: SchemaValues,
   { schemas, say, isDump = false }: SchemaContext,

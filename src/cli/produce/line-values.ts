@@ -3,11 +3,11 @@ import type { Schema } from "../../schema/schema.ts";
 
 // Parsers for the value of a line. Their errors do not include the line number, which the caller adds.
 
-// Text keeps a leading byte order mark. The mark is stripped from JSON and numbers, where it is invalid.
+// A leading byte order mark is preserved in text, but stripped from JSON and numbers, where it is invalid.
 const exactly = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const unmarked = new TextDecoder("utf-8", { fatal: true });
 
-/** Adapts a schema of values to input lines, using `read` to parse each line. */
+/** Wraps a schema so that it encodes input lines. `read` parses each line into a value for the wrapped schema. */
 export function ofLines<T>(
   { encode, decode: _, beforeRegistry, ...schema }: Schema<T, unknown>,
   read: (line: Uint8Array) => T,

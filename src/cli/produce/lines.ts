@@ -23,19 +23,19 @@ export interface LineOptions {
   delimiter?: Uint8Array | undefined;
   /** Maximum line length in bytes. A longer line is reported as soon as it exceeds the limit, and then skipped. */
   maxBytes?: number | undefined;
-  /** Whether to ignore LFs inside quotes when detecting the line terminator, as CSV requires. */
+  /** Whether to ignore line feeds inside quotes when detecting the line terminator. Required for CSV. */
   hasQuotes?: boolean | undefined;
 }
 
-/** Number of bytes after which input with a CR but no LF is assumed to have classic Mac OS line endings. */
+/** If this many bytes of input contain a CR but no LF, the input is assumed to have classic Mac OS line endings. */
 const oldMacBytes = 65_536;
 const lf = Uint8Array.of(0x0a);
 const cr = Uint8Array.of(0x0d);
 
 /**
  * Splits a byte stream into lines without their terminators. Invalid UTF-8 and empty lines are preserved; a final
- * terminator does not start another line. Lines are yielded in groups as they are read. They are views of a reused
- * buffer, so a caller must copy a line to keep it beyond its group.
+ * terminator does not start another line. Lines are yielded in groups as they are read. Each line is a view of a reused
+ * buffer, so the caller must copy any line that it still needs after requesting the next group.
  */
 export async function* lines(
   chunks: AsyncIterable<Uint8Array>,
@@ -130,7 +130,7 @@ export async function* lines(
   }
 }
 
-/** A byte queue. Views of it stay valid until the next `add`. */
+/** Creates a byte queue. A view returned by `bytes` stays valid until the next call to `add`. */
 function createHeld(): { bytes(): Buffer; add(chunk: Uint8Array): void; drop(length: number): void } {
   let room = Buffer.alloc(131_072);
   let from = 0;

@@ -24,11 +24,11 @@ export interface InputFormat {
   skipLines: number;
   /** The number of the first line to send. */
   fromLine: number;
-  /** Whether blank lines are sent as messages. Default: only in plain text. */
+  /** Whether blank lines are sent as messages. By default, they are sent only if the input is plain text. */
   sendBlank: boolean | undefined;
   /** Whether lines are structured data, in which case blank lines are skipped by default. */
   isData: boolean;
-  /** Whether a line with invalid UTF-8 fails. */
+  /** Whether to reject lines that are not valid UTF-8. */
   isText?: boolean | undefined;
   table: Table;
   maxBytes: number;
@@ -129,7 +129,7 @@ function look(name: string, { data, number }: Line, table: Table): boolean {
       other === "several" ? "--format lines to send the line as one message" : "--file to send the file as one message";
     throw new Error(`${what}; use --format json to send each array element or value, or ${remedy}`);
   }
-  // A first line of tab-separated words implies tabs. Otherwise, spaces in later lines would be read as separators.
+  // If the first line is tab-separated, use tab as the separator, so that spaces in later lines do not split columns.
   if (/^\S+(\t\S+)+$/.test(first)) {
     table.separator ??= "\t";
   }
@@ -146,7 +146,10 @@ function isBlankLine({ data, problem }: Line, separator: string | undefined): bo
   return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === others);
 }
 
-/** Records the decimal separators of a skipped record, so that a resumed run reads 1.250 like the original run. */
+/**
+ * Records the decimal separators in a record that `--from-line` skips, so that a resumed run interprets ambiguous
+ * numbers such as 1.250 in the same way as the original run.
+ */
 function noteConventions({ data }: Line, table: Table): void {
   const { separator = ",", hasEscapes } = table;
   table.skippedConventions ??= [];
@@ -155,7 +158,7 @@ function noteConventions({ data }: Line, table: Table): void {
       table.skippedConventions[i] ??= conventionOf(cell.trim());
     }
   } catch {
-    // Ignore a malformed record, which may be the reason that the user resumed after it.
+    // Ignore a malformed record. The user may have passed --from-line in order to skip it.
   }
 }
 

@@ -3,7 +3,7 @@ import { isConsumed } from "./consumed-message.ts";
 import type { Line } from "./lines.ts";
 import { latin1 } from "./lines.ts";
 
-/** Warnings about suspicious lines that are still sent. */
+/** Warns about lines that look malformed. The lines are still sent. */
 export interface Notes {
   /** Called with the first non-blank line. */
   begin(first: Line, isJson: boolean): void;

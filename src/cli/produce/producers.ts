@@ -6,7 +6,7 @@ import { copyVersion } from "./copied-schemas.ts";
 
 type Bytes = Producer<Uint8Array>;
 
-/** Creates one producer per schema for lines that specify one. Registers schemas that this cluster lacks. */
+/** Returns a function that creates and caches a producer for each schema, registering the schema if it is missing. */
 export function producersBySchema(
   danube: Danube,
   options: Omit<ProducerOptions<Uint8Array>, "schema">,

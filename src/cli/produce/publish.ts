@@ -43,7 +43,8 @@ export async function publish(
       return;
     }
     stop.abort();
-    // Cancel the queued lines after this one. If there are none, leave the producer open to finish the earlier lines.
+    // Cancel any lines queued after the failed line. If there are none, keep the producer open so that earlier lines
+    // can complete.
     if (line < outcome.read && !anyOrder) {
       void producer.close({ timeoutMs: 0 });
     }
@@ -101,8 +102,8 @@ export async function publish(
 }
 
 /**
- * Yields items until `signal` aborts, even if the source is blocked, for example on an idle terminal. Keeps no
- * reference to an item after its iteration.
+ * Yields items until `signal` aborts, even if the source is blocked, for example on an idle terminal. Does not retain
+ * items that have already been yielded.
  */
 async function* until<T>(source: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
   const items = source[Symbol.asyncIterator]();

@@ -28,7 +28,8 @@ export const readingOptions = {
     help: "how to split the input into messages:",
     forms: {
       lines: "one message per line (default)",
-      "csv, tsv": "one message per record, including quoted newlines (default for .csv, .tsv and --header)",
+      "csv, tsv":
+        "one message per record; quoted fields may contain newlines (default for .csv and .tsv files, and with --header)",
       json: "one message per array element or top-level value, regardless of line breaks",
       messages: "one message per line of danube consume --json output, with its original key, attributes and schema",
     },
@@ -37,15 +38,15 @@ export const readingOptions = {
     type: "boolean",
     help: "like --format messages, but also store the original publish time in the x-original-publish-time attribute",
   },
-  header: { type: "boolean", help: "read column names from the first record instead of sending it" },
+  header: { type: "boolean", help: "treat the first record as column names and do not send it" },
   objects: {
     type: "boolean",
-    help: "send records as JSON objects keyed by column name (default with --header and a schema, whose field types are used)",
+    help: "send each record as a JSON object keyed by column name, converting values to the schema's field types (default if --header is used with a JSON, Avro or Protobuf schema)",
   },
   separator: {
     type: "string",
     value: "SEP",
-    help: "column separator; use \\t for tab (default: auto-detect , ; | or tab)",
+    help: "column separator; use \\t for tab (default: auto-detect comma, semicolon, pipe or tab)",
   },
   delimiter: {
     type: "string",
@@ -55,12 +56,12 @@ export const readingOptions = {
   encoding: {
     type: "string",
     value: "NAME",
-    help: "input encoding to convert to UTF-8, such as windows-1252 or shift_jis; binary sends bytes unchanged (default: UTF-8, or UTF-16 if detected)",
+    help: 'character encoding of the input, such as windows-1252 or shift_jis; text is converted to UTF-8 unless NAME is "binary" (default: UTF-8, or UTF-16 if detected)',
   },
   "blank-lines": {
     type: "string",
     value: "WHAT",
-    help: "send or skip blank lines (default: send for plain text; skip for CSV and JSON, and with --key-from)",
+    help: "how to handle blank lines (default: skip for CSV, for JSON and with --key-from; otherwise send)",
     choices: ["send", "skip"],
   },
   "skip-lines": { type: "string", value: "N", help: "skip the first N lines, such as those above the header" },
@@ -71,7 +72,7 @@ export const readingOptions = {
   },
 } as const;
 
-/** Resolves the options into the settings for one file. `needsData` skips blank lines by default. */
+/** Resolves the options into the settings for one file. If `needsData` is set, blank lines are skipped by default. */
 export function readingOf(
   values: Values<typeof readingOptions>,
   file: string,
@@ -115,7 +116,7 @@ export function readingOf(
 
 const escapes: Record<string, string> = { "0": "\0", n: "\n", r: "\r", t: "\t", "\\": "\\" };
 
-/** Encodes an option value, expanding the backslash escapes that shells pass through. */
+/** Converts an option value to bytes. Backslash escapes are expanded here, because shells do not expand them. */
 function bytesOf(option: string, text: string): Uint8Array {
   const unknown = () => {
     throw new UsageError(

@@ -38,7 +38,7 @@ export function recordObjects(table: Table, typesOf: ColumnTypes): (record: Uint
           : `too few columns: the header has ${names.length}, the record has ${cells.length}`,
       );
     }
-    // Detect the convention first, so that 12,5 also determines how 1.250 is read in the same record.
+    // Detect the decimal separator from all cells first, so that a later 12,5 determines how an earlier 1.250 is read.
     for (const [i, { name, isNumeric }] of columns.entries()) {
       if (isNumeric) {
         inColumn(name, () => learnConvention(numbers, (cells[i] as string).trim()));

@@ -23,7 +23,7 @@ export async function readSource(file: string, reading: InputFormat): Promise<So
     reading.say("type one message per line; press Ctrl-D to finish");
   }
   const blank = { skipped: 0, sent: 0 };
-  // Files are read ahead in large chunks, so progress is estimated from both counts.
+  // Files are read ahead in large chunks, so progress is estimated from both the bytes and the lines read so far.
   const read = { bytes: 0, lines: 0 };
   const raw = counted(input.chunks, ({ length }) => (read.bytes += length));
   let { size } = input;

@@ -14,11 +14,11 @@ export const check: Listed<Command> = {
   ...command({
     name: "schema check",
     arguments: ["SUBJECT", "[FILE|-]"],
-    about: `Check whether a subject would accept a definition, read from a file or standard input, as its next version. Exits with status 0 if it is
-compatible; otherwise prints the reasons and exits with status 1.
+    about: `Check whether a subject would accept a definition as its next version. The definition is read from a file or standard input. Exits with
+status 0 if the definition is compatible; otherwise prints the reasons and exits with status 1.
 
-Brokers compare only the top level of a JSON Schema and the field names of an Avro schema, do not compare Protobuf, and consider only the
-latest version. Incompatibilities that they miss are reported on standard error.
+Brokers check only against the latest version. They compare only the top level of a JSON Schema and the field names of an Avro schema, and
+do not compare Protobuf schemas. This command reports incompatibilities that brokers miss on standard error.
 
   danube schema check orders-value next.schema.json --type json --strict`,
     options: {
@@ -29,7 +29,7 @@ latest version. Incompatibilities that they miss are reported on standard error.
         help: "compatibility mode (default: the subject's mode)",
         choices: modes,
       },
-      strict: { type: "boolean", help: "also exit with status 1 for incompatibilities that brokers miss" },
+      strict: { type: "boolean", help: "also exit with status 1 for incompatibilities that brokers do not detect" },
       ...registryOptions,
     },
     async run(values, [subject = "", file]) {
@@ -75,7 +75,7 @@ async function faultsOf(schemas: Schemas, subject: string, given: Given, mode?: 
   return compare(given, await versionsOf(schemas, latest), mode ?? latest.compatibility);
 }
 
-/** Fetches all versions of a subject, oldest first, or only the latest if fetching schemas by ID is not permitted. */
+/** Fetches all versions of a subject, oldest first. Returns only the latest version if lookups by ID are denied. */
 async function versionsOf(schemas: Schemas, latest: RegisteredSchema): Promise<RegisteredSchema[]> {
   try {
     const others = (await schemas.versions(latest.subject)).filter(({ version }) => version !== latest.version);

@@ -10,12 +10,12 @@ export const typeOption = {
   type: {
     type: "string",
     value: "TYPE",
-    help: "schema type: avro, json or protobuf, or bytes, string or number, which take no definition (default: inferred from a .avsc or .proto extension)",
+    help: "schema type: avro, json, protobuf, bytes, string or number; only avro, json and protobuf take a definition (default: inferred from a .avsc or .proto file extension)",
   },
   include: includeOption as typeof includeOption,
 } as const;
 
-/** A definition to send to the registry. `definition` is `""` for types that have none. */
+/** A schema to send to the registry. For types that take no definition, `definition` is an empty string. */
 export interface Given {
   readonly type: SchemaType;
   readonly definition: string;

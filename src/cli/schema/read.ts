@@ -10,7 +10,7 @@ import { registryOptions, withRegistry } from "./registry.ts";
 
 // Read-only schema commands.
 
-const aboutOutput = `The definition is written to standard output as registered, and its metadata to standard error. With --json, both are
+const aboutOutput = `The definition is written unchanged to standard output, and its metadata to standard error. With --json, both are
 written to standard output as one object.`;
 
 export const latest: Listed<Command> = {

@@ -4,7 +4,7 @@ import type { Values } from "../options.ts";
 import { checked, wholeNumber } from "../usage.ts";
 
 const resultOptions = {
-  json: { type: "boolean", help: "print JSON, with schema IDs as strings" },
+  json: { type: "boolean", help: "print the result as JSON, with schema IDs as strings" },
   "timeout-ms": {
     type: "string",
     value: "MS",

@@ -64,7 +64,7 @@ export async function withOtherFiles(
 
 const textOf = (path: string) => new TextDecoder().decode(readFileSync(path));
 
-/** Parses JSON, turning integers that JavaScript could round into strings with a NUL prefix. */
+/** Parses JSON. Integers that JavaScript could round are preserved as strings with a NUL prefix. */
 function parse(text: string): unknown {
   return JSON.parse(
     text.replace(/"(?:[^"\\]|\\.)*"|[-\d][-+.\de]*/gi, (token) =>

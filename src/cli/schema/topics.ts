@@ -15,13 +15,13 @@ const payloadOption = {
   "payload-validation": {
     type: "string",
     value: "MODE",
-    help: "broker-side validation of payloads against the schema (default: unchanged, initially off)",
+    help: "whether brokers validate payloads against the schema (default: keep the current setting, which is initially off)",
     choices: ["on", "off"],
   },
 } as const;
 
 const policyHelp = `  none       accept the message
-  warn       accept the message and log a warning (initial policy)
+  warn       accept the message and log a warning (default for new topics)
   enforce    reject the message`;
 
 export const attach: Listed<Command> = {
@@ -35,7 +35,12 @@ ${policyHelp}
 
   danube schema attach /default/orders orders-value --policy enforce`,
     options: {
-      policy: { type: "string", value: "POLICY", help: "validation policy (default: unchanged)", choices: policies },
+      policy: {
+        type: "string",
+        value: "POLICY",
+        help: "validation policy (default: keep the current policy)",
+        choices: policies,
+      },
       ...payloadOption,
       ...registryOptions,
     },

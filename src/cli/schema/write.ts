@@ -54,7 +54,7 @@ Does nothing if the subject already has the definition. Use \`danube schema chec
       );
       if (isDeleted) {
         printError(
-          `danube: version ${version} was deleted and cannot be restored; change the definition, even just a description in it, to register a new version`,
+          `danube: version ${version} was deleted and cannot be restored; change the definition to register a new version (editing a description in the definition is enough)`,
         );
       }
       return 0;
@@ -69,9 +69,9 @@ export const compatibility: Listed<Command> = {
     arguments: ["SUBJECT", "[MODE]"],
     about: `Show or set the compatibility mode, which determines the new versions that a subject accepts. MODE is one of:
 
-  backward   a new version can read data of the previous version (default)
-  forward    the previous version can read data of a new version
-  full       both backward and forward
+  backward   a new version can read data written with the previous one (default)
+  forward    the previous version can read data written with a new version
+  full       both backward and forward compatibility are required
   none       any new version is accepted`,
     options: registryOptions,
     async run(values, [subject = "", given]) {
@@ -94,10 +94,10 @@ export const remove: Listed<Command> = {
   ...command({
     name: "schema delete",
     arguments: ["SUBJECT", "VERSION"],
-    about: `Permanently delete a version of a subject. Messages written with it are kept, but consumers that need the definition to decode them, as with
-Avro outside a container file, will fail.
+    about: `Permanently delete a version of a subject. Messages written with that version are kept, but consumers cannot decode them if decoding
+requires the definition, as it does for Avro outside a container file.
 
-Danube 0.15.1 and earlier still return a deleted version as the latest, and do not register the same definition again.`,
+Danube 0.15.1 and earlier still return a deleted version as the latest version, and cannot register its definition again.`,
     options: { ...confirmOptions, ...registryOptions },
     async run(values, [subject = "", given]) {
       const version = wholeNumber("VERSION", given, 1, maxVersion) as number;

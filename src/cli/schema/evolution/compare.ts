@@ -28,8 +28,9 @@ interface Found {
 }
 
 /**
- * Lists the incompatibilities between `next` and the earlier `versions`. Depending on `mode`, `next` must be able to
- * read their messages, their consumers must be able to read its messages, or both.
+ * Lists the incompatibilities between `next` and the earlier `versions`. In backward mode, `next` must be able to read
+ * messages written with each earlier version. In forward mode, each earlier version must be able to read messages
+ * written with `next`. Full mode requires both.
  */
 export async function compare(
   next: Definition,
