@@ -6,7 +6,7 @@ import { startBroker } from "../../../src/entries/testing.ts";
 const broker = await startBroker({ generation: "0.19" });
 afterAll(broker.close);
 
-test("a handler can still request and publish while the client closes", async () => {
+test("a handler can still send requests and publish while the client closes", async () => {
   await using service = connect(broker.urls);
   const prices = await service.subscribe({
     topic: "/default/prices",

@@ -20,7 +20,7 @@ function client(options: Partial<ConnectOptions> = {}, broker = memoryBroker()) 
   return { danube, broker, warnings };
 }
 
-describe("a producer per request", () => {
+describe("creating a producer for every request", () => {
   const topic = "/default/requests";
 
   test("warns once about the leak and suggests a fix", async () => {
@@ -78,7 +78,7 @@ describe("a producer per request", () => {
     expect(broker.calls("SendMessage")).toBe(2_501);
   });
 
-  test("flushes unreferenced producers on close() and keeps their exclusive access", async () => {
+  test("flushes unreferenced producers on close() and keeps their exclusive access until then", async () => {
     const { danube, broker } = client();
     const start = async () => {
       const { send } = await danube.createProducer({ topic });
@@ -96,7 +96,7 @@ describe("a producer per request", () => {
   });
 });
 
-describe("a client per request", () => {
+describe("creating a client for every request", () => {
   test("does not warn if the clients are closed, unused or configured differently", async () => {
     const told: string[][] = [];
     for (let i = 0; i < 120; i++) {

@@ -232,7 +232,7 @@ describe("resolved options", () => {
     expect(resolved).toEqual(defaults);
   });
 
-  test("leaves the options unmodified and copies all but tls, which is read on each connect", () => {
+  test("does not modify the options object, and copies every option except tls", () => {
     const interceptors: Interceptor[] = [(next) => next];
     const tls = { ca: "pem" };
     const list = ["https://b:1", "https://b:1"];

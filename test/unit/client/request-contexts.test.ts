@@ -40,7 +40,7 @@ test("creates one context per request and reuses it", () => {
   expect(made).toEqual(["a", "b"]);
 });
 
-test("evicts the least recently used idle context beyond 16, and never revives it", () => {
+test("permanently evicts the least recently used idle context when there are more than 16", () => {
   const { serve, known } = harness();
   const a = serve("a").here();
   const many = names("many", 16);
@@ -66,7 +66,7 @@ function fill({ serve, busy }: ReturnType<typeof harness>): string[] {
   return requests;
 }
 
-test("keeps all busy contexts, and rejects a request beyond 2,048", () => {
+test("never evicts a busy context, and rejects new requests while 2,048 contexts are busy", () => {
   const all = harness();
   const { serve, busy, known } = all;
   const requests = fill(all);

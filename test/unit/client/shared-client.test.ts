@@ -79,7 +79,7 @@ test("opens separate connections per request but creates the producer once", asy
 test.each([
   ["subscriptions", { subscriptions: [{ name: "billing" }] }],
   ["an intent", { create: { intent: "task_queue" } }],
-] as const)("a known producer with %s costs one call per request", async (_, options) => {
+] as const)("a cached producer with %s makes only one call per request", async (_, options) => {
   const calls: string[] = [];
   const { danube } = keep(await start({ generation: "0.19" }), {
     interceptors: [(next) => (request) => next(request).finally(() => calls.push(request.method.name))],
@@ -91,7 +91,7 @@ test.each([
   expect(calls).toEqual(["SendMessage"]);
 });
 
-test("does not reuse a cached producer for different subscriptions", async () => {
+test('does not reuse a cached producer if the "subscriptions" option differs', async () => {
   const { danube } = keep(await start({ generation: "0.19" }));
   await danube.createProducer({ topic, dispatch: "reliable" });
   serving = "b";
@@ -161,7 +161,7 @@ test.each(["0.4", "0.5", "0.6"] as const)(
   },
 );
 
-test("spreads messages from single-use producers across partitions", async () => {
+test("spreads messages across partitions when each producer sends only one message", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   for (let i = 0; i < 40; i++) {
@@ -173,7 +173,7 @@ test("spreads messages from single-use producers across partitions", async () =>
   }
 });
 
-test("emits a warning once across requests", async () => {
+test("emits a warning only once across multiple requests", async () => {
   const broker = await start();
   const { danube, events } = keep(broker);
   for (const request of ["a", "b"]) {
@@ -193,7 +193,7 @@ test("rejects a second exclusive producer within one request", async () => {
   });
 });
 
-test("supports destructured schemas, ready, writable, flush and close across requests", async () => {
+test("destructured client and producer methods work across requests", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   const { schemas, ready } = danube;
@@ -219,7 +219,7 @@ test("throws on invalid options synchronously, outside a request", () => {
   expect(() => connectShared("ftp://b", fullBuild(nodeTransports), () => () => true)).toThrow(TypeError);
 });
 
-test("health() reports a client that another request has closed", async () => {
+test("health() reports that the client is closed even if another request closed it", async () => {
   const { danube } = keep(await start());
   await danube.close();
   serving = "b";

@@ -45,7 +45,7 @@ async function expectHealthy(danube: Danube, ms = 26_000) {
 }
 
 describe.concurrent("stalls", () => {
-  test("reports sends that time out unacknowledged, until one is acknowledged", async (context) => {
+  test("reports a stall while sends time out, and clears it when a send is acknowledged", async (context) => {
     const { danube, broker } = await start(context);
     const { send } = await danube.createProducer({ topic, sendTimeoutMs: 2_000 });
     const endFault = broker.fault({ rpc: "SendMessage", delayMs: 120_000, times: 1_000 });
@@ -58,7 +58,7 @@ describe.concurrent("stalls", () => {
     expect(danube.status().stalls).toBeUndefined();
   });
 
-  test("reports a growing send queue, and stays ready", async (context) => {
+  test("reports a growing send queue without marking the client as not ready", async (context) => {
     const { danube, broker } = await start(context);
     const { send } = await danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 200, times: 1_000 });
@@ -68,7 +68,7 @@ describe.concurrent("stalls", () => {
     expect(danube.health().ready).toBe(true);
   });
 
-  test("reports a failed run() until the next run() starts", async (context) => {
+  test("reports a stall after run() fails, and clears it when the next run() starts", async (context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
     await publish(12);
@@ -83,7 +83,7 @@ describe.concurrent("stalls", () => {
   test.for([
     ["hangs", never, /"customer-0".*handlerTimeoutMs/],
     ["keeps failing", () => Promise.reject(new Error("locked")), /waiting for a retry.*deadLetter/],
-  ] as const)("reports a key whose handler %s", async ([, trouble, words], context) => {
+  ] as const)("reports the blocked message key when its handler %s", async ([, trouble, words], context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
     void orders.run(({ key }) => key === "customer-0" && trouble(), { concurrency: 8, retries: () => 5_000 });
@@ -92,7 +92,7 @@ describe.concurrent("stalls", () => {
     expect(danube.health()).toMatchObject({ ready: false, live: true });
   });
 
-  test("reports a window that is full of delayed nacks", async (context) => {
+  test("reports a stall when delayed nacks fill the delivery window", async (context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
     await publish(20);
@@ -123,7 +123,7 @@ describe.concurrent("stalls", () => {
     test.for([
       ["0.15", "0.15.1"],
       ["0.17", "0.17"],
-    ] as const)("reports a possibly stalled subscription on %s", async ([generation, faults], context) => {
+    ] as const)("reports a possibly stalled subscription on Danube %s", async ([generation, faults], context) => {
       const all = await start(context, { generation, faults, brokers: 3 });
       const orders = await all.danube.subscribe(billing);
       void orders.run(() => {});
@@ -132,7 +132,7 @@ describe.concurrent("stalls", () => {
       expect(all.danube.health().ready).toBe(true);
     });
 
-    test("reports messages that were skipped in a new log", async (context) => {
+    test("reports that messages may have been skipped after the broker starts a new log", async (context) => {
       const all = await start(context, { generation: "0.17", faults: "0.17", brokers: 3 });
       const orders = await all.danube.subscribe(billing);
       void orders.run(() => {});
@@ -143,7 +143,7 @@ describe.concurrent("stalls", () => {
       await expectStall(all.danube, "BACKLOG_SUSPECT", /may have lost its backlog and the next \d+ messages/, orders);
     });
 
-    test("reports no stall on 0.19, which keeps its log", async (context) => {
+    test("reports no stall on Danube 0.19, which keeps the topic's log", async (context) => {
       const all = await start(context, { faults: "0.19", brokers: 3 });
       const orders = await all.danube.subscribe(billing);
       void orders.run(() => {});
@@ -157,7 +157,7 @@ describe.concurrent("stalls", () => {
       ["0.15", "0.15.1", 2],
       ["0.17", "0.17", 2],
       ["0.19", "0.19", 1],
-    ] as const)("a requester keeps receiving replies on %s", async ([generation, faults, names], context) => {
+    ] as const)("a requester keeps receiving replies on Danube %s", async ([generation, faults, names], context) => {
       const all = await start(context, { generation, faults, brokers: 3 });
       const service = await all.client().subscribe(billing);
       void service.run(({ reply, text }) => reply(text()));
@@ -197,7 +197,7 @@ describe.concurrent("stalls", () => {
     },
   );
 
-  test("reports a lagging subscription that Danube 0.17 has stopped", async (context) => {
+  test("reports a stall when Danube 0.17 stops delivering to a lagging subscription", async (context) => {
     const { danube, publish } = await start(context, { generation: "0.17", faults: "0.17" });
     const orders = await danube.subscribe(billing);
     await publish(1_000);
@@ -206,8 +206,8 @@ describe.concurrent("stalls", () => {
   });
 });
 
-describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy application on %s", (generation) => {
-  test("reports no stall for an idle topic, a drained backlog, a standby or long jobs", async (context) => {
+describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy application on Danube %s", (generation) => {
+  test("reports no stall for an idle topic, a drained backlog, a standby consumer or long jobs", async (context) => {
     const { danube, client, publish } = await start(context, { generation });
     const subscribe = (subscription: string) => danube.subscribe({ topic, subscription, type: "exclusive" });
     const [drained, serial, parallel, standby] = await Promise.all(["a", "b", "c", "d"].map(subscribe));
@@ -247,7 +247,7 @@ test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
 // Runs after the other tests, which can block the event loop for longer than the 2 s timeout of a deletion.
 describe("a healthy application with replicas", () => {
   test.concurrent.for(["0.15", "0.17", "0.19"] as const)(
-    "reports no stall while replicas and temporary subscriptions open and close on %s",
+    "reports no stall while replicas and temporary subscriptions open and close on Danube %s",
     async (generation, context) => {
       const { danube, client, admin, publish } = await start(context, { generation });
       void (await danube.subscribe(billing)).run(() => {});

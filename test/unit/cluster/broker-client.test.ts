@@ -163,7 +163,7 @@ describe("UNAUTHENTICATED responses", () => {
     expect(result.state).toBe("resolved");
   });
 
-  test("fails after one token refresh and one retry without the Bearer prefix", async () => {
+  test("fails after one token refresh and one retry that omits the Bearer prefix", async () => {
     const { call, calls, brokers } = setUp({ token: tokens() });
     const result = watch(call(a));
     for (let i = 0; i < 3; i++) {
@@ -182,7 +182,7 @@ describe("UNAUTHENTICATED responses", () => {
     expect(calls).toHaveLength(1);
   });
 
-  test("retries a static token without the Bearer prefix, as Danube 0.10 and earlier require", async () => {
+  test("retries a static token without the Bearer prefix, for Danube 0.10 and earlier", async () => {
     const { call, calls } = setUp({ token: "abc" });
     const result = watch(call(a));
     await settled();
@@ -278,7 +278,7 @@ describe("call failures", () => {
     expect(made.map(({ closed }) => closed)).toEqual([1, 0]);
   });
 
-  test("opens one new transport when several calls fail together", async () => {
+  test("opens only one new transport when several calls fail at the same time", async () => {
     const { made, begin, succeed, events } = setUp();
     await succeed(a);
     const calls = [await begin(a), await begin(a), await begin(a)];
@@ -327,7 +327,7 @@ describe("call failures", () => {
     expect(made).toMatchObject([{ closed: 1 }, { closed: 0 }]);
   });
 
-  test("counts the wait time of concurrent aborted calls only once", async () => {
+  test("counts overlapping wait times of aborted calls only once", async () => {
     const { made, begin } = setUp();
     const calls = [await begin(a), await begin(a)];
     await vi.advanceTimersByTimeAsync(6_000);
@@ -390,7 +390,7 @@ describe("BROKER_SILENT warning", () => {
     expect(warnings(events)).toEqual(["BROKER_SILENT"]);
   });
 
-  test("counts an error status as a response", async () => {
+  test("does not warn about a broker that responded with an error status", async () => {
     const { failWith, events } = setUp();
     await failWith(a, status(Code.NotFound));
     await failWith(a, failure("silent"));
@@ -399,7 +399,7 @@ describe("BROKER_SILENT warning", () => {
 });
 
 describe("events and status", () => {
-  test("emits connected once per transport, and disconnected only after connected", async () => {
+  test('emits "connected" once per transport, and "disconnected" only after "connected"', async () => {
     const { succeed, failWith, events } = setUp();
     await failWith(a, failure("unreachable"));
     await succeed(a);
@@ -426,7 +426,7 @@ describe("events and status", () => {
 });
 
 describe("idle transports", () => {
-  test("closes an idle transport and leaves no timer", async () => {
+  test("closes an idle transport and clears its timer", async () => {
     const { made, succeed, brokers } = setUp({ idleMs: 1_000 });
     await succeed(a);
     await vi.advanceTimersByTimeAsync(2_000);
@@ -475,7 +475,7 @@ describe("idle transports", () => {
 });
 
 describe("close()", () => {
-  test("closes all transports, including retired ones, and leaves no timer", async () => {
+  test("closes all transports, including replaced ones, and clears all timers", async () => {
     const { made, begin, succeed, brokers } = setUp();
     await succeed(b);
     const first = await begin(a);
@@ -583,7 +583,7 @@ describe("call cancellation", () => {
     expect([one.told, one.inFlight()]).toEqual([[], 0]);
   });
 
-  test("skips callbacks and releases the lease once if an event listener cancels the call", async () => {
+  test("skips the result callbacks and releases the transport if an event listener cancels the call", async () => {
     const one = single({ onEvent: () => one.call.cancel() });
     one.call.begin();
     await settled();

@@ -118,7 +118,7 @@ describe("a stream's connection", () => {
   test.each([
     ["without messages", 0],
     ["with messages", 2],
-  ])("survives the cancellation of a stream %s after an hour", (_, messages) => {
+  ])("stays open when an hour-old stream %s is cancelled", (_, messages) => {
     const { open, last, inFlight, events } = setUp();
     const { told, stream } = open();
     last().broker.onOpen();
@@ -145,7 +145,7 @@ describe("a stream's connection", () => {
     expect(transports()).toBe(2);
   });
 
-  test.each([0, 1])("is reported as replaced to the streams still using it (%d messages received)", (messages) => {
+  test.each([0, 1])("is marked as replaced for other streams after a failure (%d messages received)", (messages) => {
     const { open, last } = setUp();
     const { stream } = open();
     last().broker.onOpen();

@@ -172,7 +172,7 @@ describe("isLoopback", () => {
   ])("does not treat %s as loopback", (url) => expect(isLoopback(url)).toBe(false));
 });
 
-test("isUnspecified matches only wildcard listen addresses", () => {
+test("isUnspecified() returns true only for wildcard listen addresses", () => {
   expect(["http://0.0.0.0:6650", "http://[::]:6650", "https://0.0.0.0"].map(isUnspecified)).toEqual([true, true, true]);
   expect(["http://127.0.0.1:1", "http://[::1]:1", "http://0.0.0.1:1"].map(isUnspecified)).toEqual([
     false,

@@ -84,7 +84,7 @@ describe("token functions", () => {
     expect(asked()).toBe(2);
   });
 
-  test("uses an already expired token once without caching it", async () => {
+  test("uses an expired token for one call and does not cache it", async () => {
     const { source } = counter(-1);
     const { authorization } = make(source);
     expect(await authorization(url)).toBe("Bearer t1");
@@ -126,7 +126,7 @@ describe("refused()", () => {
     expect(asked()).toBe(2);
   });
 
-  test("keeps the current token when an outdated header is rejected", async () => {
+  test("keeps the current token when the broker rejects an older token", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     const old = (await authorization(url)) as string;
@@ -158,7 +158,7 @@ describe("refused()", () => {
     expect(await authorization(url)).toBe("abc");
   });
 
-  test("refreshes the token, then drops the Bearer prefix, then stops retrying", async () => {
+  test("on repeated rejections, refreshes the token, then omits the Bearer prefix, then fails", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);

@@ -67,13 +67,13 @@ describe("other calls and partial error messages", () => {
     ["RegisterSchema", Code.Internal, "Failed to parse the definition", "SCHEMA_REJECTED", "fail"],
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
     ["DeleteSchemaVersion", Code.Internal, "Failed to delete schema version: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
-  ])("classifies %s failing with status %s: %s", (call, code, text, expected, action) => {
+  ])("classifies a failed %s call with status %s and message: %s", (call, code, text, expected, action) => {
     expect(judge(call, status(code, text))).toMatchObject({ error: { code: expected }, action });
   });
 });
 
 describe("transport failures", () => {
-  test("retries a stream reset persistently for producers and consumers, and briefly for the registry", () => {
+  test("keeps retrying producer and consumer calls after a stream reset, but limits registry retries", () => {
     const actionOf = (call: AnyCall) => judge(call, new CallFailure("reset", "RST_STREAM")).action;
     const calls = [
       "TopicLookup",
@@ -143,7 +143,7 @@ describe("unrecognized error messages", () => {
     }
   });
 
-  test("returns a bounded recovery action for every SendMessage status code", () => {
+  test("returns a valid recovery action for every SendMessage status code", () => {
     const numbers = Object.values(Code).filter((code) => typeof code === "number");
     for (const code of [...numbers, 0, 99]) {
       const { error, action } = judge("SendMessage", status(code, "what is this"));
@@ -167,7 +167,7 @@ describe("unrecognized error messages", () => {
 describe("keywords in topic and subscription names", () => {
   const named = "/default/exclusive-offers";
 
-  test('does not report an exclusive producer because the topic name contains "exclusive"', () => {
+  test('does not report an exclusive producer conflict just because the topic name contains "exclusive"', () => {
     const text = `Not able to create the Producer: ${named} could not be locked`;
     expect(judge("CreateProducer", status(Code.PermissionDenied, text), named)).toMatchObject({
       action: "again",

@@ -20,7 +20,7 @@ describe("withPlainStatus", () => {
     expect(withPlainStatus(old)).toMatchObject({ kind: "status", status: Code.NotFound, message: "words", cause: old });
   });
 
-  test("uses the trailer's message if the status has none", () => {
+  test("uses the error message from the trailer if the gRPC status has no message", () => {
     const old = failure(Code.InvalidArgument, trailer(ErrorType.SERVICE_NOT_READY, "look it up"), "");
     expect(withPlainStatus(old)).toMatchObject({ status: Code.Unavailable, message: "look it up" });
   });

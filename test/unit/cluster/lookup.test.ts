@@ -11,7 +11,7 @@ afterEach(() => void vi.useRealTimers());
 const silent: FakeBroker = { lookup: () => new Promise(() => {}) };
 
 describe("bootstrap brokers", () => {
-  test("tries seeds in order and starts the next lookup with the one that responded", async () => {
+  test("tries seed brokers in order and starts the next lookup at the seed that responded", async () => {
     const { find, asked } = lookupAmong({ [b]: says(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
     expect(asked).toEqual([`${a} ${topic}`, `${b} ${topic}`]);
@@ -39,7 +39,7 @@ describe("bootstrap brokers", () => {
     expect(result.value).toMatchObject({ target: { url: b } });
   });
 
-  test("waits longer for a seed that is responding to other lookups", async () => {
+  test("waits longer for a seed broker that is responding to other lookups", async () => {
     const slow = { lookup: (name: string) => (name === topic ? new Promise<never>(() => {}) : connectTo(a)) };
     const { find } = lookupAmong({ [a]: slow, [b]: says(connectTo(b)) });
     const result = watch(find());
@@ -109,7 +109,7 @@ describe("Connect responses", () => {
 });
 
 describe("NOT_FOUND responses", () => {
-  test("reports the topic as unassigned and targets the seed that responded", async () => {
+  test("reports the topic as unassigned and routes its calls to the seed that responded", async () => {
     const { find, asked } = lookupAmong({ [b]: says(notFound) });
     expect(await find()).toEqual({
       topic,
@@ -127,7 +127,7 @@ describe("proxy mode", () => {
   const [one, two] = ["http://broker-1:6650", "http://broker-2:6650"] as const;
   const proxied = named(two);
 
-  test("targets the proxy and specifies the broker behind it", async () => {
+  test("routes calls to the proxy and identifies the broker behind the proxy", async () => {
     const { find, asked } = lookupAmong({ [a]: says(connectTo("http://proxy:1", proxied)) });
     expect(await find()).toMatchObject({
       target: { url: "http://proxy:1", behindProxy: two },
@@ -185,13 +185,13 @@ describe("gateway mode", () => {
     }
   });
 
-  test("specifies no broker for an unassigned topic", async () => {
+  test("does not specify an owner URL for an unassigned topic", async () => {
     const { find } = lookupAmong({ [a]: says(notFound) }, { gateway: true });
     expect(await find()).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
 });
 
-describe("bogus advertised addresses", () => {
+describe("invalid or excessive advertised addresses", () => {
   test("limits the number of discovered brokers that are remembered", async () => {
     let made = 0;
     // Each lookup is redirected to a different broker that does not exist.

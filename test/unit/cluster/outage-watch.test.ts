@@ -64,7 +64,7 @@ function trial(says: Record<string, Says>, token?: TokenSource) {
 }
 
 describe("when no broker responds", () => {
-  test("warns after one second with each seed's failure and the retry timeout", async () => {
+  test("warns after one second and includes each seed's failure and the retry timeout", async () => {
     const { call, told } = trial({ [a]: refused(a), [b]: refused(b) });
     const end = call(30_000);
     await vi.advanceTimersByTimeAsync(999);
@@ -76,7 +76,7 @@ describe("when no broker responds", () => {
     end();
   });
 
-  test("warns about unresponsive seeds after waiting one second for each", async () => {
+  test("warns about unresponsive seeds after waiting one second for each seed", async () => {
     const { call, told } = trial({ [a]: "nothing", [b]: "nothing" });
     const end = call();
     await vi.advanceTimersByTimeAsync(1_900);
@@ -88,7 +88,7 @@ describe("when no broker responds", () => {
     end();
   });
 
-  test("reports a pending token instead of an unresponsive broker", async () => {
+  test("attributes the outage to a pending token function instead of the broker", async () => {
     const { call, told } = trial({ [a]: "yes" }, () => new Promise(() => {}));
     const end = call();
     await vi.advanceTimersByTimeAsync(2_000);
@@ -96,7 +96,7 @@ describe("when no broker responds", () => {
     end();
   });
 
-  test("reports a missing token without quoting the token function's error", async () => {
+  test("reports a missing token without including the token function's error message", async () => {
     const { call, told } = trial({ [a]: "yes" }, () => Promise.reject(new Error("the password is hunter2")));
     const end = call();
     await vi.advanceTimersByTimeAsync(2_000);
@@ -199,7 +199,7 @@ describe("an unresponsive broker with queued messages", () => {
   });
 });
 
-test("leaves no timer after all calls have ended", async () => {
+test("clears its timer after all calls have ended", async () => {
   const { call } = trial({ [a]: "nothing" });
   const ends = [call(), call()];
   await vi.advanceTimersByTimeAsync(3_000);

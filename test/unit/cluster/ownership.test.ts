@@ -52,7 +52,7 @@ describe("owner()", () => {
     expect(ownership.status()).toEqual([owner]);
   });
 
-  test("rejects all waiters when a lookup fails, and looks up again on the next call", async () => {
+  test("rejects all waiting callers when a lookup fails, and repeats the lookup on the next call", async () => {
     const { ownership, lookups } = setUp();
     const asked = [rejection(ownership.owner(topic)), rejection(ownership.owner(topic))];
     await settled();
@@ -75,7 +75,7 @@ describe("owner()", () => {
     expect(lookups).toHaveLength(2);
   });
 
-  test("aborts a lookup that has no waiters left and ignores its result", async () => {
+  test("aborts a lookup when no caller is waiting for it, and ignores its result", async () => {
     const { ownership, lookups } = setUp();
     const controller = new AbortController();
     const asked = rejection(ownership.owner(topic, controller.signal));
@@ -140,7 +140,7 @@ describe("forget()", () => {
 });
 
 describe("confirm()", () => {
-  test("caches the broker that accepted an unassigned topic as its owner", async () => {
+  test("caches a broker as the owner once it has accepted a call for an unassigned topic", async () => {
     const { ownership, learn, events, lookups } = setUp();
     const found = await learn(ownerAt("http://seed", { assigned: false }));
     const confirmed = ownership.confirm(found);
@@ -193,7 +193,7 @@ describe("stale lookup results", () => {
   });
 });
 
-test("confirm() returns the cached owner, so any caller can pass it to forget()", async () => {
+test("forget() evicts the owner returned by a repeated confirm() call", async () => {
   const { ownership, learn, events } = setUp();
   const unassigned = ownerAt("http://a", { assigned: false });
   const first = ownership.confirm(unassigned);
@@ -207,7 +207,7 @@ test("confirm() returns the cached owner, so any caller can pass it to forget()"
 });
 
 describe("unused owners", () => {
-  test("evicts owners that were released or never retained with need()", async () => {
+  test("evicts the cached owner of a topic that is no longer in use", async () => {
     vi.useFakeTimers();
     try {
       const { ownership, learn } = setUp();
@@ -230,7 +230,7 @@ describe("unused owners", () => {
     }
   });
 
-  test("resolves a pending lookup after its topic was swept", async () => {
+  test("resolves a pending lookup even if its topic was evicted as unused", async () => {
     vi.useFakeTimers();
     try {
       const { ownership, lookups } = setUp();

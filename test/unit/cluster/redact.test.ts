@@ -7,12 +7,12 @@ import { CallFailure } from "../../../src/transport/call-failure.ts";
 const hide = (text: string) => text.replaceAll("canary", "[secret]");
 
 describe("redact", () => {
-  test("returns a failure without secrets unchanged", () => {
+  test("returns a failure unchanged if it contains no secrets", () => {
     const failure = new CallFailure("lost", "the connection was lost", { cause: new Error("ECONNRESET") });
     expect(redact(failure, hide)).toBe(failure);
   });
 
-  test("keeps the kind, status and redacted message, and drops the metadata", () => {
+  test("redacts the message, keeps the failure kind and status, and drops the metadata", () => {
     const metadata = new Headers({ "x-heard": "canary" });
     const cause = new ConnectError("no canary\n", Code.NotFound, metadata);
     const failure = redact(new CallFailure("status", "no canary\n", { status: 5, metadata, cause }), hide);

@@ -9,7 +9,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 describe("Redirect responses", () => {
-  test("accepts a redirect once the target broker responds with Connect", async () => {
+  test("accepts a redirect once the target broker returns a Connect response", async () => {
     const { find, asked } = lookupAmong({ [a]: says(redirectTo(c)), [c]: says(connectTo(c)) });
     expect(await find()).toMatchObject({ target: { url: c, behindProxy: undefined }, assigned: true });
     expect(asked).toEqual([`${a} ${topic}`, `${c} ${topic}`]);
@@ -60,7 +60,7 @@ describe("Redirect responses", () => {
     expect(asked.length).toBeLessThan(10);
   });
 
-  test("finds an owner outside a redirect loop through another seed", async () => {
+  test("escapes a redirect loop by finding the owner through another seed", async () => {
     const brokers = { [a]: says(redirectTo(b)), [b]: says(redirectTo(a)), [c]: says(connectTo(c)) };
     const { find } = lookupAmong(brokers, { seeds: [a, b, c] });
     expect((await find()).target.url).toBe(c);
@@ -72,7 +72,7 @@ describe("Redirect responses", () => {
     expect(await find()).toMatchObject({ assigned: false });
   });
 
-  test("reports an unreachable broker's URL, the broker that advertised it and possible fixes", async () => {
+  test("reports an unreachable broker's URL, the broker that advertised the URL, and possible fixes", async () => {
     const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(redirectTo(c)) });
     const reason = await failure();
     expect(reason.kind).toBe("unreachable");
@@ -131,7 +131,7 @@ describe("Redirect responses", () => {
 describe("topic names with a common prefix", () => {
   const longer = `${topic}-eu`;
 
-  test("accepts a redirect for an unambiguous name before the broker has loaded the topic", async () => {
+  test("accepts a redirect for an unambiguous topic name before the broker has loaded the topic", async () => {
     for (const answer of [redirectTo(c), notFound]) {
       const { find, warnings } = lookupAmong({
         [a]: says(redirectTo(c), [topic, "/default/other"]),
@@ -142,7 +142,7 @@ describe("topic names with a common prefix", () => {
     }
   });
 
-  test("polls all seeds for a Connect response when the name is ambiguous", async () => {
+  test("polls all seeds for a Connect response when the topic name is ambiguous", async () => {
     let loaded = false;
     const { find } = lookupAmong({
       // The redirect points to the owner of orders-eu. The owner of orders is b, which has not loaded it yet.
@@ -201,7 +201,7 @@ describe("topic names with a common prefix", () => {
     expect(result.value).toMatchObject({ target: { url: d } });
   });
 
-  test("discovers the owner among 1,000 topics without looking up all of them", async () => {
+  test("discovers the owner without looking up all 1,000 topics in the namespace", async () => {
     const d = "http://d:1";
     const many = Array.from({ length: 1_000 }, (_, i) => `/default/t${String(i).padStart(4, "0")}`);
     const { find, asked } = lookupAmong(
@@ -223,7 +223,7 @@ describe("topic names with a common prefix", () => {
     expect(asked).toContain(`${a} ${longer}`);
   });
 
-  test("queries all known brokers when a multi-segment name may end with the topic name", async () => {
+  test("queries all known brokers if the topic name may be a suffix of a longer topic name", async () => {
     const names = laterListing([topic]);
     const { find } = lookupAmong({
       // The broker of /plant/default/orders.
@@ -238,7 +238,7 @@ describe("topic names with a common prefix", () => {
     ["/default/t-part-10", "/default/t-part-1"],
     ["/iot/temp/c", "/iot/temp"],
     ["/iot/temp/10", "/iot/temp/1"],
-  ])("resolves %s next to %s on brokers that cannot list a namespace", async (name, other) => {
+  ])("resolves %s although %s exists, on brokers that cannot list a namespace", async (name, other) => {
     const { find } = lookupAmong({
       [a]: { ...says(redirectTo(c)), names: laterListing([name, other]) },
       [c]: says(redirectTo(c)),
@@ -247,7 +247,7 @@ describe("topic names with a common prefix", () => {
     expect((await find(name)).target.url).toBe(c);
   });
 
-  test("falls back to the redirect if none of several seeds responds with Connect", async () => {
+  test("falls back to the redirect if there are several seeds and none returns a Connect response", async () => {
     const { find, warnings } = lookupAmong({
       [a]: says(redirectTo(c), [topic, longer]),
       [b]: says(redirectTo(c)),
@@ -261,7 +261,7 @@ describe("topic names with a common prefix", () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("fails with a single seed rather than risk splitting the topic across brokers", async () => {
+  test("fails an ambiguous lookup through a single seed to avoid splitting the topic across brokers", async () => {
     const { failure, warnings } = lookupAmong(
       { [a]: says(redirectTo(c), [topic, longer]), [c]: says(redirectTo(c)) },
       { seeds: [a] },
@@ -272,14 +272,14 @@ describe("topic names with a common prefix", () => {
     expect(warnings()).toEqual(["AMBIGUOUS_OWNER"]);
   });
 
-  test("reports a nonexistent topic as unassigned when its name is a prefix of another", async () => {
+  test("reports a nonexistent topic as unassigned when its name is a prefix of another topic's name", async () => {
     const { find } = lookupAmong({ [a]: says(redirectTo(c), [longer]), [c]: says(redirectTo(c)) });
     const result = watch(find());
     await vi.advanceTimersByTimeAsync(100);
     expect(result.value).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
 
-  test("waits for Connect, then falls back to the redirect, when topics cannot be listed", async () => {
+  test("waits for a Connect response, then follows the redirect, if topics cannot be listed", async () => {
     let loaded = false;
     const brokers = {
       [a]: says(redirectTo(c)),

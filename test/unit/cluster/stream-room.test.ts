@@ -215,7 +215,7 @@ test("probes each stream over its own connection and isolates connection failure
   expect(opened.map((stream) => stream.isLeftBehind())).toEqual([false, false, false, true, true, true]);
 });
 
-test("checks a stream on a full connection through the connection used for unary calls", async () => {
+test("probes a stream over the connection for unary calls if the stream's connection is full", async () => {
   const { lines, open, call, answer, spread } = await allowing(1);
   const [first, second] = open(2) as [BrokerStream, BrokerStream];
   await call(first.probe);
@@ -240,7 +240,7 @@ describe("TOO_MANY_STREAMS warning when the server's limit is unknown", () => {
     ["http://a:6650", false, 100],
     ["https://a:6650", true, 100],
     ["http://a:6650", true, 6],
-  ])("warns for %s (browser: %s) at %d streams", async (url, isPage, most) => {
+  ])("warns for %s (browser: %s) when %d streams are open", async (url, isPage, most) => {
     vi.stubGlobal("location", isPage ? { origin: "http://b" } : undefined);
     const { events, lines, call, open, answer } = setUp({ url });
     await call();

@@ -26,10 +26,10 @@ async function start(options: BrokerOptions = {}) {
   return { broker, danube, warnings };
 }
 
-describe("subscribe() that requests a reliable topic when the topic exists", () => {
+describe("subscribe() with the option to create a reliable topic, when the topic already exists", () => {
   const subscribed: SubscribeOptions = { topic, subscription: "s", create: { dispatch: "reliable" } };
 
-  test.each(generations.slice(2))("warns if the topic is non-reliable on %s", async (generation) => {
+  test.each(generations.slice(2))("warns if the topic is non-reliable on Danube %s", async (generation) => {
     const { danube, warnings } = await start({ generation });
     await danube.createProducer({ topic });
     await danube.subscribe(subscribed);
@@ -38,7 +38,7 @@ describe("subscribe() that requests a reliable topic when the topic exists", () 
       .toEqual([expect.stringMatching(/^TOPIC_NOT_RELIABLE: .*danube topics delete \/default\/t\)/)]);
   });
 
-  test.each(generations)("neither warns nor occupies a producer slot if it is reliable on %s", async (generation) => {
+  test.each(generations)("does not warn or use a producer slot if the topic is reliable (%s)", async (generation) => {
     const { broker, danube, warnings } = await start({ generation, maxProducersPerTopic: 1 });
     await broker.createTopic(topic);
     const { subscription } = await danube.subscribe(subscribed);
@@ -83,7 +83,7 @@ describe("run() with unused concurrency", () => {
   });
 });
 
-test("MESSAGE_SET_ASIDE suggests deadLetter unless it is already set", async () => {
+test("the MESSAGE_SET_ASIDE warning suggests the deadLetter option unless the option is set", async () => {
   const { broker, danube, warnings } = await start();
   await broker.createTopic(topic);
   const fail = () => {
@@ -104,7 +104,7 @@ test("MESSAGE_SET_ASIDE suggests deadLetter unless it is already set", async () 
 describe("timed warnings", () => {
   afterEach(() => void vi.useRealTimers());
 
-  test("DEAD_LETTERED reports the first message, then a count every minute and on close", async () => {
+  test("DEAD_LETTERED is emitted for the first message, then with a count every minute and on close", async () => {
     vi.useFakeTimers();
     const told: string[] = [];
     const log = createEventLog((event) => event.type === "warning" && told.push(event.message));

@@ -53,7 +53,7 @@ async function take(subscription: Subscription, count: number): Promise<string[]
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-test.concurrent("unread-stream-blocks-topic: an unconsumed subscription does not block producers", async () => {
+test.concurrent("unread-stream-blocks-topic: a subscription that is never read does not block producers", async () => {
   await using world = await faultyBrokers();
   const { subscription } = await world.subscribe();
   // More data than an unread stream can buffer.
@@ -118,7 +118,7 @@ test.concurrent("sixth-delivery-stops-subscription: a message can be nacked more
   expect(attempts).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 1]);
 });
 
-test.concurrent("sixth-delivery-stops-subscription: a handler can exceed 30 s even after five deliveries", async () => {
+test.concurrent("sixth-delivery-stops-subscription: a handler can run over 30 s after five deliveries", async () => {
   await using world = await faultyBrokers();
   const { publish, subscribe } = world;
   await publish();
@@ -147,7 +147,7 @@ test.concurrent("sixth-delivery-stops-subscription: a handler can exceed 30 s ev
   expect([...texts, ...(await take(subscription, 1))]).toEqual(["slow", "next", "last"]);
 }, 120_000);
 
-test.concurrent("redelivery-waits-for-publish: redelivers unacknowledged messages without a new publish", async () => {
+test.concurrent("redelivery-waits-for-publish: redelivers unacknowledged messages on an idle topic", async () => {
   await using world = await faultyBrokers();
   const first = await world.subscribe();
   await world.publish("older", "newest");

@@ -3,7 +3,7 @@ import { connectAdmin } from "../../../src/entries/admin.ts";
 import { cacheIn, connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-test("subscribe() creates a deleted topic that the producer cache still remembers", async () => {
+test("subscribe() recreates a deleted topic that is still in the producer cache", async () => {
   await using broker = await startBroker({ generation: "0.19" });
   await using admin = connectAdmin(broker.adminUrl);
   const stored = new Map<string, string>();

@@ -84,7 +84,7 @@ test.each([
   expect(codesOf(events)).toEqual(["DEAD_LETTERED"]);
 });
 
-test("sets deadLetter with the source partition, and only on dead letters", async () => {
+test("sets message.deadLetter, including the source partition, only on dead-lettered messages", async () => {
   const { broker, danube } = await start();
   await broker.createTopic("/default/parts", { dispatch: "reliable", partitions: 2 });
   const subscription = await danube.subscribe({ topic: "/default/parts", subscription: "s", deadLetter: dead });
@@ -209,7 +209,7 @@ test("parks a message until the next run() if dead-lettering fails", async () =>
   expect(subscription.status()).toMatchObject({ deadLettered: 1 });
 });
 
-test("dead-letters a message after a loop nacks it four times", async () => {
+test("dead-letters a message after a message loop nacks it four times", async () => {
   const { danube } = await start();
   const subscription = await danube.subscribe({ topic, subscription: "billing", deadLetter: dead });
   const { send } = await danube.createProducer({ topic });
@@ -281,7 +281,7 @@ test("warns with DEAD_LETTER_NAME if the dead-letter and source topic names over
   expect(codesOf(events)).toEqual(["DEAD_LETTER_NAME"]);
 });
 
-test.each([1, null, "", "orders", topic])("rejects %j as deadLetter", async (deadLetter) => {
+test.each([1, null, "", "orders", topic])("rejects %j as the deadLetter option", async (deadLetter) => {
   const { danube } = await start();
   const options = { topic, subscription: "billing", deadLetter: deadLetter as string };
   await expect(danube.subscribe(options)).rejects.toThrow(TypeError);

@@ -31,7 +31,7 @@ test("deduplicates by ID across producers and partitions, separately for each su
   }
 });
 
-test("the same ID is not a duplicate in another cluster", async () => {
+test("does not treat the same deduplication ID in another cluster as a duplicate", async () => {
   for (const { danube } of [await world(), await world()]) {
     const { send } = await danube.createProducer(reliable);
     const orders = await danube.subscribe(billing);
@@ -50,7 +50,7 @@ test("does not treat a message with forwarded deduplication attributes as a dupl
   expect(await texts(orders, 2)).toEqual(["a", "b"]);
 });
 
-test("a replayed dead letter is not a duplicate of itself", async () => {
+test("does not treat a replayed dead letter as a duplicate of the original message", async () => {
   const { danube, admin } = await world();
   const { send } = await danube.createProducer(reliable);
   const orders = await danube.subscribe({ ...billing, deadLetter: "/default/failed" });

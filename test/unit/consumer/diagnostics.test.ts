@@ -10,7 +10,7 @@ const billing = { topic, subscription: "billing", create: { dispatch: "reliable"
 const well = { ready: true, live: true, reasons: [] };
 const told = (orders: Subscription) => expect.poll(async () => (await orders.explain()).reasons.join("\n"), soon);
 
-test("explain() reports a missing reader, an empty topic and a stuck handler", async () => {
+test("explain() identifies a subscription with no reader, an empty topic or a stuck handler", async () => {
   const { danube, broker } = await world({ brokers: 3 });
   const orders = await danube.subscribe(billing);
   await told(orders).toMatch(/no loop or run/);
@@ -30,7 +30,7 @@ test("explain() reports a missing reader, an empty topic and a stuck handler", a
 test.each([
   ["0.15", /requires Danube 0\.17/],
   ["0.19", /requires the permission ManageTopic/],
-] as const)("on %s, explain() reports a missing ack() without a broker diagnosis", async (generation, why) => {
+] as const)("on %s, explain() reports a missing ack() without broker diagnostics", async (generation, why) => {
   const { danube, broker } = await world({ generation });
   broker.fault({ rpc: "ExplainConsumerStall", ...denied });
   const orders = await danube.subscribe({ ...billing, ack: "manual" });
@@ -48,7 +48,7 @@ test("reports a standby consumer as ready and on standby", async () => {
   expect(danube.health()).toEqual({ ...well, reasons: [expect.stringContaining("on standby")] });
 });
 
-test("a publisher is not ready during an outage and becomes ready again without a send", async () => {
+test("a publishing client is not ready during an outage, and recovers without sending a message", async () => {
   const { danube, broker } = await world();
   expect(danube.health()).toMatchObject({ ready: false, live: true });
   const { send } = await danube.createProducer({ topic });
@@ -62,7 +62,7 @@ test("a publisher is not ready during an outage and becomes ready again without 
   expect(danube.health()).toMatchObject({ ready: false, live: false });
 });
 
-test("a subscription is not ready while opening or recovering, and not live after it fails", async () => {
+test("health() reports a subscription as not ready while it connects, and as not live after it fails", async () => {
   const { danube, broker } = await world();
   const opening = danube.subscribe(billing);
   expect(danube.health().reasons.join()).toMatch(/has not resolved/);

@@ -63,7 +63,7 @@ describe("a retried send", () => {
     expect(subscription.status()).toMatchObject({ received: 3, handled: 3, duplicates: 3 });
   });
 
-  test("is delivered twice without deduplicate", async () => {
+  test("is delivered twice if the deduplicate option is not set", async () => {
     const broker = await start();
     const subscription = await client(broker).subscribe(exclusive);
     await sendTwice(broker, ["a"], false);
@@ -134,7 +134,7 @@ test("does not discard a message that copies the attributes of another message",
   expect(textsOf(await read(subscription, 2))).toEqual(["a", "b"]);
 });
 
-test("remembers the sequence numbers of the most recently used blocks", () => {
+test("remembers only the most recently used blocks of sequence numbers", () => {
   const handled = createSequenceSet(2);
   for (const sequence of [1, 31, 32, 1_023, 1_024, 5_000_000_000]) {
     expect(handled.has("s", sequence)).toBe(false);
@@ -169,7 +169,7 @@ test("an aborted subscribe() releases its received messages to the next consumer
   expect(textsOf(messages).toSorted()).toEqual(texts);
 });
 
-test("keeps the order when taking over messages that the previous consumer has not handled", async () => {
+test("preserves message order when taking over the unhandled messages of another consumer", async () => {
   const broker = await start();
   const first = await client(broker).subscribe(exclusive);
   const { send } = await client(broker).createProducer({ topic, deduplicate: true });

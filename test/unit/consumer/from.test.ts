@@ -21,7 +21,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
   const options = { generation, brokers: 3, faults: generation };
 
   test.each(["exclusive", "shared", "key-shared"] as const)(
-    "%s: delivers an hour-old backlog in order",
+    "%s subscription: delivers an hour-old backlog in order",
     async (type) => {
       const { danube, broker } = await filled(600, options);
       const orders = await danube.subscribe({ ...late, type });
@@ -32,7 +32,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
   );
 
   test.each(["late", "team/late"])(
-    "%s keeps its cursor after the topic moves to another broker",
+    "subscription %s keeps its cursor after the topic moves to another broker",
     async (subscription) => {
       const { danube, broker } = await filled(4, options);
       const first = await danube.subscribe({ ...late, subscription });
@@ -44,7 +44,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
     },
   );
 
-  test("a replica continues when another replica's seek arrives late", async () => {
+  test("a replica keeps consuming when another replica's seek request arrives late", async () => {
     const { danube, client, broker } = await filled(30, options);
     broker.fault({ rpc: "SeekSubscription", delayMs: 700 });
     const slow = client().subscribe(late);
@@ -65,7 +65,7 @@ test("keeps the position across a broker restart", async () => {
   expect([...got, ...(await texts(orders, 35))]).toEqual(numbered(40));
 });
 
-test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s leaves no incorrect cursor", async (rpc) => {
+test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s call does not corrupt the cursor", async (rpc) => {
   const { danube, broker } = await filled(2);
   broker.fault({ rpc, ...denied, times: 1 });
   await expect(danube.subscribe(late)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
@@ -86,7 +86,7 @@ test.each(["0.17", "0.19"] as const)("on %s, seeks only if the subscription is k
   expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, ["FROM_IGNORED", "FROM_IGNORED"]]);
 });
 
-test.each(["beginning", new Date()] as const)("from %s keeps the backlog after a restart", async (from) => {
+test.each(["beginning", new Date()] as const)('"from" set to %s keeps the backlog after a restart', async (from) => {
   const { danube, admin, broker } = await filled(2);
   const first = await danube.subscribe(late);
   await texts(first, 1);
@@ -140,14 +140,14 @@ test.each([
   [0, 0],
   [3, 3],
   ["next", 3],
-] as const)("from %s starts at offset %i", async (from, offset) => {
+] as const)('setting "from" to %s starts the subscription at offset %i', async (from, offset) => {
   const { danube, broker } = await filled(3);
   const orders = await danube.subscribe({ ...late, from });
   await broker.publish(topic, "message 3");
   expect(await texts(orders, 1)).toEqual(numbered(1, offset));
 });
 
-test("seeks in nanoseconds if the broker expects them", async () => {
+test("sends the seek timestamp in nanoseconds if the broker expects that unit", async () => {
   const times = [1_000, 2_000, 3_000];
   const ask = async (_: unknown, { toTimestampNs }: { toTimestampNs?: bigint }) =>
     toTimestampNs === undefined
@@ -156,7 +156,7 @@ test("seeks in nanoseconds if the broker expects them", async () => {
   expect(await seek(ask as never, topic, "late", new Date(2_500))).toBe(2);
 });
 
-test("rejects with a descriptive error and creates no subscription if from cannot be applied", async () => {
+test('rejects with a descriptive error and creates no subscription if the "from" option fails', async () => {
   const { danube, broker, admin } = await filled(3);
   await broker.createTopic("/default/parts", { partitions: 2 });
   await broker.createTopic("/default/live", { dispatch: "non-reliable" });

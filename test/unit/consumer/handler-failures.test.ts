@@ -49,7 +49,7 @@ test.each([false, true])(
   },
 );
 
-test("handlerTimeoutMs aborts the signal, retries, and then dead-letters", async () => {
+test("aborts, retries and finally dead-letters a message whose handler exceeds handlerTimeoutMs", async () => {
   const { danube, broker } = await world();
   const orders = await danube.subscribe({ ...billing, deadLetter: dead });
   await broker.publish(topic, "hangs");

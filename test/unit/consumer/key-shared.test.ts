@@ -36,7 +36,7 @@ describe("broker support for key-shared subscriptions", () => {
   });
 
   // The broker would accept the consumer and distribute messages regardless of their keys.
-  test.each(transports)("rejects joining a shared subscription on old brokers (%s)", async (transport) => {
+  test.each(transports)("cannot join a shared subscription as key-shared on old brokers (%s)", async (transport) => {
     const { subscribe } = client(await start({ generation: "0.7" }), { transport });
     await subscribe({ type: "shared" });
     await expect(subscribe()).rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -87,7 +87,7 @@ test("follows a topic across repeated moves", async () => {
   expect(handled).toEqual(["0", "1", "2"]);
 });
 
-test('"keys" requires key-shared and a non-empty array of non-empty strings', async () => {
+test('the "keys" option requires a key-shared subscription and a non-empty array of non-empty strings', async () => {
   const { subscribe } = client(await start());
   await expect(subscribe({ type: "shared", keys: ["a"] })).rejects.toThrow(/"keys" requires "type" to be key-shared/);
   for (const keys of ["a", [], [""], [1]]) {
@@ -98,7 +98,7 @@ test('"keys" requires key-shared and a non-empty array of non-empty strings', as
 describe("a key-shared consumer that leaves", () => {
   const texts = Array.from({ length: 60 }, (_, i) => String(i));
 
-  test("handles the messages it has received, and other consumers receive the rest", async () => {
+  test("handles the messages it has already received, while other consumers receive the remaining ones", async () => {
     const broker = await start();
     const [leaving, staying] = [client(broker), client(broker)];
     const { send } = await staying.danube.createProducer({ topic });

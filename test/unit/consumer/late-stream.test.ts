@@ -5,7 +5,7 @@ import { startBroker } from "../../../src/entries/testing.ts";
 
 // The broker processes the first ReceiveMessages after the client has abandoned it and opened another stream. The
 // broker would end the new stream in favor of the abandoned one, leaving the consumer on standby forever.
-test("stays attached when the broker processes an abandoned ReceiveMessages late", async () => {
+test("stays attached when the broker is late to process an abandoned ReceiveMessages call", async () => {
   await using broker = await startBroker();
   const topic = "/default/late-stream";
   await broker.createTopic(topic);

@@ -69,7 +69,7 @@ test.concurrent("does not dead-letter a long-running message after a lost connec
 }, 60_000);
 
 test.concurrent.each(["shared", "exclusive", "key-shared"] as const)(
-  "%s: handles a long-running message and those queued behind it once, on one stream",
+  "%s: delivers each message once and keeps the stream open during a long-running handler",
   async (type) => {
     await using world = await start("0.17");
     const { broker, subscribe } = world;
@@ -114,7 +114,7 @@ test.concurrent.each([
   ["shared", true],
   ["exclusive", false],
 ] as const)(
-  "%s: aborts the handler when its message is acknowledged elsewhere: %s",
+  "%s: when another consumer acknowledges the message, the handler's signal.aborted is %s",
   async (type, isLost) => {
     await using world = await start("0.17");
     const { broker, subscribe, ack } = world;

@@ -32,7 +32,7 @@ describe("a message loop", () => {
     ["limit", () => ({ limit: 2 })],
     ["time", () => ({ forMs: 30 })],
     ["signal", () => ({ signal: AbortSignal.timeout(30) })],
-  ])("acknowledges the last message when it ends by %s", async (_, options) => {
+  ])("acknowledges the last message when the loop ends (reason: %s)", async (_, options) => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     const seen: string[] = [];
@@ -65,7 +65,7 @@ describe("a message loop", () => {
     expect([partition.handled, queue.size()]).toEqual([[], 2]);
   });
 
-  test("requeues the current message on break or an exception", async () => {
+  test("requeues the current message when the loop exits through break or an exception", async () => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     for await (const _ of loop()) {
@@ -90,7 +90,7 @@ describe("a message loop", () => {
     ]);
   });
 
-  test("does not requeue a message that was acked before break", async () => {
+  test("does not requeue a message that was acknowledged before a break statement", async () => {
     const { loop, come, partition, queue } = setUp();
     come(0);
     for await (const { ack } of loop()) {
@@ -159,7 +159,7 @@ describe("batches", () => {
     expect(partition.handled).toEqual([0, 1]);
   });
 
-  test("redelivers a batch in order after break", async () => {
+  test("redelivers a batch in order after a break statement", async () => {
     const { batches, come, partition } = setUp();
     come(0, 1, 2);
     for await (const _ of batches()) {

@@ -7,7 +7,7 @@ import { startRelay } from "../../soak/relay.ts";
 
 // Subscribe detaches the existing stream of a consumer. If its response is lost, the topic soon blocks and the broker
 // stops responding to Subscribe. Only a new stream for the consumer's old ID unblocks the topic.
-test("unblocks the topic with the previous consumer ID when a Subscribe response is lost", async () => {
+test("uses the previous consumer ID to unblock the topic when a Subscribe response is lost", async () => {
   await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
   const relay = await startRelay(broker.urls[0] as string);
   const topic = "/default/lost-subscribe";
@@ -39,7 +39,7 @@ test("unblocks the topic with the previous consumer ID when a Subscribe response
   await relay.close();
 }, 30_000);
 
-test("completes an in-flight Subscribe after an abort so that the topic does not block", async () => {
+test("completes an in-flight Subscribe call after an abort so that the topic is not blocked", async () => {
   await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
   const topic = "/default/given-up";
   await broker.createTopic(topic);
@@ -59,7 +59,7 @@ test("completes an in-flight Subscribe after an abort so that the topic does not
   }
 });
 
-describe("a Subscribe that arrives after its consumer has closed", () => {
+describe("a Subscribe request that reaches the broker after its consumer has closed", () => {
   const topic = "/default/late-subscribe";
 
   /** The first Subscribe times out, the second succeeds, the consumer closes, and then the first reaches the broker. */
@@ -94,7 +94,7 @@ describe("a Subscribe that arrives after its consumer has closed", () => {
   test.each([
     ["if the broker tracks consumers by stream", "0.17", "key-shared"],
     ["if another process may use the same name", "0.15", "exclusive"],
-  ] as const)("triggers no cleanup %s", async (_, generation, type) => {
+  ] as const)("does not open a stream to clean up the consumer %s", async (_, generation, type) => {
     await using broker = await startBroker({ generation });
     await using _danube = await subscribeLate(broker, type);
     const streams = broker.calls("ReceiveMessages");

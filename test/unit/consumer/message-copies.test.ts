@@ -104,7 +104,7 @@ describe.each([
   test.each([
     ["{ ...message }", (message: Message<unknown>) => ({ ...message })],
     ["structuredClone() or postMessage()", (message: Message<unknown>) => structuredClone(message)],
-  ])("a copy made with %s has all fields", async (_, copy) => {
+  ])("a copy made with %s has all message fields", async (_, copy) => {
     const { topic, subscription } = await withMessage<unknown>({ schema });
     for await (const message of subscription.messages({ limit: 1 })) {
       const { payload, bytes, attributes, key, id, publishedAt, producer, offset, attempt } = message;

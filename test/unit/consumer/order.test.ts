@@ -18,7 +18,7 @@ function setUp() {
   };
 }
 
-test("keeps the order after breaking out of a batch loop and then a message loop", async () => {
+test("preserves message order after breaking out of a batch loop and then a message loop", async () => {
   const { come, loop, dispatcher, rest } = setUp();
   come(0, 1, 2);
   for await (const _ of batchesOf(dispatcher, () => false)) {
@@ -30,7 +30,7 @@ test("keeps the order after breaking out of a batch loop and then a message loop
   expect(rest()).toEqual([0, 1, 2]);
 });
 
-test("requeues a message awaiting a long retry delay immediately and in order when run() ends", async () => {
+test("when run() ends during a long retry delay, requeues the message immediately and in order", async () => {
   const { come, run, rest } = setUp();
   come(0, 1, 2);
   const over = new AbortController();
@@ -43,7 +43,7 @@ test("requeues a message awaiting a long retry delay immediately and in order wh
   expect(rest()).toEqual([0, 1, 2]);
 }, 5_000);
 
-test("requeues a message awaiting a short retry delay in order when run() ends", async () => {
+test("when run() ends during a short retry delay, requeues the message in order", async () => {
   const { come, run, rest } = setUp();
   come(0, 1, 2);
   const over = new AbortController();

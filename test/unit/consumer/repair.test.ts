@@ -56,7 +56,7 @@ test("sets a long ack timeout on a new subscription and keeps the policy of an e
 });
 
 test.each(["exclusive", "shared"] as const)(
-  "recreates a stalled %s subscription and recovers the messages published meanwhile",
+  "recreates a stalled %s subscription and recovers the messages published during the repair",
   { timeout: 60_000 },
   async (type) => {
     const { broker, admin, danube, events } = await start({ faults: ["resumed-subscription-stops"] });
@@ -99,7 +99,7 @@ test.each(["exclusive", "shared"] as const)(
   },
 );
 
-test("does not repair on Danube 0.17, which also skips expired and cancelled messages", async () => {
+test("does not repair offset gaps on Danube 0.17, where expired and cancelled messages also cause gaps", async () => {
   const { broker, admin, danube, events } = await start({ generation: "0.17", faults: ["lag-is-lost"] });
   const asked: string[] = [];
   const watched = { ...admin, topics: { ...admin.topics, unload: async () => void asked.push("unload") } };
@@ -351,7 +351,7 @@ test("a subscription whose acknowledgements are delayed is not recreated", patie
   expect([texts.length, repaired(events)]).toEqual([11, []]);
 });
 
-test("a resumed subscription that stops after its first probe is repaired", { timeout: 60_000 }, async () => {
+test("repairs a resumed subscription that stalls after passing its first probe", { timeout: 60_000 }, async () => {
   const { danube, admin, broker, events } = await start({ faults: ["resumed-subscription-stops"] });
   const texts = await read(danube, { admin, type: "exclusive" });
   await broker.moveTopic(topic, 1);

@@ -36,7 +36,7 @@ function held() {
   };
 }
 
-test("handles each key in order and different keys concurrently, up to the concurrency limit", async () => {
+test("handles messages in order per key and concurrently across keys, up to the concurrency limit", async () => {
   const { run, comeWith, partition } = setUp();
   const { begun, handler, end } = held();
   comeWith("a", "a", "b", "c", undefined);
@@ -55,7 +55,7 @@ test("handles each key in order and different keys concurrently, up to the concu
   expect(begun.indexOf("m1")).toBeGreaterThan(begun.indexOf("m0"));
 });
 
-test('handles messages serially with order "partition" and concurrently with order "none"', async () => {
+test('handles messages serially if "order" is "partition" and concurrently if it is "none"', async () => {
   for (const [order, expected] of [
     ["partition", ["m0"]],
     ["none", ["m0", "m1", "m2"]],
@@ -91,7 +91,7 @@ describe("when a handler fails", () => {
     expect(events.map(({ type }) => type)).toEqual(["handler-failed", "handler-failed"]);
   });
 
-  test("retries after a rejection without a reason and after nack()", async () => {
+  test("retries the message if the handler rejects with undefined or calls nack()", async () => {
     const { run, comeWith, partition, events } = setUp();
     comeWith("a", "b");
     const handler: Handler<string> = ({ payload, attempt, nack }) => {
@@ -223,11 +223,11 @@ describe("the delay before a retry", () => {
     return times.slice(1).map((time, i) => time - (times[i] as number));
   }
 
-  test.each([{}, { retries: () => 5 }])("is the one that nack() specifies, with the options %o", async (options) => {
+  test.each([{}, { retries: () => 5 }])("equals the delayMs passed to nack() (run options: %o)", async (options) => {
     expect(await delaysOf(2, ({ nack }) => nack({ delayMs: 7_000 }), options)).toEqual([7_000, 7_000]);
   });
 
-  test("doubles from 100 ms up to 30 s, with up to half subtracted as jitter", async () => {
+  test("doubles from 100 ms up to 30 s, and jitter reduces it by up to half", async () => {
     const delays = await delaysOf(14, () => Promise.reject(new Error("not yet")), { retries: 14 });
     const ceilings = [100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000, 30_000, 30_000, 30_000];
     expect(delays).toHaveLength(ceilings.length);

@@ -69,7 +69,7 @@ describe.each(readers)("%s", (_, read) => {
     await broker.acknowledged(topic, "s", 1_000);
   });
 
-  test("ends immediately after a stop() with no active reader, and can then consume again", async () => {
+  test("if stop() is called while nothing is reading, only the next read ends immediately", async () => {
     const { topic, subscription } = await open();
     await broker.publish(topic, "one");
     await read(subscription, () => subscription.stop());
@@ -113,7 +113,7 @@ test.each(["shared", "key-shared"] as const)("stop({ timeoutMs }) aborts a hangi
   }
 });
 
-test("the timeout of stop() does not abort the next run()", async () => {
+test("a timeout passed to stop() does not abort the next run()", async () => {
   const { topic, subscription } = await open();
   await broker.publish(topic, "one");
   await subscription.run(() => subscription.stop({ timeoutMs: 50 }));
@@ -127,7 +127,7 @@ test("the timeout of stop() does not abort the next run()", async () => {
   expect(wasAborted).toBe(false);
 });
 
-test("stop() works as an event listener and rejects invalid options", async () => {
+test("stop() can be passed as an event listener and rejects invalid options", async () => {
   const { subscription } = await open();
   const process = new EventEmitter();
   process.once("SIGTERM", subscription.stop);
@@ -144,7 +144,7 @@ describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() ca
   test.each([
     ["time", () => ({ forMs: 300 })],
     ["signal", () => ({ signal: AbortSignal.timeout(300) })],
-  ])("reports a stop() from the last handler of a run that ended by %s", async (reason, round) => {
+  ])("the next run() reports a stop() called while the previous run was ending (reason: %s)", async (reason, round) => {
     const { topic, subscription } = await open({ type });
     await broker.publish(topic, "one");
     await expect.poll(() => subscription.status().received).toBe(1);
@@ -157,7 +157,7 @@ describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() ca
   });
 });
 
-test("a stop() is reported by the next run when the current one rejects", async () => {
+test("the next run() reports a stop() that was called during a run that rejected", async () => {
   const { topic, subscription } = await open();
   for (let i = 0; i < 5; i++) {
     await broker.publish(topic, String(i));

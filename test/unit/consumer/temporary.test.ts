@@ -7,7 +7,7 @@ const page = { topic, subscription: "page", temporary: true, create: { dispatch:
 test.each([
   ["0.19", false],
   ["0.15", true],
-] as const)("Danube %s, admin: %s: deletes a temporary subscription on close", async (generation, byAdmin) => {
+] as const)("deletes a temporary subscription on close (Danube %s, admin API: %s)", async (generation, byAdmin) => {
   const { danube, admin } = await world({ generation, brokers: 3 });
   await danube.subscribe({ ...page, admin: byAdmin ? admin : undefined });
   await danube.subscribe({ topic, subscription: "lasting" });
@@ -18,7 +18,7 @@ test.each([
 test.each([
   ["0.19", "ManageTopic"],
   ["0.15", "Danube 0.17"],
-] as const)("on Danube %s without %s, warns that the subscription was not deleted", async (generation, why) => {
+] as const)("on Danube %s, warns that deleting the subscription requires %s", async (generation, why) => {
   const { danube, broker } = await world({ generation });
   broker.fault({ rpc: "Unsubscribe", ...denied });
   await (await danube.subscribe(page)).close();

@@ -47,7 +47,7 @@ test("rejects with TOPIC_NOT_FOUND if the topic is not created in time", async (
   await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
 });
 
-test("rejects with TOPIC_NOT_FOUND even if the deadline interrupts a poll", async () => {
+test("rejects with TOPIC_NOT_FOUND even if the deadline expires while polling for the topic", async () => {
   const broker = await start();
   const { danube, told } = client(broker);
   const subscribing = danube.subscribe({ topic, subscription: "s", createTimeoutMs: 8_000 });
@@ -161,7 +161,7 @@ test("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable topic"
   expect(texts).toEqual(["5"]);
 });
 
-test("SUBSCRIPTION_BEHIND: pauses reading an unconsumed reliable topic without losing messages", async () => {
+test("SUBSCRIPTION_BEHIND: pauses a reliable subscription that is not being read, and loses no messages", async () => {
   const broker = await start({ maxUnackedMessages: 100 });
   await broker.createTopic(topic);
   const { danube, told } = client(broker);

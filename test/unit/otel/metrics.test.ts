@@ -90,7 +90,7 @@ test("sums metrics across clients and keeps counter values after a client closes
   });
 });
 
-test("records the age of a message on its first attempt only", async () => {
+test("records the age of a message only on the first handler attempt", async () => {
   const topic = "/default/lagging";
   const orders = await newClient().subscribe({ topic, subscription, create: { dispatch: "reliable" } });
   const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 600_000);
@@ -102,7 +102,7 @@ test("records the age of a message on its first attempt only", async () => {
   expect([age("count"), age("sum")]).toEqual([1, expect.closeTo(600, -2)]);
 });
 
-test("reports 1 for an active stall and 0 after it ends", () => {
+test("sets the stall metric to 1 during a stall and to 0 afterwards", () => {
   const stall = { code: "RUN_FAILED", topic: "/default/orders", subscription, message: "" };
   const stalls = [stall];
   const readings = new ClientReadings({ status: () => ({ counters: {}, stalls }) } as unknown as Danube);

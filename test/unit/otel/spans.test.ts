@@ -41,7 +41,7 @@ async function subscribed(...texts: string[]) {
 }
 
 describe("send", () => {
-  test("creates a child of the active span and adds its context to the message attributes", async () => {
+  test("creates a child of the active span and adds the trace context to the message attributes", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic, name: "web", partitions: 1 });
     let around: string | undefined;
@@ -95,7 +95,7 @@ describe("send", () => {
     expect(sdk.ended("send", topic)).toHaveLength(1);
   });
 
-  test("traces writable() and resolves send() before flush()", async () => {
+  test("traces writable() writes, and still resolves send() before a later flush()", async () => {
     const topic = newTopic();
     const { send, flush, writable } = await danube.createProducer({ topic });
     const writer = writable().getWriter();
@@ -226,7 +226,7 @@ describe("a message loop", () => {
     expect(sdk.ended("process", topic).map(({ own }) => own)).toEqual(spans);
   });
 
-  test("keeps the message context in work that the loop starts without awaiting", async () => {
+  test("propagates the message's trace context to work that the loop body does not await", async () => {
     const { orders } = await subscribed("a", "b");
     const begun: Promise<[unknown, unknown]>[] = [];
     for await (const _ of orders.messages({ limit: 2 })) {
@@ -295,7 +295,7 @@ test("connect() accepts undefined telemetry and rejects an invalid object", asyn
   expect(() => connect({ brokers: broker.urls, telemetry: {} as never })).toThrow(/"telemetry" must/);
 });
 
-test("records a receive span for loops, and the message ID and broker address on every span", async () => {
+test("records a receive span in message loops, and sets the message ID and broker address on every span", async () => {
   const { topic, orders } = await subscribed("first");
   await orders.run(() => {}, { limit: 1 });
   await orders.flush();

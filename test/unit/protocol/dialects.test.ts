@@ -64,7 +64,7 @@ describe("protocol 0.4", () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("defaults to 20 MB segments, retention until acknowledged and a one-day period", async () => {
+  test("defaults to 20 MB segments, retention until acknowledgement, and a one-day retention period", async () => {
     const { produce, request } = setUp("0.4");
     await produce(anything, { dispatch: "reliable" });
     expect(request()?.["dispatchStrategy"]).toEqual({
@@ -79,13 +79,13 @@ describe("protocol 0.4", () => {
     expect(request()?.["dispatchStrategy"]).toEqual({ strategy: 0 });
   });
 
-  test("does not call GetSchema when creating a producer, because it can hang the broker", async () => {
+  test("does not call GetSchema when creating a producer, because that call can hang the broker", async () => {
     const { produce, count } = setUp("0.4");
     await produce(text("s"), { isNew: false });
     expect(count("getSchema")).toBe(0);
   });
 
-  test("serializes explicit GetSchema calls", async () => {
+  test("sends explicit GetSchema calls one at a time", async () => {
     let open = 0;
     let most = 0;
     const { protocol } = setUp("0.4", {
@@ -105,7 +105,7 @@ describe("protocol 0.4", () => {
 });
 
 describe("protocol 0.5", () => {
-  test("sends dispatch as an enum and warns once about ignored retention options", async () => {
+  test("sends the dispatch strategy as an enum and warns once about ignored retention options", async () => {
     const { produce, request, warnings } = setUp("0.5");
     const retention = reliable({ segmentSizeMb: 5 });
     await produce(anything, { access: "exclusive", retention });
@@ -205,7 +205,7 @@ describe("protocol 0.6", () => {
     expect(warnings().map(({ code }) => code)).toEqual(["RETENTION_IGNORED"]);
   });
 
-  test("calls CreateProducer twice only to bind a schema to a new topic", async () => {
+  test("calls CreateProducer a second time only when binding a schema to a new topic", async () => {
     for (const [schema, isNew, calls] of [
       [text("s"), true, 2],
       [text("s"), false, 1],
@@ -257,14 +257,14 @@ describe.each(["0.4", "0.5"] as const)("inline schemas in protocol %s", (generat
     expect(warnings()).toEqual([]);
   });
 
-  test("encodes int64 as decimal digits, as consumers of these versions expect", async () => {
+  test("encodes int64 values as decimal strings, the format that older consumers expect", async () => {
     const { codec } = await setUp(generation).produce(int64("n"));
     const encode = codec.encode as (value: bigint) => Uint8Array;
     expect(new TextDecoder().decode(encode(-9_223_372_036_854_775_808n))).toBe("-9223372036854775808");
     expect(int64("n").beforeRegistry?.decode?.(encode(42n))).toBe(42n);
   });
 
-  test("sends an unsupported schema type as bytes and warns", async () => {
+  test('falls back to the "bytes" schema type and warns if the type is unsupported', async () => {
     const { produce, request, warnings } = setUp(generation);
     await produce(double("d"));
     expect(request()?.["schema"]).toMatchObject({ name: "d", typeSchema: 0 });

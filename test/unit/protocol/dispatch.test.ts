@@ -27,7 +27,7 @@ async function setUp(options: BrokerOptions) {
 }
 
 describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
-  test("defaults to the existing topic's strategy, or non-reliable for a new topic", async () => {
+  test("defaults to the strategy of an existing topic, and to non-reliable for a new topic", async () => {
     await using world = await setUp({ generation });
     const { broker, danube } = world;
     for (const dispatch of dispatches) {
@@ -38,7 +38,7 @@ describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
     expect(broker.topics().find((one) => one.topic === topic)).toMatchObject({ dispatch: "non-reliable" });
   });
 
-  test("rejects a strategy that differs from the topic's with DISPATCH_MISMATCH", async () => {
+  test("rejects with DISPATCH_MISMATCH if the topic uses a different strategy", async () => {
     await using world = await setUp({ generation });
     for (const [dispatch, other] of [dispatches, dispatches.toReversed()] as const) {
       const name = `/default/${dispatch}`;

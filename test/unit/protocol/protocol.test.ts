@@ -68,7 +68,7 @@ describe("protocol detection", () => {
   test.each([
     ["0.4", ["0.6", "0.4"]],
     ["0.5", ["0.6", "0.4", "0.5"]],
-  ] as const)("detects %s with one probe and caches the result", async (generation, tries) => {
+  ] as const)("detects protocol %s with one probe and caches the result", async (generation, tries) => {
     const { speak, spoken, inquiries, events, protocol } = setUp({ "http://a:1": generation });
     expect(await speak()).toBe(generation);
     expect(spoken).toEqual(tries);
@@ -144,7 +144,7 @@ describe("protocol detection", () => {
     expect(protocol.generation()).toBe("0.6");
   });
 
-  test("rejects with the first failure if the broker understands no protocol version", async () => {
+  test("rejects with the first failure if the broker supports none of the protocol versions", async () => {
     const { protocol, inquiries } = setUp({ "http://a:1": "0.4" });
     const failures: CallFailure[] = [];
     const work = async () => {
@@ -179,7 +179,7 @@ describe("explicit protocol option", () => {
     expect(inquiries).toEqual([]);
   });
 
-  test("rejects with PROTOCOL and names the option if the broker uses another version", async () => {
+  test("rejects with a PROTOCOL error that mentions the option if the broker uses another version", async () => {
     const { speak, inquiries } = setUp({ "http://a:1": "0.6" }, "0.4");
     const error = await rejection(speak());
     expect(error).toMatchObject({ code: "PROTOCOL", retryable: false });

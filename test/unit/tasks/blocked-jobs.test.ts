@@ -23,7 +23,7 @@ function hold(jobs: Subscription): Promise<{ message: Message; finish: () => Pro
   });
 }
 
-describe.concurrent("a subscription that another worker's acknowledgement has blocked", () => {
+describe.concurrent("a subscription that is blocked by another worker's acknowledgement", () => {
   async function blocked(onFinished: Parameters<typeof world>[1]) {
     const context = await world({ generation: "0.17", faults: "0.17" }, onFinished);
     const { danube, client } = context;
@@ -39,7 +39,7 @@ describe.concurrent("a subscription that another worker's acknowledgement has bl
     return { ...context, job: both[0], send, task };
   }
 
-  test("lets a job outlast its lease, and warns that its checkpoints are not persisted", async ({
+  test("lets a job run after its lease expires, and warns that its checkpoints are not persisted", async ({
     expect,
     onTestFinished,
   }) => {
@@ -65,7 +65,7 @@ describe.concurrent("a subscription that another worker's acknowledgement has bl
     expect(broker.calls("ReportProgress")).toBe(before + 2);
   });
 
-  test("lets cancel() resolve with a warning and abort local handlers", async ({ expect, onTestFinished }) => {
+  test("cancel() resolves with a warning and still aborts local handlers", async ({ expect, onTestFinished }) => {
     const { client, job, task } = await blocked(onTestFinished);
     const canceller = client();
     await canceller.cancel({ topics: [topic], task });
@@ -74,7 +74,7 @@ describe.concurrent("a subscription that another worker's acknowledgement has bl
   });
 });
 
-describe.concurrent.for([undefined, "own"])("a job with the task %s that outlives its time to live", (name) => {
+describe.concurrent.for([undefined, "own"])("a job that outlives its TTL (task: %s)", (name) => {
   async function overdue(onFinished: Parameters<typeof world>[1]) {
     const context = await world({}, onFinished);
     const { danube } = context;
@@ -87,7 +87,7 @@ describe.concurrent.for([undefined, "own"])("a job with the task %s that outlive
     return { ...context, job, task };
   }
 
-  test("continues when another task is cancelled, with a warning", async ({ expect, onTestFinished }) => {
+  test("emits a warning and keeps running when another task is cancelled", async ({ expect, onTestFinished }) => {
     const { danube, job, task } = await overdue(onTestFinished);
     await job.checkpoint(1);
     // Past the first extension of its lease.

@@ -118,14 +118,14 @@ test("the control attribute table in docs/tasks.md matches the implementation", 
   ).toEqual((Object.keys(marks) as ControlKind[]).map((kind) => columns.map((kept) => kept.includes(kind))));
 });
 
-describe("without controlAttributes", () => {
+describe("without the controlAttributes option", () => {
   test("sends forwarded control attributes and warns once", async () => {
     const { forward, danube } = await withRequest();
     expect(await forward(() => ({}))).toHaveProperty([marks.deadline]);
     expect(warningsOf(danube)).toEqual(["ATTRIBUTES_FORWARDED"]);
   });
 
-  test("does not warn about manually set attributes, even after receiving them", async () => {
+  test("does not warn about manually set attributes, even if a received message had the same values", async () => {
     const { danube } = await world();
     const orders = await danube.subscribe(service);
     const { send } = await danube.createProducer({ topic });
@@ -150,7 +150,7 @@ describe("without controlAttributes", () => {
   });
 });
 
-test('"drop" does not affect the ttlMs and parent options', async () => {
+test('controlAttributes: "drop" does not affect the ttlMs and parent options', async () => {
   const { forward, broker } = await withRequest();
   const attributes = await forward((parent) => ({ controlAttributes: "drop", ttlMs: 600_000, parent }));
   expect(Number(attributes[marks.deadline])).toBeGreaterThan(Date.now() + 500_000);
@@ -164,7 +164,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     return avro("orders", { schema: { type: "record", name: "Order", fields }, encoding: "datum", register: "evolve" });
   };
 
-  test.each([1, 3])("keeps order, keys and schema versions, on %i brokers", async (brokers) => {
+  test.each([1, 3])("preserves message order, keys and schema versions with %i broker(s)", async (brokers) => {
     const { danube, admin, broker } = await world({ ...options, brokers });
     const orders = await danube.subscribe({ ...service, deadLetter: dead });
     const old = await danube.createProducer({ topic, name: "old", schema: schemaOf("a") });
@@ -210,7 +210,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     expect([replayed?.key, replayed?.attributes[marks.deadline]]).toEqual(["k", undefined]);
   });
 
-  test("uses the only schema version for a dead letter without one, and rejects if there are several", async () => {
+  test("infers a dead letter's missing schema version only if the schema has a single version", async () => {
     const { danube, admin, broker } = await world(options);
     await danube.createProducer({ topic, name: "old", dispatch: "reliable", schema: schemaOf("a") });
     await broker.createTopic(dead);

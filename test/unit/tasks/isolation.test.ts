@@ -24,7 +24,7 @@ test("unresponsive services do not block requests to another service", async () 
   expect(await Promise.all(numbered(30).map(async (text) => (await request(text)).text()))).toEqual(numbered(30));
 });
 
-test("a free slot goes to the topic with the fewest requests in flight", async () => {
+test("assigns a free request slot to the topic with the fewest requests in flight", async () => {
   const slots = new RequestSlots();
   const started: string[] = [];
   const acquire = (name: string, count: number) =>
@@ -70,7 +70,7 @@ describe("a misbehaving requester", () => {
     await broker.acknowledged(topic, "service");
   });
 
-  test("dead-letters a request that cannot be replied to if deadLetter is set", async () => {
+  test("if the deadLetter option is set, dead-letters a request whose reply cannot be sent", async () => {
     const { danube, broker } = await world();
     const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
     await broker.publish(topic, "sku", { attributes: request("/default/gone") });
@@ -103,7 +103,7 @@ describe("on a reply topic shared with a busy client", () => {
     return { ...context, far, request };
   }
 
-  test("skips replies for other clients and leaves no subscription behind", async () => {
+  test("skips replies addressed to other clients and deletes its reply subscription", async () => {
     const { far, request, admin } = await behind();
     expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
     expect(warningsOf(far)).toEqual(["REPLIES_BEHIND"]);
@@ -111,7 +111,7 @@ describe("on a reply topic shared with a busy client", () => {
     expect(await admin.subscriptions.list(replies)).toEqual([]);
   });
 
-  test("suggests replyTopic when a request with a named reply subscription times out", async () => {
+  test("suggests the replyTopic option when a request with a named reply subscription times out", async () => {
     const { request } = await behind("pod-1");
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
       failure("TIMEOUT", /_replies; set a dedicated "replyTopic"/),
@@ -154,7 +154,7 @@ describe("while the broker does not respond", () => {
   });
 });
 
-test("a handler can still checkpoint after stop() has aborted it", async () => {
+test("a handler can still save a checkpoint after stop() has aborted it", async () => {
   const { danube, broker } = await world();
   const jobs = await danube.subscribe(service);
   await broker.publish(topic, "job");
@@ -169,7 +169,7 @@ test("a handler can still checkpoint after stop() has aborted it", async () => {
   expect((await next.messages().next()).value.checkpoint?.text()).toBe("page 7");
 });
 
-test("a requester is notified of a handler that exceeds its time limit", async () => {
+test("notifies the requester when a handler exceeds its time limit", async () => {
   const { danube } = await world();
   void (await danube.subscribe(service)).run(() => never, { handlerTimeoutMs: 50, retries: 0 });
   const { request } = await danube.createRequester({ topic });
@@ -206,7 +206,7 @@ test("a subscription with replies: false sends neither replies nor error replies
   ]);
 });
 
-test("cancel() rejects the pending requests of its task, and no others", async () => {
+test("cancel() rejects only the pending requests of the cancelled task", async () => {
   const { danube } = await world();
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });

@@ -35,7 +35,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
     expect(warningsOf(danube)).toEqual(generation === "0.15" ? ["CHECKPOINT_NOT_KEPT"] : []);
   });
 
-  test("a consumer that has lost the message does not overwrite the checkpoint", async () => {
+  test("a consumer cannot overwrite the checkpoint of a message that it no longer owns", async () => {
     const { client, broker } = await world({ generation });
     const next = async () => client().subscribe({ ...workers, type: "exclusive" });
     const first = held(await next());
@@ -50,7 +50,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
     expect((await held(await next()))[0].checkpoint?.text()).toBe("two");
   });
 
-  test("continues a started job past its deadline, and skips and counts expired queued messages", async () => {
+  test("lets a started job run past its deadline, but skips and counts queued messages that have expired", async () => {
     const { danube, broker } = await world({ generation });
     const jobs = await danube.subscribe(workers);
     const { send } = await danube.createProducer({ topic });
@@ -75,7 +75,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
   });
 });
 
-test("a checkpoint waits for the topic's next owner", async () => {
+test("saving a checkpoint waits until the topic has a new owner", async () => {
   const { danube, client, broker } = await world({ brokers: 3 });
   const jobs = await danube.subscribe(workers);
   await broker.publish(topic, "job");
@@ -86,7 +86,7 @@ test("a checkpoint waits for the topic's next owner", async () => {
   expect((await held(await client().subscribe(workers)))[0].checkpoint?.text()).toBe("moved");
 });
 
-test("does not abort a task on a non-reliable topic, and keeps its checkpoint in the process", async () => {
+test("does not abort a task on a non-reliable topic, and stores its checkpoint in memory", async () => {
   const { danube } = await world();
   const { send } = await danube.createProducer({ topic });
   const first = held(await danube.subscribe({ topic, subscription: "workers" }));
@@ -146,7 +146,7 @@ test.each([
   ]);
 });
 
-test("does not poll for cancellation of messages without a task", async () => {
+test("does not poll for cancellation if a message has no task ID", async () => {
   const { danube, broker } = await world();
   const jobs = await danube.subscribe(workers);
   await broker.publish(topic, "job");
@@ -155,7 +155,7 @@ test("does not poll for cancellation of messages without a task", async () => {
   expect(broker.calls("ExtendVisibility")).toBe(0);
 });
 
-test("rejects cancel() on old brokers or unknown topics, and invalid task options", async () => {
+test("rejects cancel() on old brokers or unknown topics, and rejects invalid task options", async () => {
   const { danube } = await world({ generation: "0.15" });
   const { send } = await danube.createProducer({ topic });
   await expect(danube.cancel({ topics: [topic], task: "t" })).rejects.toMatchObject(failure("UNSUPPORTED", /0\.17/));

@@ -13,7 +13,7 @@ const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 
 test.each(["0.15", "0.17", "0.19"] as const)(
-  "Danube %s with its known bugs: limits a burst to 200 in-flight requests and completes all",
+  "completes a burst with at most 200 requests in flight on Danube %s with known bugs",
   async (generation) => {
     const { danube, client, broker, admin } = await world({
       generation,

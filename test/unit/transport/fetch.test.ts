@@ -254,7 +254,7 @@ describe.each([
     });
   });
 
-  test("reports a closed port or an unknown host as unreachable", async () => {
+  test('reports a closed port or an unknown host as "unreachable"', async () => {
     const url = await saying(() => {});
     closing.pop()?.();
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -265,13 +265,13 @@ describe.each([
     expect(await failureOf(call(open("http://certificate.invalid")))).toMatchObject({ kind: "unreachable" });
   });
 
-  test("explains that a broker supports only HTTP/2 if it is called directly", async () => {
+  test("explains that brokers support only HTTP/2 when fetch calls a broker directly", async () => {
     const url = await saying((socket) => socket.end(Uint8Array.of(0, 0, 0, 4, 0, 0, 0, 0, 0)));
     const failure = await failureOf(call(open(url)));
     expect(failure).toMatchObject({ kind: "garbled", message: expect.stringMatching(/support only HTTP\/2/) });
   });
 
-  test("reports a dropped connection as silent before the first response and as lost after it", async () => {
+  test('reports a dropped connection as "silent" before the first response and as "lost" afterwards', async () => {
     let answers = 0;
     const url = await serving((asked, _body, out) => {
       if (answers-- > 0) {
@@ -293,7 +293,7 @@ describe.each([
     });
   });
 
-  test("reports an interrupted response as lost", async () => {
+  test('reports an interrupted response as "lost"', async () => {
     const head =
       "HTTP/1.1 200 OK\r\ncontent-type: application/grpc-web+proto\r\ntransfer-encoding: chunked\r\n\r\n3\r\n\0\0\0\r\n";
     const url = await saying((socket) => socket.end(head));
@@ -387,7 +387,7 @@ describe("server streams", () => {
     return { ids, failure };
   };
 
-  test("yields the received messages, then ends or fails with the stream's status", async () => {
+  test("yields the received messages, then ends or throws according to the stream's status", async () => {
     expect(await received(await answering({ body: [one, one, good] }))).toEqual({ ids: [7n, 7n], failure: undefined });
     const status = await received(await answering({ body: [one, trailer("grpc-status:14\r\n")] }));
     expect(status).toMatchObject({ ids: [7n], failure: { kind: "status", status: Code.Unavailable } });

@@ -84,7 +84,7 @@ test.each([
   ["unreachable", "Importing a module script failed."],
   ["garbled", "Cannot find module './node.js'"],
   ["garbled", "Not implemented: Http2Session"],
-])("fails calls as %s and retries the import after the error: %s", async (kind, message) => {
+])('fails calls as "%s" and retries the import if it throws: %s', async (kind, message) => {
   const failure = new Error(message);
   const { told, transport, begin } = setUp(failure);
   await expect(begin(1)).rejects.toMatchObject({ name: "CallFailure", kind, cause: failure });
@@ -121,7 +121,7 @@ test("calls listener methods with the listener as `this`", async () => {
   expect(told).toHaveProperty("onFailure");
 });
 
-test("loads the transport for a stream and forwards taken() and cancel()", async () => {
+test("loads the transport when a stream opens, and forwards the stream's taken() and cancel() calls", async () => {
   const { told, transport } = setUp();
   const request = { rpc: anyRpc, request: new Uint8Array(5), header: new Headers() };
   await new Promise<void>((resolve) => {

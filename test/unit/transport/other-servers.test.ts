@@ -71,7 +71,7 @@ describe.each<[string, Interceptor[]]>([
     ["0", "0", "answered"],
     ["0", "7", "PERMISSION_DENIED"],
     ["7", "7", "PERMISSION_DENIED"],
-  ])("uses the trailer if gRPC-Web has status %s in the headers and %s in the trailer", async (first, last, result) => {
+  ])("prefers the trailer if the gRPC-Web header status is %s and the trailer has %s", async (first, last, result) => {
     const server = createHttpServer((_, response) => {
       response.writeHead(200, { "content-type": "application/grpc-web+proto", "grpc-status": first });
       response.end(Buffer.concat([empty, Buffer.of(0x80, 0, 0, 0, 15), Buffer.from(`grpc-status:${last}\r\n`)]));

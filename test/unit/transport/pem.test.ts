@@ -99,7 +99,7 @@ describe("PEM with the wrong contents", () => {
     expect(complaint({ ca: [ca, "/etc/danube/ca.pem"] })).toContain('"tls.ca"');
   });
 
-  test("accepts one file with the key and the certificate chain as both cert and key", () => {
+  test("accepts a combined key and certificate file for both the cert and key options", () => {
     const all = key + cert + ca;
     expect(readPems({ cert: all, key: all })).toEqual({ ...readPems({ cert, key }), cert: cert + ca });
   });

@@ -27,7 +27,7 @@ test("selects a built-in transport by name", () => {
   expect(select("socket", {})).toBe(create);
 });
 
-test("rejects an unavailable transport with the reason", () => {
+test("rejects an unavailable transport and explains why it is unavailable", () => {
   expect(() => select("node")).toThrow(
     new TypeError(`"transport" cannot be "node" in this environment: there is no Node`),
   );
@@ -56,7 +56,7 @@ test("rejects the proxy option with a custom transport", () => {
   );
 });
 
-test("selects the variant that supports interceptors, or throws if there is none", () => {
+test("selects the transport variant that supports interceptors, and throws if no variant does", () => {
   const interceptors: Interceptor[] = [(next) => next];
   expect(selectTransport({ transport: "fetch", interceptors }, table)).toBe(intercepted);
   expect(selectTransport({ transport: "fetch", interceptors: [] }, table)).toBe(create);
@@ -65,7 +65,7 @@ test("selects the variant that supports interceptors, or throws if there is none
   );
 });
 
-test("rejects a custom transport in an entry point without Connect", () => {
+test("rejects a custom transport in an entry point that does not include Connect", () => {
   const transport = () => ({}) as Transport;
   expect(() => selectTransport({ transport }, lean)).toThrow(
     new TypeError(`"transport" cannot be a function in this entry point: it takes Connect`),

@@ -141,7 +141,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(ids).toEqual(Array.from({ length: 10_000 }, (_, i) => BigInt(i)));
   });
 
-  test("buffers about 1 MiB for a stalled reader and resumes when it consumes", async () => {
+  test("buffers about 1 MiB for a stalled reader, and resumes once the reader consumes messages", async () => {
     transport = create();
     endless.over = false;
     const untaken: number[] = [];
@@ -173,7 +173,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(endless.given).toBeLessThan(500);
   });
 
-  test("fails a stream with a timeout when it expires, and leaves other streams open", async () => {
+  test("fails a stream when its timeout expires, and leaves other streams open", async () => {
     transport = create();
     const open = read(transport, { consumerId: 5n });
     await until(() => open.told.length === 2);
@@ -194,7 +194,7 @@ test.each<[name: string, create: () => StreamingTransport]>([
   ["socket", () => streamingSocketTransport(dialNode)(urlOf(http2), {})],
   ["fetch", () => streamingFetchTransport(urlOf(http1), {})],
   ["node", () => createNodeTransport(urlOf(http2), {})],
-])("close() fails open streams over %s as lost", async (_, create) => {
+])('close() fails open streams as "lost" (%s)', async (_, create) => {
   transport = create();
   const { told, over } = read(transport, { consumerId: 5n });
   await until(() => told.length === 2);

@@ -111,7 +111,7 @@ function plain(message: unknown): unknown {
 }
 
 describe.each(messages)("%s", (_, type, desc) => {
-  test("encodes and decodes like protobuf-es", async () => {
+  test("encodes and decodes identically to protobuf-es", async () => {
     const property = fc.property(messageOf(desc), (message) => {
       const theirs = toBinary(desc, create(desc, message));
       const ours = type.encode(message);
@@ -157,7 +157,7 @@ test("every method has the path and message types of its descriptor", () => {
   }
 });
 
-test("interceptors get the descriptor of the protocol version that a call uses", () => {
+test("interceptors receive the method descriptor for the call's protocol version", () => {
   expect(methodOf<DescMethod>(currentWire.createProducer)).toBe(current.ProducerService.method.createProducer);
   expect(methodOf<DescMethod>(v5Wire.createProducer)).toBe(v5.ProducerService.method.createProducer);
   expect(methodOf<DescMethod>(v4Wire.createProducer)).toBe(v4.ProducerService.method.createProducer);

@@ -24,7 +24,7 @@ test("encodes an acknowledgement identically to the generated encoder", async ()
   await check(property, 1_000);
 });
 
-test("encodes correctly beyond the producer cache size and without a message ID", () => {
+test("encodes acks correctly when its producer cache overflows or the message ID is missing", () => {
   const encode = createAckEncoder("s");
   const written = (message: DeliveredMessage) => fromBinary(AckRequestSchema, encode(message).subarray(5)).msgId;
   for (let producer = 0; producer < 300; producer++) {

@@ -71,7 +71,7 @@ describe("the lease of a long-running message", () => {
     expect(losing()).toBe(0);
   });
 
-  test("stays valid whether the broker adds the extension to the deadline or to the current time", async () => {
+  test("stays valid whether the broker extends it from the old deadline or from the current time", async () => {
     for (const adds of [true, false]) {
       let deadline = performance.now() + 30_000;
       const { come, pass } = setUp({
@@ -97,7 +97,7 @@ describe("the lease of a long-running message", () => {
     expect(asked).toEqual([]);
   });
 
-  test("scales its extensions to a custom ack timeout", async () => {
+  test("is extended at intervals that scale with a custom ack timeout", async () => {
     const { come, pass, asked } = setUp({ ackTimeoutMs: 3_000 });
     come(0);
     await pass(30_000);
@@ -109,7 +109,7 @@ describe("the lease of a long-running message", () => {
     ]);
   });
 
-  test("restarts its extension schedule on redelivery", async () => {
+  test("is extended from the first interval again after a redelivery", async () => {
     const { come, pass, asked } = setUp();
     const delivery = come(0);
     await pass(70_000);
@@ -170,7 +170,7 @@ describe("without broker support for lease extension", () => {
     expect(asked.map(({ at }) => at)).toEqual([20_000, 45_000, 70_000]);
   });
 
-  test("reopens the stream right after the unsupported response if the process was paused", async () => {
+  test("reopens the stream as soon as the extension is rejected if the process was paused", async () => {
     const { come, pass, losing } = setUp({ extend });
     come(0);
     await time.advance(100_000);
@@ -203,7 +203,7 @@ test("reports a revoked lease once and stops extending it", async () => {
   expect(losing()).toBe(0);
 });
 
-test("extends 10,000 simultaneous leases in time with bounded concurrency", async () => {
+test("extends 10,000 leases before they expire while limiting concurrent requests", async () => {
   let [underWay, most] = [0, 0];
   const { come, pass, asked, leases, open } = setUp({
     async extend() {

@@ -60,7 +60,7 @@ describe("redeliveries", () => {
     expect(acknowledged).toEqual([0, 0]);
   });
 
-  test("defers an ack that was due between two streams until the redelivery", async () => {
+  test("if no stream is open, defers an ack until the message is redelivered", async () => {
     const { nextStream, acknowledged, receive, handle } = await openSession();
     const first = receive(0);
     nextStream(false);
@@ -71,7 +71,7 @@ describe("redeliveries", () => {
   });
 });
 
-test("repeats a late ack on redelivery, even after thousands of other messages", async () => {
+test("resends a late ack when its message is redelivered, even after thousands of other messages", async () => {
   const time = virtualTime();
   const { acknowledged, receive, handle } = await openSession();
   const first = receive(0);
@@ -134,7 +134,7 @@ test("withholds flow-control credit while more than 64 MiB of messages are unhan
   expect(taken()).toBe(2 * half + 5);
 });
 
-test("delivers each message once and acknowledges all, never the newest before an older one", async () => {
+test("delivers and acknowledges every message, and never acknowledges the newest one early", async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.constant({ type: "deliver" as const }) },
     { weight: 5, arbitrary: fc.record({ type: fc.constant("handle" as const), index: fc.nat(11) }) },

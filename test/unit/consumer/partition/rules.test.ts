@@ -9,7 +9,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-test("unread-stream-blocks-topic: retries cleanup of an aborted consumer for a minute", async () => {
+test("unread-stream-blocks-topic: keeps trying to clean up an aborted consumer for one minute", async () => {
   const subscribe = () => Promise.reject(new CallFailure("deadline", "no answer"));
   const { session, calls } = newSession("exclusive", { subscribe });
   const wanted = new AbortController();
@@ -58,7 +58,7 @@ describe("replay-goes-to-first-stream", () => {
     expect(session.stream?.result).toEqual(again ? { why: "resubscribe" } : undefined);
   });
 
-  test("does not resubscribe again for messages that a second stream also skips", async () => {
+  test("resubscribes only once if successive streams skip the same messages", async () => {
     const { session, receive, nextStream } = await openSession();
     [5, 8].map((offset) => receive(offset));
     const isEnded = (first: number) => {
@@ -114,7 +114,7 @@ describe("key-shared-name-expires", () => {
     ["key-shared", 1_900, 1],
     ["key-shared", 2_100, 2],
     ["shared", 60_000, 1],
-  ] as const)("%s, reconnecting %d ms after the last health check: uses %d name(s)", async (type, awayMs, names) => {
+  ] as const)("%s: reconnecting %d ms after a health check uses %d consumer name(s)", async (type, awayMs, names) => {
     const { session, calls } = await openSession(type);
     await time.advance(10_000);
     await session.check();
@@ -127,7 +127,7 @@ describe("key-shared-name-expires", () => {
 });
 
 describe("key-shared-loses-messages", () => {
-  test("a leaving consumer acknowledges after its stream ends, except for the newest message", async () => {
+  test("a leaving consumer acknowledges all but the newest message after its stream ends", async () => {
     const { session, receive, handle, acknowledged } = await openSession("key-shared");
     const deliveries = [1, 3, 2].map((offset) => receive(offset));
     await session.leave(new AbortController().signal, () => true);

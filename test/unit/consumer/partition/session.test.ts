@@ -22,7 +22,7 @@ describe("a session without workarounds", () => {
     expect(acknowledged).toEqual([2, 1]);
   });
 
-  test("resubscribes at the new owner and keeps in-flight messages when the broker dies", async () => {
+  test("resubscribes to the topic's new owner and keeps in-flight messages when the broker dies", async () => {
     const reason = new CallFailure("lost", "the connection is gone");
     const trial = await openSession("exclusive", { isConnected: () => Promise.reject(reason) }, []);
     const delivery = trial.receive(1);
@@ -36,7 +36,7 @@ describe("a session without workarounds", () => {
   test.each([
     ["the same consumer", 1n, ["attached"]],
     ["a new consumer, as after a move", 2n, ["attached", "attached"]],
-  ])("resubscribes without a retry event as %s", async (_, nextId, events) => {
+  ])("emits no retry event when it resubscribes as %s", async (_, nextId, events) => {
     const ids = [1n, nextId];
     const subscribe: Driver["subscribe"] = async (owner) => ({ owner, consumerId: ids.shift() as bigint });
     const trial = await openSession("exclusive", { subscribe }, []);
@@ -91,7 +91,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("nacks a message at most three times and keeps the newest while it has an older one", async () => {
+  test("nacks each message at most three times, and stops nacking the newest while an older one remains", async () => {
     const { pass, again } = await stopped();
     await pass(1_250);
     again(2, 4, 6);
@@ -102,7 +102,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("closes its stream until resumed instead of nacking messages that may be redeliveries", async () => {
+  test("closes its stream until it resumes, instead of nacking messages that may be redeliveries", async () => {
     const { session, pass, handle, begun, resumed, acknowledged } = await stopped(60_000);
     expect([await pass(5_000), session.stream?.result]).toEqual([[], undefined]);
     handle(begun);

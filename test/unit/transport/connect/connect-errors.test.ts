@@ -19,7 +19,7 @@ test.each<[FailureKind, Code]>([
   ["deadline", Code.DeadlineExceeded],
   ["aborted", Code.Canceled],
   ["garbled", Code.Unknown],
-])("maps failure kind %s to gRPC code %s for interceptors, and back", (kind, code) => {
+])("converts between failure kind %s and gRPC code %s for interceptors", (kind, code) => {
   const failure = new CallFailure(kind, "why");
   const error = toConnectError(failure);
   expect(error).toMatchObject({ code, rawMessage: "why", cause: failure });

@@ -31,7 +31,7 @@ describe("toCallFailure", () => {
     expect(toCallFailure(made(Code.Internal, "wrapped", new Error("between", { cause: dial })), facts())).toBe(dial);
   });
 
-  test("gives an aborted signal precedence over other errors", () => {
+  test("classifies any error as an abort if the signal is aborted", () => {
     const signal = AbortSignal.abort();
     const dial = new CallFailure("unreachable", "cannot connect");
     for (const reason of [
@@ -161,7 +161,7 @@ describe("toCallFailure", () => {
     }
   });
 
-  test("adds a hint for the URL scheme if the server does not support HTTP/2", () => {
+  test("suggests checking the URL scheme if the server does not support HTTP/2", () => {
     const silent = made(Code.Aborted, "socket hang up");
     expect(toCallFailure(silent, facts({ spokeHttp2: false })).message).toContain("https://");
     expect(toCallFailure(silent, facts({ spokeHttp2: false, url: "https://b:1" })).message).toContain(
@@ -215,7 +215,7 @@ describe("findCause", () => {
   });
 });
 
-test("plainWords runs in linear time on a long message", { timeout: 60_000 }, () => {
+test("plainWords() runs in linear time on a long error message", { timeout: 60_000 }, () => {
   // A backtracking regex would rescan the message from every position, which takes minutes.
   const words = "a".repeat(1_000_000);
   expect(plainWords(new Error(words))).toBe(words);

@@ -67,7 +67,7 @@ test("queues calls above the concurrent stream limit and starts them as others f
   expect(calls).toHaveLength(6);
 });
 
-test("does not send a queued call that is cancelled, and fails one that times out as refused", () => {
+test('never sends a queued call that is cancelled or times out, and reports the timeout as "refused"', () => {
   const { calls, canceled, call, allow } = setUp(0);
   const [first, second] = [call(), call()];
   first.cancel();

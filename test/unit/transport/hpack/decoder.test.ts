@@ -75,7 +75,7 @@ describe("the HPACK decoder", () => {
     expect(decoder.table.length).toBe(1);
   });
 
-  test("empties the table when an entry exceeds its size", () => {
+  test("empties the dynamic table when an entry is larger than the table", () => {
     const decoder = decoderOf({ maxTableSize: 40 });
     decoder.decode(hex("4001 6101 62"));
     expect(decoder.decode(hex("4001 61 0a 6363 6363 6363 6363 6363"))).toEqual(["a", "cccccccccc"]);
@@ -157,7 +157,7 @@ describe("the cache of decoded blocks", () => {
     expect(decoder.decode(block(1))).toBe(first);
   });
 
-  test("caches blocks that do not use the dynamic table even if there is one", () => {
+  test("caches blocks that do not use the dynamic table, even if the table is enabled", () => {
     const decoder = decoderOf();
     const first = decoder.decode(block(1));
     decoder.decode(hex("4001 6101 62"));

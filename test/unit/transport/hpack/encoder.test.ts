@@ -109,7 +109,7 @@ describe("SETTINGS_HEADER_TABLE_SIZE", () => {
 });
 
 describe("prepared fields", () => {
-  test("reuses the encoded block from the third request on", () => {
+  test("reuses the encoded block for the third and subsequent requests", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     const blocks = Array.from({ length: 5 }, () => encoder.encodePrepared(prepared));
@@ -131,7 +131,7 @@ describe("prepared fields", () => {
     expect(encoder.encodePrepared(other)).toBe(encoder.encodePrepared(other));
   });
 
-  test("encodes prepared fields followed by additional fields, indexed or not", () => {
+  test("encodes prepared fields followed by additional indexed or literal fields", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     const rests = [["grpc-timeout", "1S"], ["te", "else"], ["authorization", "x".repeat(500)], ["te", "else"], []];

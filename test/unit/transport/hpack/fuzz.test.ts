@@ -51,7 +51,7 @@ function check(decoder: Decoder, maxTableSize: number): void {
 }
 
 describe("malformed HPACK blocks", () => {
-  test(`decodes ${blocks.toLocaleString("en")} blocks or throws HpackError`, { timeout: 60_000 + blocks }, () => {
+  test(`throws only HpackError for ${blocks.toLocaleString("en")} fuzzed blocks`, { timeout: 60_000 + blocks }, () => {
     const random = seeded(Number(process.env["SEED"] ?? 1));
     const outcomes = { fields: 0, COMPRESSION_ERROR: 0, LIST_TOO_LARGE: 0 };
     for (let done = 0; done < blocks; ) {
@@ -86,7 +86,7 @@ describe("malformed HPACK blocks", () => {
     expect(Math.min(...Object.values(outcomes))).toBeGreaterThan(blocks / 100);
   });
 
-  test("decodes every prefix of a block or throws HpackError", () => {
+  test("either decodes or throws HpackError for every prefix of a block", () => {
     const random = seeded(2);
     for (let round = 0; round < 200; round++) {
       const block = createEncoder().encode(randomList(random, 4));

@@ -138,7 +138,7 @@ describe("with an nghttp2 client", () => {
   test("exchanges client headers while the table sizes change", () =>
     exchange([4_096, 0, 100, 65_536, 300], [4_096, 0, 100, 65_536, 300]));
 
-  test("decodes Huffman-coded values with every nonzero byte", async () => {
+  test("decodes Huffman-coded values that contain every nonzero byte value", async () => {
     const server = createServer();
     const port = await listening(server);
     const client = http2.connect(`http://127.0.0.1:${port}`);

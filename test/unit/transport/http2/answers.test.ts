@@ -45,7 +45,7 @@ describe("responses", () => {
     expect(one.events).toEqual([`headers ${ok.join(" ")} grpc-status 5 end`]);
   });
 
-  test("delivers END_STREAM on a DATA frame, even an empty one", () => {
+  test("reports the end of the stream when a DATA frame has END_STREAM, even if the frame is empty", () => {
     const { call, feed } = harness();
     const [one, other] = [call(), call()];
     feed(headers(1, ok), data(1, "abc", true), headers(3, ok), data(3, "", true));

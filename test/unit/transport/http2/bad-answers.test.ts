@@ -48,7 +48,7 @@ test.each<Case>([
   expect([connection.takesRequests(), connection.load()]).toEqual([true, 0]);
 });
 
-test("a header bomb resets its stream but keeps the connection open, even for a cancelled stream", () => {
+test("resets the stream but keeps the connection open on a header bomb, even if the call was cancelled", () => {
   const { connection, call, feed, sent } = harness();
   const [one, given] = [call(), call()];
   connection.cancel(given.stream);

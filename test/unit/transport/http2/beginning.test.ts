@@ -26,7 +26,7 @@ test("sends a request without waiting for the peer's SETTINGS", () => {
   expect(one.events.at(-1)).toBe("headers grpc-status 0 end");
 });
 
-test("assigns consecutive odd stream IDs, and ends a request without a body on HEADERS", () => {
+test("assigns consecutive odd stream IDs, and sets END_STREAM on HEADERS if a request has no body", () => {
   const { call, sent } = harness();
   call();
   call(Uint8Array.of(1));
@@ -34,7 +34,7 @@ test("assigns consecutive odd stream IDs, and ends a request without a body on H
   expect(sent()).toEqual(["HEADERS 1 1 end", "HEADERS 3 1", "DATA 3 1 end", "HEADERS 5 1"]);
 });
 
-test("streams a request body in chunks and ignores writes after its end", () => {
+test("streams a request body in chunks and ignores writes after the body has ended", () => {
   const { connection, call, sent } = harness();
   const one = call(undefined, { more: true });
   connection.write(one.stream, Uint8Array.of(1, 2, 3), false);
@@ -48,7 +48,7 @@ test("streams a request body in chunks and ignores writes after its end", () => 
   expect([one.events, other.events]).toEqual([["drain"], ["drain"]]);
 });
 
-test("acknowledges SETTINGS before sending frames that use them, and does not acknowledge an ack", () => {
+test("acknowledges SETTINGS before sending frames that use them, and ignores a SETTINGS ack", () => {
   const { feed, sent, call, told } = harness({}, false);
   feed(settings([1, 0]));
   call();
@@ -77,7 +77,7 @@ test("acknowledges a PING with its payload, and does not respond to a PING ack",
 });
 
 describe("connection close", () => {
-  test("fails open calls as lost and queued calls as refused, and sends nothing more", () => {
+  test('fails open calls as "lost" and queued calls as "refused", and sends no more frames', () => {
     const { connection, call, feed, told, socket, sent } = harness();
     feed(settings([3, 1]));
     const [one, waiting] = [call(), call()];
@@ -97,7 +97,7 @@ describe("connection close", () => {
     expect([one.events, waiting.events, told]).toEqual([["failed lost"], ["failed refused"], ["end Error"]]);
   });
 
-  test("fails calls as lost, with the cause, if the peer closes in the middle of a frame", () => {
+  test('fails calls as "lost" and includes the cause if the peer closes in the middle of a frame', () => {
     const { connection, call, feed, told } = harness();
     const one = call();
     feed(headers(1, ok), data(1, "abc").subarray(0, 10));
@@ -109,7 +109,7 @@ describe("connection close", () => {
     expect(told).toEqual(["end Error"]);
   });
 
-  test("does not notify calls that another call's failure handler cancels", () => {
+  test("does not notify a call that is cancelled by the failure handler of another call", () => {
     const { connection, call } = harness();
     const others: ReturnType<typeof call>[] = [];
     connection.request(Uint8Array.of(0x82), undefined, false, {

@@ -25,7 +25,7 @@ const bad = good.map((frames, i) => mutated(seeded(1_000 + i), frames));
 test.each([
   ["good", good],
   ["bad", bad],
-])("handles %s input identically for any chunking", (_, conversations) => {
+])("handles %s input identically however it is split into chunks", (_, conversations) => {
   conversations.forEach((frames, i) => {
     const bytes = join(...frames);
     const whole = told(frames.length === 0 ? [] : [bytes]);

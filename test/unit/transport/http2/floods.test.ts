@@ -59,7 +59,7 @@ describe("flood protection", () => {
     expect(connection.takesRequests()).toBe(true);
   });
 
-  test("tolerates a PING per DATA frame, and a reset and window updates per stream", () => {
+  test("tolerates one PING per DATA frame, and a reset and a few window updates per stream", () => {
     const { feed, call, connection } = harness();
     for (let id = 1; id < 60_000; id += 2) {
       call(Uint8Array.of(1));

@@ -80,7 +80,7 @@ function run(seed: number): { ended: boolean; answers: number } {
   return { ended, answers: calls.filter(({ it }) => it.events.at(-1)?.endsWith(" end")).length };
 }
 
-test(`ends every call once and never throws on ${rounds} mostly malformed inputs`, {
+test(`ends every call exactly once and never throws for ${rounds} fuzzed inputs`, {
   timeout: 300_000 + rounds * 10,
 }, () => {
   let answers = 0;

@@ -64,7 +64,7 @@ test("a long-lived connection does not retain finished streams", async () => {
   expect(streams.filter((stream) => stream.deref()).length).toBeLessThan(5);
 });
 
-test("tracks cancelled streams until they end, up to a maximum count", () => {
+test("tracks a limited number of cancelled streams until they end", () => {
   const givenUp = createGivenUp(100);
   const add = (id: number) => givenUp.add({ id, credit: 10, gotHeaders: false });
   add(1);

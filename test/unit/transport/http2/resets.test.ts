@@ -39,7 +39,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toEqual(idsOf(calls).slice(16, 40));
   });
 
-  test("resets 16 streams at a time, one second after the peer confirms the previous batch", () => {
+  test("resets streams in batches of 16, each one second after the peer confirms the previous batch", () => {
     const { call, cancel, resets, feed, wait, connection } = begin();
     const calls = call(40);
     cancel(calls);
@@ -61,7 +61,7 @@ describe("cancelled calls", () => {
     expect([...first.reset, ...second.reset, ...third.reset]).toEqual(idsOf(calls));
   });
 
-  test("does not treat the ack of earlier SETTINGS as confirmation of a batch", () => {
+  test("does not treat the ack of an earlier SETTINGS frame as confirmation of a batch of resets", () => {
     const { call, cancel, resets, feed, wait } = begin(false);
     cancel(call(40));
     expect(resets()).toMatchObject({ reset: { length: 16 }, asked: 2 });
@@ -73,7 +73,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toHaveLength(16);
   });
 
-  test("does not reset or notify a cancelled stream whose response arrives first", () => {
+  test("does not reset a cancelled stream or notify its listener if the response arrives before the reset", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(40);
     cancel(calls);
@@ -84,7 +84,7 @@ describe("cancelled calls", () => {
     expect(calls.flatMap(({ events }) => events).filter((event) => event !== "drain")).toEqual([]);
   });
 
-  test("limits resets to a burst of 200 and 30 per second, even for streams that the peer has seen", () => {
+  test("limits resets to 30 per second after a burst of 200, even for streams that the peer has seen", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(1_001);
     feed(answer(2_001));
@@ -140,7 +140,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toHaveLength(16);
   });
 
-  test("refuses the next call after a deferred reset frees a slot for the last stream ID", () => {
+  test("refuses new calls once a call that waited for a deferred reset has used the last stream ID", () => {
     const { connection, call, feed, wait, frames } = harness({ firstStreamId: 2 ** 31 - 1 - 2 * 201 });
     feed(settings([3, 1]));
     for (let i = 0; i < 201; i++) {

@@ -35,7 +35,7 @@ describe("outbound flow control", () => {
     expect(join(...sent.slice(1).map(({ payload }) => payload))).toEqual(bytes);
   });
 
-  test("shares the connection window round-robin, and a blocked stream does not stall others", () => {
+  test("shares the connection window round-robin, without letting a blocked stream stall the others", () => {
     const { call, frames, feed } = harness();
     feed(settings([4, 100]));
     const stalled = call(numbered(1_000));

@@ -19,7 +19,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(sent()).toEqual(["RST 7 1", "HEADERS 11 1", "DATA 11 1 end"]);
   });
 
-  test("handles a limit of 0 and later increases without closing open streams", () => {
+  test("handles a stream limit that drops to 0 and rises again, without closing open streams", () => {
     const { call, feed, sent } = harness();
     const open = [call(), call()];
     feed(settings([3, 0]));
@@ -59,7 +59,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
 });
 
 describe("GOAWAY", () => {
-  test("drains on the first GOAWAY, and refuses streams above the last ID of the second", () => {
+  test("starts draining on the first GOAWAY, and refuses streams above the second GOAWAY's last stream ID", () => {
     const { connection, call, feed, told, socket } = harness();
     const [one, two, three] = [call(), call(), call()];
     feed(goaway(2 ** 31 - 1));
@@ -91,7 +91,7 @@ describe("GOAWAY", () => {
     expect(connection.takesRequests()).toBe(false);
   });
 
-  test("refuses each queued call once, even if no stream is open", () => {
+  test("refuses each queued call exactly once, even if no stream is open", () => {
     const { call, feed } = harness();
     feed(settings([3, 0]));
     const waiting = [call(), call(), call()];
@@ -110,7 +110,7 @@ describe("GOAWAY", () => {
     expect(sent()).toEqual([]);
   });
 
-  test("fails a stream above the last ID as lost if its response has started", () => {
+  test('fails a stream above the last stream ID as "lost" if its response has started', () => {
     const { call, feed } = harness();
     const one = call();
     feed(headers(1, ok), goaway(0));
@@ -133,7 +133,7 @@ describe("RST_STREAM", () => {
     [2, "reset"],
     [8, "reset"],
     [0xffff_ffff, "reset"],
-  ])("on code %d, fails the call as %s and keeps the connection open", (code, kind) => {
+  ])('on error code %d, fails the call as "%s" and keeps the connection open', (code, kind) => {
     const { connection, call, feed } = harness();
     const [one, other] = [call(), call()];
     feed(rst(1, code), answer(3));

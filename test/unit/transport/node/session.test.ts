@@ -55,7 +55,7 @@ describe("cancelled calls over node:http2", () => {
     await expect.poll(() => reset).toBe(100);
   });
 
-  test("reads responses that arrive before the reset to the end, without resetting", async () => {
+  test("drains a cancelled stream instead of resetting it if its response arrives first", async () => {
     await serve();
     const given = await calls(40);
     await expect.poll(() => taken.length).toBe(40);

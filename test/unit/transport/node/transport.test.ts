@@ -71,13 +71,13 @@ describe("cases in which connect-node's session manager crashes or hangs", () =>
     expect(told).toEqual(["lost"]);
   });
 
-  test("a call beyond the last stream of a GOAWAY counts as never sent", { timeout: 10_000 }, async () => {
+  test("treats a call above the last stream ID of a GOAWAY as never sent", { timeout: 10_000 }, async () => {
     const { told } = await callTo((socket) => socket.write(frame(7, 0, [...uint32(0), ...uint32(0)])));
     expect(told).toEqual(["refused"]);
   });
 });
 
-test("a call to a closed port counts as never sent", async () => {
+test("treats a call to a closed port as never sent", async () => {
   const server = createTcpServer();
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -87,7 +87,7 @@ test("a call to a closed port counts as never sent", async () => {
   expect(reading.told).toEqual(["unreachable"]);
 });
 
-test("canceled calls are reset 16 at a time", async () => {
+test("resets cancelled calls in batches of 16", async () => {
   let taken = 0;
   let reset = 0;
   const server = createServer().on("stream", (stream) => {

@@ -84,7 +84,7 @@ describe("a truncated message", () => {
     ["after its prefix", [message, message.subarray(0, 5)]],
   ];
 
-  test.each(cuts)("yields earlier messages, then fails as garbled if a message is truncated %s", async (_, body) => {
+  test.each(cuts)('yields earlier messages, then fails as "garbled" if a message is truncated %s', async (_, body) => {
     const { messages, failure } = await streamed({ body, trailer: ok });
     expect(messages.map(({ requestId }) => requestId)).toEqual([7n]);
     expect(failure).toMatchObject({ name: "CallFailure", kind: "garbled" });
@@ -95,11 +95,11 @@ describe("a truncated message", () => {
     expect(failure).toMatchObject({ kind: "status", status: Code.Unavailable, message: "going" });
   });
 
-  test.each(cuts)("fails as lost if a message is truncated %s and there is no status", async (_, body) => {
+  test.each(cuts)('fails as "lost" if a message is truncated %s and there is no status', async (_, body) => {
     expect((await streamed({ body })).failure).toMatchObject({ kind: "lost" });
   });
 
-  test("fails a unary call as garbled if its message is truncated", async () => {
+  test('fails a unary call as "garbled" if its message is truncated', async () => {
     expect(await failureOf({ body: [empty.subarray(0, 4)], trailer: ok })).toMatchObject({ kind: "garbled" });
   });
 });

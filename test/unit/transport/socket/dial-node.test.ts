@@ -46,7 +46,7 @@ function dial(url: string, act: (stream: ByteStream, told: string) => void = () 
   });
 }
 
-test("reports a closed port as unreachable, once", async () => {
+test('reports a closed port as "unreachable" exactly once', async () => {
   const url = await listen(() => {});
   await new Promise((resolve) => server.close(resolve));
   expect(await dial(url)).toEqual(["close unreachable"]);
@@ -63,7 +63,7 @@ test("delivers the remaining data and closes without a failure when the peer clo
   expect(await dial(url)).toEqual(["open", "bytes bye", "close undefined"]);
 });
 
-test("reports a TCP reset as lost", async () => {
+test('reports a TCP reset as "lost"', async () => {
   const url = await listen((socket) => socket.once("data", () => socket.resetAndDestroy()));
   expect(await dial(url, (it, word) => word === "open" && it.write(Buffer.from("x")))).toEqual(["open", "close lost"]);
 });
@@ -162,7 +162,7 @@ test("allows reuse of written buffers once isTaken() is true, even with a slow r
   expect(Buffer.compare(Buffer.concat(got), wanted)).toBe(0);
 });
 
-test("reports an invalid client certificate as untrusted instead of throwing", async () => {
+test('reports an invalid client certificate as an "untrusted" failure instead of throwing', async () => {
   const failures = await new Promise<unknown[]>((resolve) => {
     const told: unknown[] = [];
     dialNode(

@@ -72,7 +72,7 @@ async function run(seed: number): Promise<string[]> {
   return all;
 }
 
-test(`settles every call on ${rounds} mostly malformed inputs`, {
+test(`settles every call for ${rounds} fuzzed inputs`, {
   timeout: 60_000 + rounds * 50,
 }, async () => {
   const kinds: Record<string, number> = {};

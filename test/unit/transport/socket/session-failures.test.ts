@@ -60,7 +60,7 @@ describe("call failures", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("reports a close before any data as lost, not silent, if the broker has responded before", () => {
+  test('reports a close before any data as "lost" if the broker responded on an earlier connection', () => {
     const { call, lines, accept } = start();
     call();
     accept().speak(answer(1));
@@ -81,7 +81,7 @@ describe("call failures", () => {
 });
 
 describe("close", () => {
-  test("fails in-flight calls on all connections as lost, and later calls as aborted", () => {
+  test('fails in-flight calls on all connections as "lost", and later calls as "aborted"', () => {
     const { session, call, accept, lines } = start();
     const old = call();
     accept().speak(goaway(2 ** 31 - 1));

@@ -20,7 +20,7 @@ describe("connections", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("supports a server that uses the HPACK dynamic table although it is disabled", async () => {
+  test("supports a server that uses the HPACK dynamic table although the client disabled the table", async () => {
     const { call, accept } = start();
     const calls = [call(), call(), call()];
     const peer = accept();
@@ -120,7 +120,7 @@ describe("connections", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("leaves no timer after the connection closes", () => {
+  test("clears all timers when the connection closes", () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"] });
     const { call, accept } = start();
     call();
@@ -176,7 +176,7 @@ describe("transparent retries", () => {
     expect(waiting.map(({ events }) => events)).toEqual([whole, whole]);
   });
 
-  test("retries each queued call once after GOAWAY", async () => {
+  test("retries each queued call exactly once after GOAWAY", async () => {
     const { call, accept } = start();
     call();
     const line = accept();

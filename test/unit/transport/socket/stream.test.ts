@@ -157,7 +157,7 @@ describe("server streams", () => {
     expect(line.sent().filter((text) => text.startsWith("RST"))).toEqual(["RST 1 8"]);
   });
 
-  test("fails a stream when its timeout expires, and leaves no timer", async () => {
+  test("fails a stream when its timeout expires, and clears the timer", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
     const { transport, accept } = start();
     const limited = read(transport, { timeoutMs: 100 });
@@ -211,7 +211,7 @@ describe("stream backpressure", () => {
     expect(allowed).toBeGreaterThanOrEqual(1 << 19);
   });
 
-  test("delivers a message larger than the window, and holds the next until it is consumed", async () => {
+  test("delivers a message larger than the window, and withholds the next until the first is consumed", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage() {} });
     const line = accept();
@@ -255,7 +255,7 @@ describe("the connection of a server stream", () => {
     expect(old.done).toContain("end");
   });
 
-  test("makes at most four attempts for a refused stream, and does not retry an open one", () => {
+  test("makes at most four attempts for a refused stream, and does not retry a stream that has opened", () => {
     const { transport, accept } = start();
     const refused = read(transport);
     const line = accept();
@@ -268,7 +268,7 @@ describe("the connection of a server stream", () => {
     expect(open.told).toEqual(["open", "reset"]);
   });
 
-  test("fails a stream as lost when its connection is lost", () => {
+  test('fails a stream as "lost" when its connection drops', () => {
     const { transport, accept } = start();
     const { told } = read(transport);
     const line = accept();
@@ -325,7 +325,7 @@ describe("the connection of a server stream", () => {
     expect(told).toEqual(["open", "lost"]);
   });
 
-  test("pings after one second for a unary call, however long the stream has been idle", async () => {
+  test("pings one second after a unary call starts, regardless of how long the stream has been idle", async () => {
     const { transport, accept, lines } = watched();
     read(transport);
     const line = accept();

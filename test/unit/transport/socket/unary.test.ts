@@ -98,7 +98,7 @@ describe("timeouts", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("fails a connecting call as deadline and a queued call as refused on timeout", async () => {
+  test('reports a timeout as "deadline" while connecting and as "refused" while the call is queued', async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, lines, accept } = start();
     const first = outcome(short(transport, { timeoutMs: 100 }));
@@ -175,7 +175,7 @@ describe("cancellation", () => {
     expect(call.told).toEqual([]);
   });
 
-  test("ignores cancel() after the call has ended, and leaves no timer", async () => {
+  test("ignores cancel() after the call has ended, and leaves no timer running", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, accept } = start();
     const calls = [listened(transport), listened(transport)];
