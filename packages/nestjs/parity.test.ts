@@ -250,7 +250,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(await lastValueFrom(client.send("p", 1))).toBe(true);
   });
 
-  test("reuses a client and a strategy after close(), calling only the new application's handlers", async () => {
+  test("a client and a strategy can be reused after close(), and only the new application's handlers run", async () => {
     const setup = await setUp();
     const strategy = setup.server();
     const seen: string[] = [];
@@ -274,7 +274,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(seen).toEqual(["first", "second"]);
   });
 
-  test("reports connects and disconnects through status and listeners", async () => {
+  test("reports connections and disconnections through the status observable and event listeners", async () => {
     const { client, app, breakDown } = await start([[[MessagePattern("p")], () => 1]]);
     const seen = { client: [] as unknown[], server: [] as unknown[], events: [] as string[] };
     client.status.subscribe((status) => seen.client.push(status));

@@ -34,7 +34,7 @@ test("forwards all values and the error of an observable to the caller", async (
   expect(got).toEqual([1, 2, { code: 7 }]);
 });
 
-test("does not acknowledge events whose observables fail, and fails liveness once blocked", async () => {
+test("does not acknowledge events whose observables fail, and fails the liveness check once they block delivery", async () => {
   const failing = async () =>
     concat(
       of(1).pipe(delay(10)),
@@ -59,7 +59,7 @@ test("rejects two patterns that map to the same topic", async () => {
   expect(String(failure)).toContain("both map to topic /default/a-b");
 });
 
-test("resumes a pattern that was blocked by failed events once the handler succeeds", async () => {
+test("resumes event delivery when a failing handler recovers", async () => {
   let isReady = false;
   const saved: unknown[] = [];
   const save = async (order: unknown) => (isReady ? saved.push(order) : Promise.reject(new Error("no database")));

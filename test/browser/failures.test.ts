@@ -63,7 +63,7 @@ const publishIn = (page: Page, work: Partial<Work> & { url: string }): Promise<T
 
 const textsAt = (broker: EmbeddedBroker) => broker.messages(topic).map(({ text }) => text);
 
-describe("failures that the browser does not explain", () => {
+describe("failures for which the browser reports no reason", () => {
   const origins = (one: Site) => `its CORS settings do not allow the origin ${one.origin}`;
 
   test("times out and warns about CORS if the proxy does not allow the page's origin", async () => {
@@ -201,7 +201,7 @@ describe("a page with messages in flight", () => {
     expect(textsAt(broker)).toEqual(["before", "kept"]);
   });
 
-  test("publishes a gap-free prefix of the messages if the page navigates away", async () => {
+  test("publishes the leading messages without gaps if the page navigates away", async () => {
     const { broker, url } = await cluster();
     const page = await open();
     const texts = Array.from({ length: 2_000 }, (_, i) => `${i}`);

@@ -98,7 +98,7 @@ test("shows possible causes while the proxy is down, and publishes again once it
   expect(broker.messages(topic).map(({ text }) => text)).toEqual(["before", "after"]);
 });
 
-test("npm run page works without Envoy", async () => {
+test('the example started by "npm run page" works without Envoy', async () => {
   const child = spawn("node", ["examples/browser/serve.ts"], { env: { ...process.env, PORT: "0" }, stdio: "pipe" });
   closing.push(async () => void child.kill("SIGTERM"));
   const line = await new Promise<string>((resolve, reject) => {

@@ -34,7 +34,8 @@ const checks: Record<string, () => Promise<void> | void> = {
   "the recorded result of every broker error matches its expectation": () =>
     command("node", ["scripts/error-rows.ts", "table"]),
   "the tables of broker versions are up to date": () => command("node", ["scripts/broker-table.ts", "check"]),
-  "each broker bug workaround has the same name in the code, embedded broker, tests and docs": rulesHaveOneName,
+  "each broker bug workaround has the same name in the client, the embedded broker, the tests and the docs":
+    rulesHaveOneName,
   "JSDoc links resolve to symbols": linksLeadSomewhere,
   "exported type names are unique": typesHaveOwnNames,
   "comments avoid indefinite pronouns": commentsNameWhoActs,

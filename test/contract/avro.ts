@@ -111,7 +111,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "a differing Avro definition fails with SCHEMA_MISMATCH for datums and warns for containers",
+    name: "an Avro definition mismatch fails with SCHEMA_MISMATCH in the datum encoding, but only warns for containers",
     needs: ["registry"],
     async run({ connect, topic, subject }) {
       const warnings: string[] = [];
@@ -143,7 +143,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: 'the "enforce" policy accepts a tagged Avro datum if payload validation is off',
+    name: 'the "enforce" policy accepts an Avro datum with a schema ID if payload validation is off',
     needs: ["topicSchemaConfig"],
     async run(context) {
       const schema = avro(context.subject(), { schema: row, encoding: "datum" });
@@ -152,7 +152,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "declares Avro as bytes on a broker without a schema registry, and warns once",
+    name: "declares an Avro schema as bytes on a broker without a schema registry, and warns once",
     needs: ["inlineSchema"],
     run: (context) => bytesToTheTopic(context, avro(context.subject(), { schema: row, encoding: "datum" })),
   },

@@ -9,7 +9,7 @@ import { casesFor, runCase } from "./world.ts";
 const { runtime, generation } = inject("run");
 const world = await useBrokers(inject("run"));
 
-test("executes on the runtime that the project specifies", () => {
+test("runs on the runtime that the test project specifies", () => {
   expect("Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node").toBe(runtime);
 });
 

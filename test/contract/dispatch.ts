@@ -80,7 +80,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "adopts a topic's dispatch by default, and rejects a different one with DISPATCH_MISMATCH",
+    name: "uses the topic's dispatch mode by default, and rejects a different mode with DISPATCH_MISMATCH",
     needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const danube = connect();

@@ -29,7 +29,7 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "declares double and Protobuf as bytes on a broker without a schema registry, and warns once",
+      name: "declares double and Protobuf schemas as bytes on a broker without a schema registry, and warns once",
       async run(context) {
         await bytesToTheTopic(context, double(context.subject("double")));
         await bytesToTheTopic(context, protobuf(context.subject("protobuf"), MsgIDSchema));

@@ -59,7 +59,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "await using closes the producer and the client",
+    name: '"await using" closes the producer and the client',
     async run({ connect, topic, read }) {
       const name = topic();
       await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -130,7 +130,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "status() reports counters, producers, owners, connections and events",
+    name: "status() reports counters, producers, topic owners, connections and events",
     async run({ connect, topic }) {
       const name = topic();
       const events: string[] = [];

@@ -119,7 +119,7 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "rejects a new topic whose name is a prefix of an existing one with TOPIC_CONFLICT",
+    name: "fails with TOPIC_CONFLICT if the name of a new topic is a prefix of an existing topic's name",
     needs: ["shapeCompared"],
     async run({ connect, topic }) {
       const danube = connect();

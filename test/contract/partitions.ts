@@ -35,7 +35,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: 'adopts a topic\'s partition count by default, and increases it only if "grow" is set',
+    name: 'uses the topic\'s partition count by default, and increases it only if "grow" is set',
     async run({ connect, topic }) {
       const name = topic();
       await connect().createProducer({ topic: name, partitions: 2 });
@@ -69,7 +69,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "added partitions inherit the dispatch of the existing partitions",
+    name: "added partitions inherit the dispatch mode of the existing partitions",
     needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const name = topic("grown");
@@ -82,7 +82,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: 'adding partitions requires "dispatch" if the broker does not report it',
+    name: 'adding partitions requires the "dispatch" option if the broker does not report the dispatch mode',
     needs: ["reliableOptions"],
     async run({ connect, topic }) {
       const name = topic("grown");

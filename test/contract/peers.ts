@@ -5,8 +5,10 @@
 export const peers: Record<string, Record<string, string>> = {
   // The broker's own tests of the Rust client: danube-broker/tests.
   "partitioned_basic.rs": {
-    partitioned_basic_exclusive: "shared and exclusive subscriptions receive all partitions, in order within each",
-    partitioned_basic_shared: "shared and exclusive subscriptions receive all partitions, in order within each",
+    partitioned_basic_exclusive:
+      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
+    partitioned_basic_shared:
+      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
   },
   "partitioned_variants.rs": {
     partitioned_queue_shared_distribution_and_partition_coverage:
@@ -27,10 +29,11 @@ export const peers: Record<string, Record<string, string>> = {
     producer_with_registered_schema_succeeds: "producers reuse an existing subject without adding a version",
     producer_with_unregistered_schema_fails:
       "register: false requires an existing subject, and creates no topic if it is missing",
-    producer_without_schema_works: "messages have no schema ID without a schema, or with bytes() without a subject",
+    producer_without_schema_works:
+      "messages have no schema ID if the producer has no schema or uses bytes() without a subject",
     schema_versioning_evolution:
-      "registers a new definition as the next version, and reuses the version of a known one",
-    consumer_receives_schema_metadata: "registers each codec's schema type as version 1 and tags messages with it",
+      "registers a new definition as the next version, and reuses the version of an existing definition",
+    consumer_receives_schema_metadata: "registers each codec's schema as version 1 and tags messages with that version",
     multiple_producers_same_schema: "producers reuse an existing subject without adding a version",
   },
   "schema_compatibility.rs": {
@@ -58,18 +61,19 @@ export const peers: Record<string, Record<string, string>> = {
     avro_schema_end_to_end: "round-trips an Avro record in the datum, container and JSON encodings",
     string_schema_type: "text() round-trips strings as UTF-8",
     bytes_schema_type: "bytes() with a subject round-trips payloads unchanged",
-    verify_schema_metadata_in_messages: "registers each codec's schema type as version 1 and tags messages with it",
+    verify_schema_metadata_in_messages:
+      "registers each codec's schema as version 1 and tags messages with that version",
     second_producer_different_subject_fails:
       "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
   },
   "schema_version_selection.rs": {
     producer_pin_to_specific_version:
-      "a producer pinned to a schema version tags messages with it, even if newer ones exist",
+      "a producer pinned to a schema version tags messages with that version, even if newer versions exist",
     producer_minimum_version_uses_latest: "version: { min } selects the latest schema version if it meets the minimum",
     multiple_producers_different_versions: "a topic accepts producers that use different versions of its subject",
     producer_invalid_version_fails: "an unknown pinned schema version fails with SCHEMA_NOT_FOUND and creates no topic",
     producer_no_version_uses_latest:
-      'uses the latest schema version, unless a definition without "version" matches an older one',
+      'uses the latest schema version, unless "version" is omitted and the definition matches an older version',
     producer_minimum_version_at_boundary: "version: { min } selects the latest schema version if it meets the minimum",
   },
   "topic_schema_config.rs": {
@@ -78,7 +82,7 @@ export const peers: Record<string, Record<string, string>> = {
     second_producer_different_schema_fails:
       "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
     producer_without_schema_can_connect:
-      "producers with and without a schema can share a topic, whichever is created first",
+      "producers with and without a schema can share a topic, regardless of creation order",
     topic_allows_different_versions_same_subject:
       "a topic accepts producers that use different versions of its subject",
   },
@@ -115,9 +119,9 @@ export const peers: Record<string, Record<string, string>> = {
   },
   "reliable_dispatch_failure_handling.rs": {
     reliable_exclusive_nack_redelivers_same_message:
-      "nack() redelivers a message with an incremented attempt until it is acknowledged",
+      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
     reliable_shared_nack_redelivers_same_message:
-      "nack() redelivers a message with an incremented attempt until it is acknowledged",
+      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
     reliable_exclusive_ack_timeout_redelivers_same_message:
       "handles a message once even if the handler exceeds the ack timeout",
     reliable_retry_exhausted_drop_skips_poisoned_message:
@@ -126,12 +130,12 @@ export const peers: Record<string, Record<string, string>> = {
       "drops or dead-letters a poison message according to the subscription's failure policy",
   },
   "reliable_dispatch_heartbeat.rs": {
-    test_notification_coalescing_recovery: "delivers bursts of messages completely and in order across pauses",
+    test_notification_coalescing_recovery: "delivers every message in order when bursts are separated by pauses",
     test_subscription_creation_race_condition:
       "a consumer that subscribes during publishing receives every subsequent message",
     test_consumer_disconnect_during_notification:
       "redelivers the unacknowledged message first after a consumer reconnects",
-    test_poll_next_returns_none_recovery: "delivers bursts of messages completely and in order across pauses",
+    test_poll_next_returns_none_recovery: "delivers every message in order when bursts are separated by pauses",
   },
   "reliable_topic_move_shared_fs.rs": {
     reliable_topic_move_shared_fs_continues_offsets:
@@ -179,8 +183,10 @@ export const peers: Record<string, Record<string, string>> = {
     TestFanoutExclusive: "each exclusive subscription of a topic receives every message, in order",
   },
   "partitioned_basic_test.go": {
-    TestPartitionedBasicExclusive: "shared and exclusive subscriptions receive all partitions, in order within each",
-    TestPartitionedBasicShared: "shared and exclusive subscriptions receive all partitions, in order within each",
+    TestPartitionedBasicExclusive:
+      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
+    TestPartitionedBasicShared:
+      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
   },
   "reliable_dispatch_test.go": {
     TestReliableDispatchExclusive:
@@ -192,8 +198,10 @@ export const peers: Record<string, Record<string, string>> = {
     TestQueueSharedRoundRobin: "a shared subscription distributes messages evenly, each to one consumer",
   },
   "reliable_nack_test.go": {
-    TestReliableNackExclusive: "nack() redelivers a message with an incremented attempt until it is acknowledged",
-    TestReliableNackShared: "nack() redelivers a message with an incremented attempt until it is acknowledged",
+    TestReliableNackExclusive:
+      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
+    TestReliableNackShared:
+      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
   },
   "key_shared_test.go": {
     TestKeySharedBasic: "key-shared, reliable: delivers the messages of a key to one consumer, in order",
@@ -201,12 +209,15 @@ export const peers: Record<string, Record<string, string>> = {
   },
   "schema_subject_test.go": {
     TestProducerWithRegisteredSchema: "producers reuse an existing subject without adding a version",
-    TestProducerWithoutSchema: "messages have no schema ID without a schema, or with bytes() without a subject",
-    TestSchemaVersionEvolution: "registers a new definition as the next version, and reuses the version of a known one",
+    TestProducerWithoutSchema:
+      "messages have no schema ID if the producer has no schema or uses bytes() without a subject",
+    TestSchemaVersionEvolution:
+      "registers a new definition as the next version, and reuses the version of an existing definition",
   },
   "schema_version_test.go": {
-    TestProducerPinToVersion: "a producer pinned to a schema version tags messages with it, even if newer ones exist",
+    TestProducerPinToVersion:
+      "a producer pinned to a schema version tags messages with that version, even if newer versions exist",
     TestProducerLatestVersion:
-      'uses the latest schema version, unless a definition without "version" matches an older one',
+      'uses the latest schema version, unless "version" is omitted and the definition matches an older version',
   },
 };

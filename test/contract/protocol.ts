@@ -75,7 +75,7 @@ export const protocolCases: Case[] = [
     },
   },
   {
-    name: "emits protocol-found once for concurrent producers and caches the result",
+    name: "emits one protocol-found event for concurrent producers and caches the detected version",
     needs: ["inlineSchema"],
     async run(context) {
       const { topic } = context;

@@ -152,7 +152,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "accepts a 4 MiB encoded message and rejects one byte more with MESSAGE_TOO_LARGE",
+    name: "accepts an encoded message of exactly 4 MiB and rejects a larger one with MESSAGE_TOO_LARGE",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -170,7 +170,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "reports MESSAGE_TOO_LARGE when the broker rejects the size, and keeps the producer usable",
+    name: "reports MESSAGE_TOO_LARGE when the broker rejects an oversized message, and keeps the producer usable",
     async run({ connect, topic }) {
       const { send } = await connect({ maxMessageBytes: 16_000_000 }).createProducer({ topic: topic() });
       const error = await rejection(send(new Uint8Array(5_000_000)));

@@ -56,7 +56,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "registers a new definition as the next version, and reuses the version of a known one",
+      name: "registers a new definition as the next version, and reuses the version of an existing definition",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -196,7 +196,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "schemas.delete() removes a version from versions() but not latest(), and ignores unknown ones",
+      name: "schemas.delete() removes a version from versions() but not from latest(), and ignores unknown versions",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";

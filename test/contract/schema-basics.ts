@@ -41,7 +41,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "producers with and without a schema can share a topic, whichever is created first",
+    name: "producers with and without a schema can share a topic, regardless of creation order",
     async run({ connect, topic, subject, read }) {
       const danube = connect();
       const dispatch = "reliable";
@@ -60,7 +60,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "messages have no schema ID without a schema, or with bytes() without a subject",
+    name: "messages have no schema ID if the producer has no schema or uses bytes() without a subject",
     async run({ connect, topic, read }) {
       const name = topic();
       const danube = connect();

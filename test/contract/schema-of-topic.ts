@@ -39,7 +39,7 @@ export const schemaOfTopicCases: Case[] = [
     run: tellsWhatWasCreated,
   },
   {
-    name: "schemas.ofTopic() returns the default inline schema for a topic created without one",
+    name: "schemas.ofTopic() returns the default inline schema for a topic created without a schema",
     needs: ["inlineSchema"],
     async run({ connect, topic }) {
       const { createProducer, schemas } = connect();

@@ -87,7 +87,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: 'the default "warn" policy accepts untagged messages, and "none" disables all validation',
+      name: 'the default "warn" policy accepts messages without a schema ID, and "none" disables all validation',
       async run(context) {
         const { connect, topic, subject } = context;
         const danube = connect();

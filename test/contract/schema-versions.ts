@@ -32,7 +32,7 @@ export const schemaVersionCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "a producer pinned to a schema version tags messages with it, even if newer ones exist",
+      name: "a producer pinned to a schema version tags messages with that version, even if newer versions exist",
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;
@@ -45,7 +45,7 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: 'uses the latest schema version, unless a definition without "version" matches an older one',
+      name: 'uses the latest schema version, unless "version" is omitted and the definition matches an older version',
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;

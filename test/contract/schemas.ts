@@ -101,7 +101,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "a differing definition warns once with SCHEMA_DIFFERS and uses the latest version",
+      name: "warns once with SCHEMA_DIFFERS and uses the latest version if the definition is not registered",
       async run({ connect, topic, subject, read }) {
         const name = topic();
         const warnings: string[] = [];
@@ -165,7 +165,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "registers each codec's schema type as version 1 and tags messages with it",
+      name: "registers each codec's schema as version 1 and tags messages with that version",
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -185,7 +185,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "eight clients that concurrently register a new subject create one version",
+      name: "only one version is created when eight clients concurrently register a new subject",
       async run({ urls, connect, topic, subject }) {
         const schema = json(subject(), { schema: objectOf({ id: "integer" }) });
         await Promise.all(

@@ -34,7 +34,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a topic created without a schema is bound by the first producer that has one",
+      name: "a topic created without a schema is bound to the subject of the first producer with a schema",
       async run({ connect, topic, subject }) {
         const danube = connect();
         const plain = await danube.createProducer({ topic: topic(), name: "plain" });
@@ -48,7 +48,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: 'rejects untagged messages with SCHEMA_REJECTED only while the policy is "enforce"',
+      name: 'rejects messages without a schema ID with SCHEMA_REJECTED only while the policy is "enforce"',
       async run({ connect, topic, subject, read }) {
         const danube = connect();
         const { schemas } = danube;
@@ -72,7 +72,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: 'schemas.configureTopic() rebinds a topic, and "enforce" then rejects the previous subject',
+      name: 'schemas.configureTopic() rebinds a topic, and the "enforce" policy then rejects the previous subject',
       async run({ connect, topic, subject }) {
         const danube = connect();
         const { schemas } = danube;

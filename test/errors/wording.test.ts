@@ -51,20 +51,23 @@ function saying(rpc: Rpc, code: Code): { text: string; times: number }[] {
 }
 
 describe.concurrent.each(tested)("%s with reworded broker errors", (rpc) => {
-  test.each(codes.map((code) => ({ code, name: Code[code] })))("settles in time on status $name", async ({ code }) => {
-    for (const { text, times } of saying(rpc, code)) {
-      await using broker = await startBroker();
-      await using danube = connect({
-        brokers: broker.urls,
-        sendTimeoutMs: callMs,
-        createTimeoutMs: callMs,
-        onEvent: () => {},
-      });
-      const told = { rpc, code, text, times };
-      const tryIt = rpc === "SendMessage" ? sendAll : callOnce;
-      expect({ ...told, complaint: await tryIt(broker, danube, told) }).toEqual({ ...told, complaint: undefined });
-    }
-  });
+  test.each(codes.map((code) => ({ code, name: Code[code] })))(
+    "settles within the timeout when the broker returns status $name",
+    async ({ code }) => {
+      for (const { text, times } of saying(rpc, code)) {
+        await using broker = await startBroker();
+        await using danube = connect({
+          brokers: broker.urls,
+          sendTimeoutMs: callMs,
+          createTimeoutMs: callMs,
+          onEvent: () => {},
+        });
+        const told = { rpc, code, text, times };
+        const tryIt = rpc === "SendMessage" ? sendAll : callOnce;
+        expect({ ...told, complaint: await tryIt(broker, danube, told) }).toEqual({ ...told, complaint: undefined });
+      }
+    },
+  );
 });
 
 interface Told {

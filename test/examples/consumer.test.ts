@@ -64,7 +64,7 @@ async function publish(topic: string, texts: readonly string[], optionsOf: (i: n
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `message ${i}`);
 
-test("loop: prints each message once, until Ctrl-C", async () => {
+test("the loop example prints each message once until it is interrupted", async () => {
   const loop = start("loop");
   await loop.prints("waiting");
   await publish("/default/orders", ["one", "two"], () => ({ key: "user-1" }));
@@ -77,7 +77,7 @@ test("loop: prints each message once, until Ctrl-C", async () => {
   ]);
 });
 
-test("worker: preserves per-key order and finishes in-flight jobs on SIGTERM", async () => {
+test("the worker example preserves per-key order and finishes in-flight jobs on SIGTERM", async () => {
   const worker = start("worker");
   await worker.prints("waiting");
   await publish("/default/jobs", numbered(40), (i) => ({ key: `key ${i % 4}` }));
@@ -91,7 +91,7 @@ test("worker: preserves per-key order and finishes in-flight jobs on SIGTERM", a
   }
 });
 
-test("dead-letters: republishes failed messages to their source topic", async () => {
+test("the dead-letters example republishes failed messages to their source topic", async () => {
   const topic = "/default/repairs";
   const repairs = await danube.subscribe({
     topic,
@@ -109,7 +109,7 @@ test("dead-letters: republishes failed messages to their source topic", async ()
   expect(again.sort()).toEqual(numbered(3).map((text, i) => [text, `key ${i}`, { number: String(i) }]));
 });
 
-test("dead-letters: keeps the schema version of each message", async () => {
+test("the dead-letters example keeps the schema version of each message", async () => {
   const topic = "/default/typed-repairs";
   const field = (name: string) => ({ name, type: "int", default: 0 });
   const schemaOf = (...names: string[]) =>
@@ -138,7 +138,7 @@ test("dead-letters: keeps the schema version of each message", async () => {
   ]);
 });
 
-test("database: stores each message exactly once across two runs", async () => {
+test("the database example stores each message exactly once across two runs", async () => {
   const file = join(folder, "events.db");
   const first = start("database", file);
   await first.prints("waiting");
@@ -158,7 +158,7 @@ test("database: stores each message exactly once across two runs", async () => {
   database.close();
 });
 
-test("scheduled: processes at most 100 messages per run and leaves the rest for the next", async () => {
+test("the scheduled example processes at most 100 messages per run and leaves the rest for the next run", async () => {
   const empty = start("scheduled");
   await empty.end();
   expect(empty.lines()).toEqual(["0 reports"]);
@@ -172,7 +172,7 @@ test("scheduled: processes at most 100 messages per run and leaves the rest for 
   expect([...full.lines(), ...rest.lines()].filter((line) => line.startsWith("message"))).toEqual(numbered(130));
 });
 
-test("typed: publishes and consumes a typed message", async () => {
+test("the typed example publishes and consumes a typed message", async () => {
   const typed = start("typed");
   await typed.end();
   expect(typed.lines()).toEqual(["order 17: tea and cups"]);

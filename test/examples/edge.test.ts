@@ -46,7 +46,7 @@ test("responds with the error code when publishing fails", async () => {
   expect((await fetch(url)).status).toBe(405);
 });
 
-test("npm run edge works without Envoy", async () => {
+test('the example started by "npm run edge" works without Envoy', async () => {
   const port = await freePort();
   const alone = await startProgram("env", [`PORT=${port}`, process.execPath, "examples/edge/serve.ts"], port);
   try {

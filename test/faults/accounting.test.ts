@@ -30,14 +30,14 @@ const wait = (ms: number) => sleep(ms);
 const unreliable = { dispatch: "non-reliable" } as const;
 
 const scenarios: Record<string, Scenario> = {
-  "an owner is killed and its topics fail over": {
+  "a topic owner is killed and its topics fail over": {
     act: (world) => killed(world, [0]),
   },
-  "lookups return a dead owner for 5 s": {
+  "lookups return a crashed broker as the topic owner for 5 s": {
     brokers: { failoverMs: 5_000 },
     act: (world) => killed(world, [1], 6_000),
   },
-  "an owner is restarted": {
+  "a topic owner is restarted": {
     act: async ({ embedded }) => embedded?.restart(0),
   },
   "all brokers are killed and restarted": {

@@ -116,7 +116,7 @@ describe("the producer cache", () => {
     expect(asked(broker)).toEqual(before);
   });
 
-  test("recovers when the cached owner is dead", async () => {
+  test("recovers when the cached topic owner is down", async () => {
     const broker = await start({ brokers: 3 });
     const { store } = createStore();
     const options = { brokers: broker.urls };
@@ -142,13 +142,13 @@ describe("the producer cache", () => {
       return { broker, store, written, options, before: asked(broker) };
     }
 
-    test("uses the entry without a lookup", async () => {
+    test("uses a cached entry without a topic lookup", async () => {
       const { broker, store, options, before } = await startWith("non-reliable");
       await publish(store, options);
       expect(asked(broker)).toEqual(before);
     });
 
-    test("corrects a wrong cached dispatch mode on the next CreateProducer (Danube 0.17)", async () => {
+    test("corrects a wrong cached dispatch mode on the next CreateProducer call (Danube 0.17)", async () => {
       const { broker, store, written, options, before } = await startWith("reliable");
       await publish(store, options);
       expect(asked(broker)).toEqual(before);

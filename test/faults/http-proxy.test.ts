@@ -139,7 +139,7 @@ describe("a failing HTTP proxy", () => {
     ["requires credentials", says("HTTP/1.1 407 Proxy Authentication Required"), "UNAUTHENTICATED", /407.*"proxy"/],
     ["denies access", says("HTTP/1.1 403 Forbidden"), "PERMISSION_DENIED", /403/],
     ["does not support CONNECT", says("HTTP/1.1 405 Method Not Allowed"), "PROTOCOL", /405.*CONNECT/],
-    ["does not speak HTTP", says("220 mail.example ESMTP"), "PROTOCOL", /invalid HTTP response/],
+    ["sends a response that is not HTTP", says("220 mail.example ESMTP"), "PROTOCOL", /invalid HTTP response/],
   ])("fails immediately if the proxy %s", async (_, way, code, words) => {
     const proxy = await proxyTo(() => way);
     const danube = client({

@@ -123,7 +123,7 @@ describe("a broker that is slower than the producer", () => {
     },
   );
 
-  test("keeps the connection and sends other messages once when 2,000 sends time out together", async () => {
+  test("keeps the connection open and does not duplicate other messages when 2,000 sends time out together", async () => {
     broker = await startBroker();
     danube = connect({ ...patient, brokers: broker.urls });
     const impatient = await danube.createProducer({ topic, order: "none", maxInFlight: 2_000, sendTimeoutMs: 1_000 });

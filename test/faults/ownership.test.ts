@@ -49,7 +49,7 @@ describe("a proxy in front of the cluster", () => {
     expect(danube.status().connections).toMatchObject([{ url }, { url, brokerUrl: url }]);
   });
 
-  test("recovers when the owner dies behind the proxy", async () => {
+  test("recovers when the topic's owner crashes behind the proxy", async () => {
     const broker = await start({ brokers: 3, proxy: true });
     const { send } = await client({ brokers: broker.urls }).danube.createProducer({
       topic: "/default/proxied",
@@ -63,7 +63,7 @@ describe("a proxy in front of the cluster", () => {
 });
 
 describe("advertised addresses", () => {
-  test("does not connect to an advertised 0.0.0.0 if the responding broker is the owner", async () => {
+  test("does not connect to the advertised address 0.0.0.0 if the responding broker owns the topic", async () => {
     const broker = await start({ brokers: 1, advertisedHost: "0.0.0.0" });
     const { danube } = client({ brokers: broker.urls });
     const { send } = await danube.createProducer({ topic: "/default/unspecified" });
@@ -136,7 +136,7 @@ describe("topic names that share a prefix", () => {
       }
     });
 
-    test(`finds the owner or reports AMBIGUOUS_OWNER with a single seed (assignment ${turn})`, async () => {
+    test(`finds the topic's owner from a single seed, or reports AMBIGUOUS_OWNER (assignment ${turn})`, async () => {
       const broker = await withNames(turn);
       for (const seed of broker.urls) {
         const { danube, events } = client({ brokers: seed });
@@ -156,7 +156,7 @@ describe("topic names that share a prefix", () => {
     });
   }
 
-  test("finds the owner from a single seed if other topics reveal every broker", async () => {
+  test("finds a topic's owner from a single seed if every broker can be discovered through other topics", async () => {
     const broker = await withNames(1);
     const { danube: all } = client({ brokers: broker.urls });
     await Promise.all(Array.from({ length: 6 }, (_, i) => all.createProducer({ topic: `/default/beside${i}` })));
@@ -186,7 +186,7 @@ describe("topic names that share a prefix", () => {
     }
   });
 
-  test("does not create a second owner for a producer created after the topic moves", async () => {
+  test("does not give a moved topic a second owner when a new producer is created", async () => {
     const broker = await start({ brokers: 3 });
     const { danube } = client({ brokers: broker.urls });
     await danube.createProducer({ topic: "/default/first" });

@@ -97,7 +97,7 @@ describe.each<[string, (rows: Subscription, handle: Write) => Promise<unknown>]>
     },
   ],
 ])("close() in %s", (_, read) => {
-  test("waits for the running handler when its timer calls close()", async () => {
+  test("waits for a running handler that calls close() from a timer", async () => {
     const { rows, danube, broker } = await setUp(1);
     const steps: string[] = [];
     await read(rows, async () => {

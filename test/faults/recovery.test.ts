@@ -135,7 +135,7 @@ describe("send outcomes", () => {
     expect(texts(broker)).toEqual(["once"]);
   });
 
-  test("times out with outcome not-sent and cause UNAVAILABLE if no broker is reachable", async () => {
+  test('times out with outcome "not-sent" and cause UNAVAILABLE if no broker is reachable', async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     await Promise.all([0, 1, 2].map((i) => broker.kill(i)));
@@ -146,7 +146,7 @@ describe("send outcomes", () => {
     expect(error.cause).toMatchObject({ code: "UNAVAILABLE" });
   });
 
-  test("times out with outcome unknown while waiting for the response", async () => {
+  test('times out with outcome "unknown" while waiting for the response', async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
@@ -164,7 +164,7 @@ describe("send outcomes", () => {
     expect(texts(broker)).toContain("x");
   });
 
-  test("reports outcome unknown for an aborted in-flight send, and not-sent for a queued one", async () => {
+  test('reports outcome "unknown" for an aborted in-flight send, and "not-sent" for a queued one', async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
@@ -178,7 +178,7 @@ describe("send outcomes", () => {
     ]);
   });
 
-  test("reports outcome rejected if the broker rejects the message", async () => {
+  test('reports outcome "rejected" if the broker rejects the message', async () => {
     const broker = await cluster({ maxMessageSize: 10 });
     const { send } = await client(broker).danube.createProducer({ topic });
     expect(await failure(send("more than ten bytes"))).toMatchObject({
@@ -216,7 +216,7 @@ describe("a partitioned topic", () => {
     expect(producer.partitions).toBe(6);
   });
 
-  test("recovers a dead broker's partitions in order, without blocking the other partitions", async () => {
+  test("recovers a failed broker's partitions and preserves message order, without blocking other partitions", async () => {
     const broker = await cluster({ failoverMs: 2_000 });
     const { danube } = client(broker);
     const { send } = await danube.createProducer({ topic, partitions: 6, dispatch: "reliable" });
@@ -296,7 +296,7 @@ describe("cleanup after failures", () => {
 
 describe("closing during createProducer()", () => {
   for (const microtasks of [0, 1, 2, 4, 8, 16, 32]) {
-    test(`rejects with CLOSED or returns a closed producer, ${microtasks} microtasks after the lookup`, async () => {
+    test(`rejects with CLOSED or returns a closed producer if closed ${microtasks} microtasks after the lookup`, async () => {
       const broker = await cluster({ brokers: 1 });
       let found = () => {};
       const owner = new Promise<void>((resolve) => (found = resolve));
@@ -345,7 +345,7 @@ describe("persistent and unrecognized failures", () => {
     await send("y");
   });
 
-  test("recreates the producer on an unrecognized error if the broker has lost it", async () => {
+  test("recreates the producer after an unrecognized error if the broker no longer has the producer", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await broker.moveTopic(topic, (ownerOf(broker) + 1) % 3);
@@ -386,7 +386,7 @@ describe("creating a producer", () => {
     });
   });
 
-  test("fails with PRODUCER_LIMIT at the producer limit, and TOPIC_NOT_FOUND without auto-creation", async () => {
+  test("fails with PRODUCER_LIMIT at the producer limit, and with TOPIC_NOT_FOUND if topic auto-creation is off", async () => {
     const broker = await cluster({ maxProducersPerTopic: 1, autoCreateTopics: true });
     const { danube } = client(broker);
     await danube.createProducer({ topic, name: "first" });

@@ -182,7 +182,7 @@ test("handles non-gRPC and malformed responses that echo the token", async () =>
   }
 });
 
-test("reports silent, unreachable and resetting brokers as TIMEOUT or UNAVAILABLE", async () => {
+test("reports TIMEOUT or UNAVAILABLE if a broker is unresponsive, is unreachable or resets the connection", async () => {
   expect(await use("silence", { brokers: await serve("*", () => undefined) })).toContain("TIMEOUT");
   expect(await use("silent sends", { brokers: await serve("SendMessage", () => undefined) })).toContain("TIMEOUT");
   expect(await use("nobody", { brokers: `http://127.0.0.1:${await refusingPort()}` })).toContain("UNAVAILABLE");

@@ -64,7 +64,7 @@ describe("redirects to a plaintext address", () => {
     }
   }
 
-  test("sends the token to a plaintext address with allowInsecure", async () => {
+  test("sends the token to a plaintext address if allowInsecure is set", async () => {
     const elsewhere = await serve(served);
     const seed = await serve(leadingTo(() => redirectTo(`http://0.0.0.0:${elsewhere.port}`)));
     await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token, allowInsecure: true });
@@ -165,7 +165,7 @@ describe("error messages from a broker", () => {
   const failing = (words: string, header = {}) =>
     serve((call) => (call.rpc === "CreateProducer" ? { status: 7, words, header } : served(call)));
 
-  test("contain no terminal escape sequences or line breaks", async () => {
+  test("terminal escape sequences and line breaks are removed", async () => {
     const seed = await failing("no\r\n\u001b[31mroot\u001b[0m\u0007\u009b2J\u2028\u202elogged in");
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
@@ -175,7 +175,7 @@ describe("error messages from a broker", () => {
     }
   });
 
-  test("are truncated if they are too long", async () => {
+  test("overlong messages are truncated", async () => {
     const seed = await failing("long,".repeat(2_400));
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
@@ -183,7 +183,7 @@ describe("error messages from a broker", () => {
     expect(error.message).toContain("more characters");
   });
 
-  test("fail only the affected call if the trailers exceed 64 KiB", async () => {
+  test("trailers larger than 64 KiB fail only the affected call", async () => {
     let odd = true;
     const seed = await serve((call) =>
       call.rpc === "CreateProducer" && odd ? { status: 7, words: "x".repeat(200_000) } : served(call),
@@ -199,7 +199,7 @@ describe("error messages from a broker", () => {
 });
 
 describe("tokens", () => {
-  test("refreshes the token once and completes all sends if it is rotated while sends are in flight", async () => {
+  test("refreshes the token once and completes all in-flight sends when the token is rotated", async () => {
     let good = "first-token";
     const seed = await serve((call) =>
       call.header.authorization === `Bearer ${good}` ? served(call) : { status: 16, words: "Invalid token" },

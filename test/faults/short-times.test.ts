@@ -6,7 +6,7 @@ import { connect } from "./connect.ts";
 
 // The send timeout is shorter than the attempt timeout, so no attempt ever times out by itself.
 
-test("detects an unresponsive owner even if sendTimeoutMs is shorter than attemptTimeoutMs", async () => {
+test("detects an unresponsive topic owner even if sendTimeoutMs is shorter than attemptTimeoutMs", async () => {
   const world = await embeddedWorld({ failoverMs: 200 });
   const danube = connect({
     brokers: world.urls,

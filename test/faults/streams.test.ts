@@ -92,14 +92,17 @@ test("queues 10,000 concurrent sends on one connection without retries or duplic
 test.each([
   ["plain", []],
   ["intercepted", [pass]],
-])("%s calls can wait for a free stream for longer than attemptTimeoutMs", async (_, interceptors) => {
-  proxy = await limitStreams(broker.urls[0] as string, 4);
-  start(proxy.url, { attemptTimeoutMs: 2_000, interceptors });
-  const { send } = await danube.createProducer({ topic, order: "none" });
-  broker.fault({ rpc: "SendMessage", delayMs: 200, times: 100 });
-  await Promise.all(Array.from({ length: 100 }, () => send("order")));
-  expect([broker.messages(topic).length, happened("disconnected")]).toEqual([100, 0]);
-});
+])(
+  "%s calls do not time out when they wait longer than attemptTimeoutMs for a free stream",
+  async (_, interceptors) => {
+    proxy = await limitStreams(broker.urls[0] as string, 4);
+    start(proxy.url, { attemptTimeoutMs: 2_000, interceptors });
+    const { send } = await danube.createProducer({ topic, order: "none" });
+    broker.fault({ rpc: "SendMessage", delayMs: 200, times: 100 });
+    await Promise.all(Array.from({ length: 100 }, () => send("order")));
+    expect([broker.messages(topic).length, happened("disconnected")]).toEqual([100, 0]);
+  },
+);
 
 test("adapts when the proxy raises its stream limit, lowers it, or sets it to zero", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 4);

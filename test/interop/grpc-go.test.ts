@@ -64,7 +64,7 @@ test("neither loses nor duplicates concurrent calls when the maximum connection 
   expect(Math.max(...counts)).toBe(calls);
 });
 
-test("loses a call on the fourth ping to a server that limits pings, then pings less often", async () => {
+test("pings less often after a server that limits pings drops a call on the fourth ping", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
   const { post } = await serve();
   /** Advances the keepalive clock by `seconds`, leaving time for pings to be acknowledged. */

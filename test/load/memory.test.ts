@@ -29,7 +29,7 @@ test("10,000 idle producers on 1,000 topics use less than 4 KiB each", async () 
   await danube.close();
 });
 
-test("10,000 producers that idle for an hour after a send add no calls, timers or memory", async () => {
+test("10,000 producers that are idle for an hour after a send make no calls and use no extra timers or memory", async () => {
   const time = virtualTime();
   const { danube, broker, bytesEach } = await idleProducers(10_000, 1_000, 1);
   const before = broker.calls();

@@ -41,7 +41,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await client.danube.close();
   });
 
-  test("repeats the lookup and releases the transport when a broker dies during sends", async () => {
+  test("repeats the lookup and releases the transport when a broker crashes during sends", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { danube, cluster } = client;
     const { lost, dead } = deaths(client);
@@ -94,7 +94,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
   });
 });
 
-test("uses the same memory per topic with 2,000 topics as with 100, after sending and when idle", async () => {
+test("memory usage per topic is the same for 100 and 2,000 topics, both after sending and when idle", async () => {
   const held = async (count: number, scale: Scale) => {
     const time = virtualTime();
     const clients = await scaledClients(count, scale);

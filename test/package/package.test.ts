@@ -30,30 +30,31 @@ const tarball = await pack(folder);
 beforeAll(install, 600_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test("publint --strict reports nothing", () => must("node", [join(toolbox, "lint.mjs"), tarball]));
+test("publint --strict reports no problems", () => must("node", [join(toolbox, "lint.mjs"), tarball]));
 
-test("attw reports nothing", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
+test("attw reports no problems", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
 
-test("installs on Node 20 with each package manager, and runs the CLI without installation", () =>
+test("installs on Node 20 with each package manager, and runs the CLI without installing it first", () =>
   byEachManager(folder, tarball));
 
 test("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
 
 test("runs on Node 20 and later, Deno and Bun", () => onRuntimes(plain));
 
-test.each(["node", node20])("shares classes and state across entry points, import and require: %s", (node) =>
-  printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
+test.each(["node", node20])(
+  "shares classes and state across entry points, and between import and require, on %s",
+  (node) => printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
 );
 
 test("reports that Node 20 is required when run on Node 18", () => onOldNode(plain));
 
-test("has types for TypeScript 5.9 and 7 under every module resolution", () => types(plain));
+test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", () => types(plain));
 
 test.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (which) =>
   besides(which, folder, tarball),
 );
 
-test("works beside an application's own Connect 2.3.2", () => besideOwnConnect("2.3.2", folder, tarball));
+test("works in an application that depends on Connect 2.3.2", () => besideOwnConnect("2.3.2", folder, tarball));
 
 test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plain));
 

@@ -12,7 +12,7 @@ async function outputOf(args: string[], timeoutMs: number): Promise<string> {
   return output;
 }
 
-test("resolves the package name to this runtime's entry point, and survives a killed broker", async () => {
+test("resolves the package name to this runtime's entry point, and recovers after a broker is killed", async () => {
   const output = await outputOf(["test/runtimes/smoke.ts"], 30_000);
   const entry = { node: "dist/src/entries/main.js", deno: "src/entries/main.ts", bun: "src/entries/main.js" }[runtime];
   expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
@@ -30,7 +30,7 @@ test("a client that timed out does not keep the process alive", async () => {
   expect(await outputOf(["test/runtimes/gives-up.ts"], 8_000)).toContain("TIMEOUT");
 });
 
-test("handlers and loops run in the OpenTelemetry context of their message", async () => {
+test("handlers and message loops run in the OpenTelemetry context of the current message", async () => {
   expect(await outputOf(["test/runtimes/telemetry.ts"], 30_000)).toContain("in context");
 });
 

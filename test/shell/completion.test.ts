@@ -105,7 +105,7 @@ describe("when invoked as danube-js", () => {
   afterAll(() => rmSync(folder, { recursive: true }));
   const printed = (...args: string[]) => spawnSync(process.execPath, [named, ...args], { encoding: "utf8", env: {} });
 
-  test("uses the invoked name in every command line in the help", () => {
+  test("shows the invoked program name in every command in the help text", () => {
     for (const args of [["--help"], ["produce", "--help"], ["topics", "--help"], ["completion", "--help"]]) {
       const { stdout } = printed(...args);
       expect(stdout).toMatch(/^danube-js /);
@@ -114,7 +114,7 @@ describe("when invoked as danube-js", () => {
     expect(printed("prduce").stderr).toContain("`danube-js --help`");
   });
 
-  test("registers completion only for the invoked name", () => {
+  test("registers shell completion only for the invoked program name", () => {
     const { stdout } = printed("completion", "bash");
     expect(stdout).toMatch(/^complete -F _danube_js danube-js$/m);
     expect(stdout).not.toMatch(/_danube(?!_js)|\bdanube /);

@@ -75,7 +75,7 @@ describe("consume with a pipe as standard output", () => {
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("exits after --for even if the reader never reads", async () => {
+  test("exits after the --for duration even if the pipe is never read", async () => {
     const topic = await newTopic();
     const work = `danube consume ${topic} --subscription work --quiet`;
     const ended = shell(`{ ${work} --for 2s; echo "ended with $?" >&2; } | sleep 8`, environment());

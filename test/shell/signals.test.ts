@@ -60,7 +60,7 @@ describe("produce on SIGINT", () => {
   });
 });
 
-test("broker accepts messages until SIGINT", async () => {
+test("the broker command accepts messages until SIGINT", async () => {
   const { child, ended } = start(["broker", "--port", "0", "--json"]);
   let output = "";
   child.stdout.on("data", (text: string) => (output += text));
@@ -72,7 +72,7 @@ test("broker accepts messages until SIGINT", async () => {
   expect(await ended).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("broker --web-origin serves gRPC-Web to that origin", async () => {
+test("the broker command serves gRPC-Web to the origin set with --web-origin", async () => {
   const origin = "https://app.example.com";
   const { child, ended } = start(["broker", "--port", "0", "--web-origin", origin, "--json"]);
   let output = "";

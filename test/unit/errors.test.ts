@@ -105,7 +105,7 @@ describe("DanubeError", () => {
 });
 
 describe("two copies of the module", () => {
-  test("recognize each other's errors with instanceof and isDanubeError", async () => {
+  test("instanceof and isDanubeError() recognize errors from the other copy of the module", async () => {
     const copy = await secondCopy();
     expect(copy.DanubeError).not.toBe(DanubeError);
     const [ours, theirs] = [new DanubeError("CLOSED", "x"), new copy.DanubeError("CLOSED", "x")];
@@ -115,7 +115,7 @@ describe("two copies of the module", () => {
     expect(copy.isDanubeError(ours)).toBe(true);
   });
 
-  test("keep instanceof exact for subclasses", async () => {
+  test("instanceof with a subclass matches only instances of that subclass", async () => {
     const copy = await secondCopy();
     class Special extends DanubeError {}
     const special = new Special("CLOSED", "x");
@@ -139,7 +139,7 @@ describe("isDanubeError", () => {
 });
 
 describe("withOutcome", () => {
-  test("returns a copy that preserves all other fields, including an explicit retryable", () => {
+  test("returns a copy that preserves all other fields, including an explicit retryable flag", () => {
     const cause = new Error("below");
     const error = new DanubeError("PROTOCOL", "why", { cause, retryable: true, outcome: "not-sent" });
     const copy = withOutcome(error, "unknown");

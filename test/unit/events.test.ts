@@ -27,7 +27,7 @@ describe("without a listener", () => {
     expect(log.warnings()).toEqual([warning("one"), warning("two"), warning("one", "AMBIGUOUS_OWNER")]);
   });
 
-  test("limits warnings per code, so one code cannot suppress another", () => {
+  test("limits warnings per code, so that warnings with one code cannot suppress the others", () => {
     const log = createEventLog(undefined);
     for (let i = 0; i < 1_000; i++) {
       log.emit(warning(String(i)));

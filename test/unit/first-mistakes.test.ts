@@ -9,7 +9,7 @@ test.each([[undefined], [[undefined]], [{ brokers: undefined }], [{ brokers: [un
   },
 );
 
-test("connect() accepts a URL list, and send() suggests a fix for an object without a schema", async () => {
+test("connect() accepts a URL list, and send() suggests a fix when passed an object without a schema", async () => {
   await using broker = await startBroker();
   await using danube = connect(broker.urls);
   const { send } = await danube.createProducer({ topic: "/default/orders" });

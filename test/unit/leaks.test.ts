@@ -36,7 +36,7 @@ describe("the library", () => {
     ["a Valibot type error", `"${secret}"`, json("s", { schema: v.number() }), readPayload],
     ["a Valibot action", `"${secret}"`, json("s", { schema: v.pipe(v.string(), v.email()) }), readPayload],
     ["an ArkType error", `"${secret}"`, json("s", { schema: type("string.email") }), readPayload],
-  ])("%s does not leak the payload in events or causes", async (_, payload, schema, handler) => {
+  ])("%s does not leak the payload in events or error causes", async (_, payload, schema, handler) => {
     expect(inspect(await statusAfter(payload, schema, handler), { depth: 9 })).not.toContain(secret);
   });
 
@@ -87,7 +87,7 @@ describe("the CLI", () => {
     ["bool id = 1", `{"id":"${secret}"}`],
     ["enum E { A = 0; } E id = 1", `{"id":"${secret}"}`],
     ["repeated int32 id = 1", `{"id":"${secret}"}`],
-  ])("reports the invalid Protobuf field %s without its value", async (field, line) => {
+  ])("reports an invalid value for the Protobuf field %s without including the value", async (field, line) => {
     const { broker } = await world();
     const folder = folderWith({ "m.proto": `syntax = "proto3"; message M { ${field}; }` });
     const args = ["produce", topic, "-b", broker.adminUrl, "--schema", "protobuf:s", "--schema-file", "m.proto"];

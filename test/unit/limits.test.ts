@@ -69,7 +69,7 @@ test("evicts the oldest of 1,001 in-process checkpoints without losing a message
   expect(again).toEqual([undefined, ...numbered(1_000, 1)]);
 });
 
-test("loses no messages when a redelivery exceeds the ledger's capacity", async () => {
+test("loses no messages when more messages are redelivered than the client can track", async () => {
   const { danube, broker } = await world({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await broker.moveTopic(topic, 0);
@@ -109,7 +109,7 @@ test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
   expect([remembered[0], remembered.slice(-50_000).every(Boolean)]).toEqual([false, true]);
 });
 
-test("never reuses an epoch after a subscription's epoch is evicted", () => {
+test("assigns a new epoch to a subscription whose epoch was evicted", () => {
   const epochs = range(16_385).map((i) => epochOf(topic, `page ${i}`));
   expect(epochs).not.toContain(epochOf(topic, "page 0"));
   expect(epochOf(topic, "page 16384")).toBe(epochs.at(-1));

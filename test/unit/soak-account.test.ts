@@ -21,14 +21,14 @@ function account(triggers: BugTrigger[] = []) {
   return { bugs, ledger, handle };
 }
 
-test("reports a stalled subscription even within a known bug's time window", async () => {
+test("reports a stalled subscription even while a known broker bug is active", async () => {
   const { bugs, ledger } = account([{ bug: "killed-broker-loses-log", topic, at: Date.now() }]);
   const accepted = Array.from({ length: 1_000 }, (_, i) => ({ text: String(i), topic, sentAt: 0, at: Date.now() }));
   const truth = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
   expect(await truth.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
 });
 
-test("excuses message loss only on the bug's topic and until the subscription resumes", () => {
+test("attributes message loss to a known bug only on the affected topic, and only until the subscription resumes", () => {
   const at = Date.now();
   const { bugs, ledger } = account([{ bug: "resumed-subscription-stops", topic, at }]);
   bugs.resumed();
@@ -42,7 +42,7 @@ test("excuses message loss only on the bug's topic and until the subscription re
   expect(wrong.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
 });
 
-test("checks message order outside known bugs' time windows", () => {
+test("checks message order while no known broker bug is active", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const { bugs, ledger, handle } = account([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);

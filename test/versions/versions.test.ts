@@ -76,7 +76,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     return output;
   }
 
-  test.concurrent("the README's consumer receives what its publisher sent earlier", async () => {
+  test.concurrent("the README's consumer example receives the messages that the publisher example sent earlier", async () => {
     await using broker = await startBroker({ generation: "0.19" });
     const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) =>
       code.replace(docsBroker, broker.urls.join()),
@@ -205,9 +205,12 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     );
   });
 
-  test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))("runs the released program %s", async (file) => {
-    await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
-  });
+  test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))(
+    "runs the program %s, written for an earlier release",
+    async (file) => {
+      await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
+    },
+  );
 
   if (runtime !== "node") {
     test.concurrent("runs the quickstart in a clone, with no other runtime on the PATH", async () => {
@@ -264,7 +267,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       expect(await succeeds(start("never-closes.mjs", { brokers: host }, [`--allow-net=${host}`]))).toContain("sent");
     });
 
-    test.concurrent("passes the tests of docs/testing.md under the sanitizers", async () => {
+    test.concurrent("the examples in docs/testing.md pass with Deno's test sanitizers enabled", async () => {
       const blocks = blocksOf("docs/testing.md").filter(({ code }) => code.includes("client/testing"));
       for (const [i, { name, code }] of blocks.entries()) {
         writeFileSync(join(project, `docs_${i}_test.ts`), asDenoTest(name, code));
@@ -285,7 +288,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   if (runtime === "bun") {
-    test.concurrent("suggests --target=bun in a bundle that was built without it", async () => {
+    test.concurrent("suggests --target=bun if a bundle was built without that flag", async () => {
       await using broker = await startBroker();
       const publisher = blocksOf("README.md")[0]?.code.replace(docsBroker, broker.urls.join());
       writeFileSync(join(project, "to-bundle.mjs"), String(publisher));

@@ -43,7 +43,7 @@ async function listen(greet: (socket: Socket) => void, certificate?: string): Pr
 
 const echo = (socket: Socket) => void socket.pipe(socket);
 
-test("reports a refused connection as unreachable, once", async () => {
+test("reports a refused connection as unreachable exactly once", async () => {
   const url = `http://127.0.0.1:${await refusingPort()}`;
   const told = await dial({ url, first: [10, 1_000_000] });
   expect(told.words).toEqual(["close unreachable"]);
@@ -115,7 +115,7 @@ test("destroy() closes the connection before the request ends", async () => {
   expect(events).toEqual(["end", "answer"]);
 });
 
-test("reports a close by the peer without an error, with or without data", async () => {
+test("emits close without an error when the peer closes, whether or not it sent data", async () => {
   expect((await dial({ url: await listen((socket) => socket.end("bye")) })).words).toEqual([
     "open",
     "bytes bye",

@@ -127,7 +127,7 @@ describe.each([
     expect(await count(wire, () => errands([], options)({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 4 });
   });
 
-  test("a cold send follows the redirect to the owner, and a warm send connects to it directly", async () => {
+  test("a cold send follows the redirect to the topic's owner, and a warm send connects to the owner directly", async () => {
     const broker = await cluster();
     const others = errands(broker.urls);
     expect(await others({ messages: ["the topic is there"] })).not.toHaveProperty("error");
@@ -258,7 +258,7 @@ describe("stale cached state", () => {
     expect(await lost()).toMatchObject({ messagesAcknowledged: "3", messagesFailed: "0" });
   });
 
-  test("uses added partitions when they are requested or the client is new", async () => {
+  test("uses added partitions if the producer requests them or the client is new", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls);
     expect(await ask({ producer: { topic, partitions: 2 }, messages: ["one"] })).not.toHaveProperty("error");
@@ -292,7 +292,7 @@ describe("client lifecycle", () => {
     });
   });
 
-  test("status() aggregates counters across all requests, and scopes other fields to the current one", async () => {
+  test("status() aggregates counters across all requests, and reports other fields for the current request only", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps: "producer" });
     await inLanes(60, 30, async (i) => expect(await ask({ messages: [`${i}`] })).not.toHaveProperty("error"));

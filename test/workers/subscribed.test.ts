@@ -37,7 +37,7 @@ test("each request receives and acknowledges the next messages", async () => {
   await broker.acknowledged(topic, "requests");
 });
 
-test("a Durable Object consumes between requests and across a topic move, until it is closed", async () => {
+test("a Durable Object keeps consuming between requests and across a topic move until its subscription is closed", async () => {
   const object = "one";
   expect(await ask({ object })).toEqual([]);
   await publish(["a", "b"]);

@@ -30,7 +30,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "handles deduplicated messages once when a consumer in the same process takes over",
+    name: "handles each deduplicated message once when another consumer in the same process takes over",
     needs: ["redelivery"],
     async run(context) {
       const topic = context.topic("once");
@@ -134,7 +134,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "nack() redelivers a message with an incremented attempt until it is acknowledged",
+    name: "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
     needs: ["redelivery"],
     async run(context) {
       for (const type of types) {
@@ -165,7 +165,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "a consumer stands by while a newer one of the same name is connected, and then resumes",
+    name: "a consumer stays on standby while a newer consumer with the same name is connected, and then resumes",
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "rolling");

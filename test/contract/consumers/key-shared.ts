@@ -220,7 +220,7 @@ export const keySharedCases: Case[] = [
     ],
   ),
   {
-    name: "failover: delivers to the newest consumer, and to the previous one after it closes",
+    name: "failover: delivers to the newest consumer, and to the previous consumer once the newest closes",
     needs: ["redelivery"],
     async run({ connect, topic, subscription }) {
       const options = { topic: topic(), subscription: subscription(), type: "failover" } as const;

@@ -25,7 +25,7 @@ const ofPartition = (texts: readonly string[], index: number) => texts.filter((_
 /** A subscription spans all partitions of a topic. */
 export const subscribedPartitionCases: Case[] = [
   {
-    name: "shared and exclusive subscriptions receive all partitions, in order within each",
+    name: "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
     async run(context) {
       for (const type of ["exclusive", "shared"] as const) {
         const { subscribe, sendAll } = await partitioned(context, type);
@@ -79,7 +79,7 @@ export const subscribedPartitionCases: Case[] = [
     },
   },
   {
-    name: 'the "partitions" option assigns partitions to consumers by share or by index',
+    name: 'the "partitions" option assigns a consumer a share of the partitions or an explicit list',
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "divided");
       const type = "exclusive";

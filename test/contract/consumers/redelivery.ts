@@ -17,7 +17,7 @@ const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 /** Delivery on reliable topics: bursts, deadlines, ack timeouts and failure policies. */
 export const redeliveryCases: Case[] = [
   {
-    name: "delivers bursts of messages completely and in order across pauses",
+    name: "delivers every message in order when bursts are separated by pauses",
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "bursts");
       const consumer = await subscribe("exclusive");

@@ -144,7 +144,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "an exclusive subscription rejects a second consumer name with EXCLUSIVE_CONSUMER",
+    name: "an exclusive subscription rejects a consumer with a different name with EXCLUSIVE_CONSUMER",
     async run(context) {
       const { subscribe, sendAll } = await started(context, "reliable");
       const type = "exclusive";

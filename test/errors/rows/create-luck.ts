@@ -91,7 +91,7 @@ export const createLuckRows: ErrorRow[] = [
   {
     id: "create-unwritten",
     rpcs: ["CreateProducer"],
-    when: "the producer cannot be written to the metadata store; the broker keeps it and returns it on the next call",
+    when: "the producer cannot be written to the metadata store; the broker keeps the producer and returns it on the next call",
     status: Code.PermissionDenied,
     words: "Not able to create the Producer: …",
     error: { code: "UNAVAILABLE" },

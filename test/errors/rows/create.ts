@@ -228,7 +228,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-limit",
     rpcs: ["CreateProducer"],
-    when: "the namespace's `max_producers_per_topic` is reached; closed producers count",
+    when: "the namespace's `max_producers_per_topic` is reached; closed producers count toward the limit",
     status: Code.ResourceExhausted,
     words: "Producer limit reached for topic …. Current: 1, Limit: 1",
     error: { code: "PRODUCER_LIMIT" },

@@ -39,7 +39,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "lookup-no-owner",
     rpcs: ["TopicLookup"],
-    when: "the topic exists but has no owner (non-reliable and unloaded)",
+    when: "the topic has no owner because it is non-reliable and was unloaded",
     status: Code.NotFound,
     words: "Unable to find the requested topic: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -55,7 +55,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "partitions-unknown",
     rpcs: ["TopicPartitions"],
-    when: "the topic does not exist; the list is empty, and `schemas.topicConfig` fails",
+    when: "the topic does not exist; the partition list is empty, and `schemas.topicConfig` fails",
     status: 0,
     words: "",
     error: { code: "TOPIC_NOT_FOUND" },
@@ -68,7 +68,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "partitions-foreign",
     rpcs: ["TopicPartitions"],
-    when: "the topic does not exist but is a prefix of other topics; the client ignores those in the list",
+    when: "the topic does not exist, but its name is a prefix of other topic names; the client ignores those topics",
     status: 0,
     words: "",
     error: { code: "TOPIC_NOT_FOUND" },

@@ -10,7 +10,7 @@ export const receiveRows: ErrorRow[] = [
   {
     id: "receive-asked",
     rpcs: ["ReceiveMessages"],
-    when: "the client requests a stream for consumer 0 to check its permission to consume",
+    when: "the client requests a stream for consumer ID 0 to check whether it has permission to consume",
     status: Code.NotFound,
     words: "The consumer with the id 0 does not exist",
     recovery: "none",

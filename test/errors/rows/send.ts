@@ -204,7 +204,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-buffer",
     rpcs: ["SendMessage"],
-    when: "the write buffer in front of the log fails; the message may be in it",
+    when: "the log's write buffer fails; the message may already be in the buffer",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Other: write buffer …",
     error: { code: "UNAVAILABLE", outcome: "unknown" },

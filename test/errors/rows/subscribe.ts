@@ -105,7 +105,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-exclusive",
     rpcs: ["Subscribe"],
-    when: "an exclusive subscription has a consumer with a different name, even a disconnected one",
+    when: "an exclusive subscription already has a consumer with a different name, even if that consumer is disconnected",
     status: Code.PermissionDenied,
     words:
       "Not able to subscribe to the topic … due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers",
@@ -137,7 +137,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-consumers",
     rpcs: ["Subscribe"],
-    when: "the namespace's `max_consumers_per_topic` is reached; disconnected consumers count",
+    when: "the namespace's `max_consumers_per_topic` is reached; disconnected consumers count toward the limit",
     status: Code.ResourceExhausted,
     words: "Consumer limit per topic reached for …. Current: 3, Limit: 3",
     ...limited,
@@ -158,7 +158,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-sharers",
     rpcs: ["Subscribe"],
-    when: "the namespace's `max_consumers_per_subscription` is reached; disconnected consumers count",
+    when: "the namespace's `max_consumers_per_subscription` is reached; disconnected consumers count toward the limit",
     status: Code.PermissionDenied,
     words:
       "Not able to subscribe to the topic … due to Consumer limit per subscription reached on topic … subscription one. Current: 2, Limit: 2",

@@ -99,7 +99,7 @@ test("sorts partitions numerically", () => {
   expect(parts.map(({ topic }) => topic)).toEqual([`${orders}-part-2`, `${orders}-part-10`]);
 });
 
-test("retries a timed-out delete of a partitioned topic only while it makes progress", async () => {
+test("retries a timed-out deletion of a partitioned topic only while partitions are still being removed", async () => {
   // The number of remaining partitions after each DeleteTopic call. The first two calls time out.
   const left = [30, 20, 10, 0];
   let asked = 0;

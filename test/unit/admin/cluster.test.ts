@@ -109,7 +109,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes topics left without an owner by an unload, and frees their names", async () => {
+  test("deletes topics that have no owner after an unload, so that their names can be reused", async () => {
     for (const partitions of inCluster ? [undefined, 2] : []) {
       const topic = fresh("lost");
       await admin.topics.create(topic, { dispatch: "non-reliable", partitions });
@@ -174,7 +174,7 @@ describe.each(places)("%s", (place) => {
     await producer.close();
   });
 
-  test("deletes a subscription whose name contains a slash, although brokers list it truncated", async () => {
+  test("deletes a subscription whose name contains a slash, even though brokers list a truncated name", async () => {
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       const topic = fresh("slash");
       await admin.topics.create(topic, { dispatch });
@@ -187,7 +187,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes a subscription on the topic's owner only when it has no consumers", async () => {
+  test("deletes a subscription through the topic's owner, and only if the subscription has no consumers", async () => {
     const topic = fresh("subscribed");
     await admin.topics.create(topic, { dispatch: "reliable", partitions: 3 });
     await subscribeOnce(topic, "other");
@@ -204,7 +204,7 @@ describe.each(places)("%s", (place) => {
     await expect(admin.subscriptions.list(fresh("nothing"))).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("starts a deleted and recreated subscription at the next published message", async () => {
+  test("a recreated subscription starts at the next published message", async () => {
     const topic = fresh("again");
     await admin.topics.create(topic, { dispatch: "reliable" });
     await subscribeOnce(topic, "s");

@@ -7,7 +7,7 @@ const workers = { topic, subscription: "workers" };
 const create = { intent: "task_queue" } as const;
 
 describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
-  test("sends peek, timeRange and seek to the owner, even if another topic shares the prefix", async () => {
+  test("sends peek, timeRange and seek calls to the topic's owner, even if another topic shares its name prefix", async () => {
     const { admin, broker } = await world({ brokers });
     await broker.createTopic(topic);
     await broker.createTopic(`${topic}-dlq`);
@@ -27,7 +27,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
     expect(await admin.subscriptions.seek(topic, "workers", "next")).toEqual([{ topic, offset: 250 }]);
   });
 
-  test("seek moves a subscription without consumers", async () => {
+  test("seek() moves the cursor of a subscription that has no consumers", async () => {
     const { admin, danube, broker } = await world({ brokers });
     const first = await danube.subscribe({ ...workers, create: { ...create, partitions: 2 } });
     await Promise.all(["a", "b"].map((text) => broker.publish(topic, text)));
@@ -40,7 +40,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   });
 
   test.each(["producer", "subscription", "admin"] as const)(
-    "applies an intent to every partition when two %s calls create the topic concurrently",
+    "applies a topic intent to every partition when two %s calls create the topic concurrently",
     async (way) => {
       const { admin, danube, client } = await world({ brokers });
       const make = {
@@ -84,7 +84,7 @@ test("does not discard a replayed dead letter as a duplicate of the original mes
   expect(await texts(jobs, 1)).toEqual(["job"]);
 });
 
-test("requires the ManageTopic permission for an intent only if the topic does not exist", async () => {
+test("setting a topic intent requires the ManageTopic permission only if the topic does not exist", async () => {
   const { danube, broker } = await world();
   broker.fault({ rpc: "CreateTopic", ...denied });
   const refusal = failure("PERMISSION_DENIED", /ManageTopic.*dispatch: "reliable"/);

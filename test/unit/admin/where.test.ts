@@ -43,7 +43,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
     expect(broker.topics()).toMatchObject([{ topic: orders }]);
   });
 
-  test("does not modify another cluster that owns the default admin port", async () => {
+  test("does not modify a different cluster that listens on the default admin port", async () => {
     const [broker, other] = [await start(), await start()];
     await other.createTopic(orders);
     const { topics } = await connected(broker.urls[0] as string, { [usual]: other.adminUrl });
@@ -55,7 +55,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
     expect(other.calls("ListNamespaceTopics")).toBe(0);
   });
 
-  test("rejects when the default admin port denies listing its brokers", async () => {
+  test("rejects with UNSUPPORTED if ListBrokers is denied on the default admin port", async () => {
     const broker = await start();
     broker.fault({ rpc: "ListBrokers", ...denied });
     const { topics } = await connected(broker.urls[0] as string, { [usual]: broker.adminUrl });
@@ -104,7 +104,7 @@ test("uses an explicit admin URL even if the token cannot list brokers", async (
   expect(dialled).toEqual([broker.adminUrl]);
 });
 
-test("uses the first responding broker, and does not retry a failed write on another", async () => {
+test("uses the first responding broker, and does not retry a failed write on another broker", async () => {
   const cluster = await start({ brokers: 2 });
   await using admin = connectAdmin(cluster.adminUrl);
   const url = (await admin.brokers.list()).map(({ adminUrl }) => adminUrl).join();

@@ -51,7 +51,7 @@ async function subscribedTopic(subscription: string): Promise<string> {
 }
 
 describe("topics", () => {
-  test("create is idempotent and defaults to non-reliable", async () => {
+  test("topics create is idempotent and creates a non-reliable topic by default", async () => {
     const topic = newTopic();
     expect(await told("topics", "create", topic, "--reliable", "--partitions", "2")).toBe(
       `${topic}: created, reliable`,
@@ -63,7 +63,7 @@ describe("topics", () => {
     expect(await told("topics", "create", plain)).toBe(`${plain}: created, non-reliable`);
   });
 
-  test("list shows a partitioned topic once, and describe shows subscriptions", async () => {
+  test("topics list shows a partitioned topic once, and topics describe shows its subscriptions", async () => {
     const topic = newTopic();
     await told("topics", "create", topic, "--reliable", "--partitions", "2");
     const partitions = [0, 1].map((i) => ({ topic: `${topic}-part-${i}`, dispatch: "reliable" }));
@@ -77,7 +77,7 @@ describe("topics", () => {
     expect(await json("topics", "describe", topic)).toEqual({ ...listed, subscriptions: [] });
   });
 
-  test("delete lists what it would remove, and requires --yes in non-interactive mode", async () => {
+  test("topics delete lists what it would remove, and requires --yes in non-interactive mode", async () => {
     const topic = await subscribedTopic("billing");
     const error = await failure("topics", "delete", topic);
     expect(error).toBeInstanceOf(UsageError);
@@ -86,7 +86,7 @@ describe("topics", () => {
     expect(await told("topics", "delete", topic)).toBe(`${topic}: not found`);
   });
 
-  test("unload moves a reliable topic to another broker, and rejects a non-reliable one", async () => {
+  test("topics unload moves a reliable topic to another broker, and rejects a non-reliable topic", async () => {
     await using cluster = await startBroker({ brokers: 2, loadMs: 5 });
     vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
     const [topic, other] = [newTopic(), newTopic()];
@@ -103,7 +103,7 @@ describe("topics", () => {
 });
 
 describe("subscriptions", () => {
-  test("create is idempotent and retains messages on every partition for the first consumer", async () => {
+  test("subscriptions create is idempotent, and the subscription retains messages until a consumer connects", async () => {
     const [topic, url] = [newTopic(), broker.urls[0] as string];
     const create = ["subscriptions", "create", topic, "billing", "--type", "exclusive", "--broker", url] as const;
     expect(await failure(...create)).toMatchObject({ code: "TOPIC_NOT_FOUND" });
@@ -121,7 +121,7 @@ describe("subscriptions", () => {
     await orders.close();
   });
 
-  test("create rejects non-reliable topics, unsupported brokers and a missing --broker", async () => {
+  test("subscriptions create rejects non-reliable topics, unsupported brokers and a missing --broker flag", async () => {
     const [plain, reliable, url] = [newTopic(), newTopic(), broker.urls[0] as string];
     await told("topics", "create", plain);
     await told("topics", "create", reliable, "--reliable");
@@ -134,7 +134,7 @@ describe("subscriptions", () => {
     expect(await failure("subscriptions", "create", reliable, "billing")).toBeInstanceOf(UsageError);
   });
 
-  test("list shows subscriptions, and unsubscribe deletes one with --yes", async () => {
+  test("subscriptions list shows subscriptions, and unsubscribe --yes deletes a subscription", async () => {
     const topic = await subscribedTopic("billing");
     expect(await told("subscriptions", "list", topic)).toBe("billing");
     expect(await failure("subscriptions", "unsubscribe", topic, "billing")).toBeInstanceOf(UsageError);
@@ -146,7 +146,7 @@ describe("subscriptions", () => {
     expect(await told("subscriptions", "unsubscribe", other, "team/billing", "--yes")).toMatch(/: deleted$/);
   });
 
-  test("policy preserves the settings that are not specified", async () => {
+  test("subscriptions policy preserves the settings that are not specified", async () => {
     const topic = newTopic();
     await told("topics", "create", topic, "--reliable");
     expect(await json("subscriptions", "policy", topic, "s")).toBeNull();
@@ -163,7 +163,7 @@ describe("subscriptions", () => {
     expect(await told("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
   });
 
-  test("backlog reads the lag from broker metrics", async () => {
+  test("subscriptions backlog reads the consumer lag from broker metrics", async () => {
     const topic = await subscribedTopic("billing");
     const lag = (of: string, subscription: string, value: number) =>
       `danube_subscription_lag_messages{broker="1",topic="${of}",subscription="${subscription}"} ${value}\n`;
@@ -187,7 +187,7 @@ describe("subscriptions", () => {
   });
 });
 
-test("selects the cluster from flags before environment variables", async () => {
+test("prefers flags to environment variables when selecting the cluster", async () => {
   await using other = await startBroker({ generation: "0.17", namespaces: ["other"] });
   const [url = ""] = other.urls;
   const nobody = `http://127.0.0.1:${await refusingPort()}`;

@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => broker.close());
 
-test("reports latency percentiles within 0.5% and the exact maximum", () => {
+test("reports latency percentiles to within 0.5%, and the maximum latency exactly", () => {
   const latencies = createLatencies();
   for (let ms = 1; ms <= 1_000; ms++) {
     latencies.add(ms);
@@ -28,7 +28,7 @@ test("reports latency percentiles within 0.5% and the exact maximum", () => {
   expect(createLatencies().percentile(99)).toBe(0);
 });
 
-test("includes a broker stall in the latency of every message scheduled during it", async () => {
+test("includes a broker stall in the latency of every message scheduled during the stall", async () => {
   // No send completes for the first 300 ms. After that, sends complete immediately.
   const answers = new Promise<void>((resolve) => setTimeout(resolve, 300));
   const arrivals: Arrivals = { of: async () => {}, onMessage: () => {}, ended: new Promise(() => {}) };

@@ -10,7 +10,7 @@ test.each<[string, string[], (number | undefined)[]]>([
   ["50051 by default", [], [50_051]],
   ["a free port if --port is set", ["--port", "0"], [undefined]],
   ["the value of --admin-port", ["--admin-port", "0"], [0]],
-  ["the client port for 0.17 or later", ["--generation", "0.17"], [undefined]],
+  ["the client port for Danube 0.17 or later", ["--generation", "0.17"], [undefined]],
 ])("the admin port is %s", async (_, words, expected) => {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   const start = vi.mocked(startBroker).mockReset();

@@ -17,7 +17,7 @@ afterEach(() => void vi.unstubAllEnvs());
 const certificate = fileURLToPath(new URL("../../certs/ca.pem", import.meta.url));
 
 describe("connectOptions", () => {
-  test("defaults to the local broker with no other options", () => {
+  test("defaults to the local broker and sets no other options", () => {
     expect(connectOptions({})).toEqual({
       brokers: ["http://127.0.0.1:6650"],
       token: undefined,
@@ -30,7 +30,7 @@ describe("connectOptions", () => {
     });
   });
 
-  test("reads brokers and the token from the environment, and prefers flags", () => {
+  test("reads brokers and the token from the environment unless flags override them", () => {
     vi.stubEnv("DANUBE_URL", "http://a:1,http://b:1,");
     vi.stubEnv("DANUBE_TOKEN", "from the environment");
     expect(connectOptions({})).toMatchObject({ brokers: ["http://a:1", "http://b:1"], token: "from the environment" });

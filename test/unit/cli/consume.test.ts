@@ -41,21 +41,25 @@ describe("consume output", () => {
     ]);
   });
 
-  test("--schema decodes payloads, and exits without acknowledging an invalid one", patience, async () => {
-    const topic = await newTopic();
-    const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
-    await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
-    await broker.publish(topic, "none");
-    const { code, stdout, stderr } = await ended;
-    expect({ code, stdout }).toEqual({ code: 1, stdout: "9007199254740993\n" });
-    expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /m);
-    const others = await run(["consume", topic, "-s", "numbers", "--count", "1"], "", environment());
-    expect(others.stdout).toBe("none\n");
-  });
+  test(
+    "--schema decodes payloads, and exits without acknowledging a message with an invalid payload",
+    patience,
+    async () => {
+      const topic = await newTopic();
+      const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
+      await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
+      await broker.publish(topic, "none");
+      const { code, stdout, stderr } = await ended;
+      expect({ code, stdout }).toEqual({ code: 1, stdout: "9007199254740993\n" });
+      expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /m);
+      const others = await run(["consume", topic, "-s", "numbers", "--count", "1"], "", environment());
+      expect(others.stdout).toBe("none\n");
+    },
+  );
 });
 
 describe("consume exit conditions", () => {
-  test("exits 0 after --for when no message arrives", patience, async () => {
+  test("exits 0 after the --for duration if no message arrives", patience, async () => {
     const topic = await newTopic();
     const { code, stdout, stderr } = await run(["consume", topic, "--for", "200ms"], "", environment());
     expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
@@ -69,15 +73,19 @@ describe("consume exit conditions", () => {
     expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
   });
 
-  test("reports the leftover subscription when the admin API is unreachable", patience, async () => {
-    const topic = await newTopic();
-    const nobody = `http://127.0.0.1:${await refusingPort()}`;
-    const { code, stderr } = await run(["consume", topic, "--for", "1ms", "--admin", nobody], "", environment());
-    expect(code).toBe(0);
-    expect(stderr).toMatch(
-      /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
-    );
-  });
+  test(
+    "reports that the temporary subscription was not deleted if the admin API is unreachable",
+    patience,
+    async () => {
+      const topic = await newTopic();
+      const nobody = `http://127.0.0.1:${await refusingPort()}`;
+      const { code, stderr } = await run(["consume", topic, "--for", "1ms", "--admin", nobody], "", environment());
+      expect(code).toBe(0);
+      expect(stderr).toMatch(
+        /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
+      );
+    },
+  );
 });
 
 test.each<[string[], string]>([

@@ -59,19 +59,19 @@ test.each<[number[], Compatibility]>([
   [[3, 1, 2, 3], "backward"],
   [[2, 3, 1], "forward"],
 ])(
-  "copying messages of versions %j preserves the version order and compatibility mode %s",
+  "copying messages with schema versions %j preserves the version order and the compatibility mode %s",
   async (versions, compatibility) => {
     const expected = { code: 0, stderr: "", latest: 3, compatibility, versions };
     expect(await restore(await dump(versions, compatibility))).toEqual(expected);
   },
 );
 
-test("copies messages of all versions with --order none", async () => {
+test("copies messages of all schema versions with --order none", async () => {
   const { code, versions } = await restore(await dump([3, 1, 3, 1, 2, 1]), "--order", "none");
   expect([code, versions.toSorted()]).toEqual([0, [1, 1, 1, 2, 3, 3]]);
 });
 
-test("warns that versions may be out of order when a dump has no schema history", async () => {
+test("warns that schema versions may be out of order when a dump has no schema history", async () => {
   expect(await restore(withoutHistory(await dump([2, 1, 2])))).toMatchObject({
     code: 0,
     stderr: expect.stringContaining("version 2 is now the latest version of users, but may predate version 1"),
@@ -79,7 +79,7 @@ test("warns that versions may be out of order when a dump has no schema history"
   });
 });
 
-test("suggests the compatibility command when a copied version is incompatible", async () => {
+test("suggests the compatibility command when a copied schema version is incompatible", async () => {
   expect(await restore(withoutHistory(await dump([1, 2], "forward")))).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("schema compatibility users none"),

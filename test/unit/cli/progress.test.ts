@@ -44,7 +44,7 @@ describe("createProgress", () => {
     expect(lines()).toEqual(["1 message, 5 bytes, 1 messages/s"]);
   });
 
-  test("fills the bar exactly at 100%", () => {
+  test("shows an empty bar at 0% and a full bar at 100%", () => {
     const { progress, lines, pass } = terminal();
     progress.update(1, 1, 0);
     pass(100);

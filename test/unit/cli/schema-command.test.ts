@@ -318,32 +318,39 @@ describe("delete", () => {
   });
 });
 
-test("attach and policy update a topic's schema settings and preserve the others", patience, async () => {
-  const subject = await subjectWith(record("a"));
-  const topic = `/default/${subject}`;
-  await danube.createProducer({ topic });
-  const told = async (...words: string[]) => {
-    const { code, stdout, stderr } = await schema(words);
-    expect(code).toBe(0);
-    return [stdout, stderr];
-  };
-  expect(await told("policy", topic)).toEqual([`${topic}: no subject, policy warn, payloads are not validated\n`, ""]);
-  const attached = `${topic}: ${subject}, policy enforce, payloads are not validated\n`;
-  expect(await told("attach", topic, subject, "--policy", "enforce")).toEqual([attached, ""]);
-  await expect((await danube.createProducer({ topic })).send("x")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
+test(
+  "schema attach and schema policy update the specified topic settings and preserve the rest",
+  patience,
+  async () => {
+    const subject = await subjectWith(record("a"));
+    const topic = `/default/${subject}`;
+    await danube.createProducer({ topic });
+    const told = async (...words: string[]) => {
+      const { code, stdout, stderr } = await schema(words);
+      expect(code).toBe(0);
+      return [stdout, stderr];
+    };
+    expect(await told("policy", topic)).toEqual([
+      `${topic}: no subject, policy warn, payloads are not validated\n`,
+      "",
+    ]);
+    const attached = `${topic}: ${subject}, policy enforce, payloads are not validated\n`;
+    expect(await told("attach", topic, subject, "--policy", "enforce")).toEqual([attached, ""]);
+    await expect((await danube.createProducer({ topic })).send("x")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
 
-  expect(await told("policy", topic, "--payload-validation", "on")).toEqual([
-    `${topic}: ${subject}, policy enforce, payloads are validated\n`,
-    expect.stringContaining("accept only Avro container files"),
-  ]);
-  const [asJson = ""] = await told("policy", topic, "none", "--json");
-  const { schemaId } = await danube.schemas.latest(subject);
-  const config = { subject, policy: "none", payloadValidation: true };
-  expect(JSON.parse(asJson)).toEqual({ topic, ...config, schemaId: String(schemaId) });
-  expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
-});
+    expect(await told("policy", topic, "--payload-validation", "on")).toEqual([
+      `${topic}: ${subject}, policy enforce, payloads are validated\n`,
+      expect.stringContaining("accept only Avro container files"),
+    ]);
+    const [asJson = ""] = await told("policy", topic, "none", "--json");
+    const { schemaId } = await danube.schemas.latest(subject);
+    const config = { subject, policy: "none", payloadValidation: true };
+    expect(JSON.parse(asJson)).toEqual({ topic, ...config, schemaId: String(schemaId) });
+    expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
+  },
+);
 
-test("compatibility shows and sets the mode", patience, async () => {
+test("schema compatibility shows and sets the compatibility mode", patience, async () => {
   const subject = await subjectWith(record("a"));
   expect(await schema(["compatibility", subject])).toMatchObject({ code: 0, stdout: `${subject}: backward\n` });
   expect(await schema(["compatibility", subject, "full"])).toMatchObject({ code: 0, stdout: `${subject}: full\n` });

@@ -9,7 +9,7 @@ test.each<[string, string, string]>([
   ["text", "string", "text"],
   ["string", "string", "text"],
   ["int64", "number", "int64"],
-])("maps %s to the registry type %s and the line kind %s", (name, type, kind) => {
+])("maps %s to the registry type %s and the input line type %s", (name, type, kind) => {
   expect([typeNamed("type", name), lineKindNamed(name)]).toEqual([type, kind]);
 });
 
@@ -17,7 +17,7 @@ test("accepts every registry type name", () => {
   expect(schemaTypes.map((type) => typeNamed("type", type))).toEqual(schemaTypes);
 });
 
-test("rejects an unknown type name, and passes through an unknown line kind", () => {
+test("rejects an unknown registry type, and returns an unknown input line type unchanged", () => {
   expect(() => typeNamed("type", "xml")).toThrow(UsageError);
   expect(typeNamed("type", undefined)).toBeUndefined();
   expect(lineKindNamed("toString")).toBe("toString");

@@ -25,7 +25,7 @@ function told(...events: DanubeEvent[]): string[] {
   return lines;
 }
 
-test("reports an unreachable broker once, then the successful connection", () => {
+test("reports an unreachable broker once, and reports when the connection succeeds", () => {
   const waits = `cannot connect to ${url}; retrying for up to 5 s`;
   expect(told(...[1, 2, 3, 4, 5].map((attempt) => retrying(attempt)), silent, connected)).toEqual([
     waits,

@@ -26,7 +26,7 @@ test.each([
   ]);
 });
 
-test("subscriptions create warns of a subscription that may only have a failure policy", async () => {
+test("subscriptions create warns if the broker reports no cursor for an existing subscription", async () => {
   const { broker, admin } = await world();
   await broker.createTopic(topic);
   await broker.publish(topic, "a");

@@ -8,7 +8,7 @@ import { rejection, thrown } from "../support/outcomes.ts";
 
 const complaint = (options: Parameters<typeof connect>[0]) => inFlags(thrown(() => connect(options)) as Error);
 
-test("reports invalid options by their flag names", () => {
+test("refers to an invalid option by its flag name", () => {
   const remote = "http://danube.invalid:6650";
   expect(complaint({ brokers: remote, token: "t" })).toBe(
     `the token would be sent to ${remote} without TLS; use https:// or set --allow-insecure`,
@@ -25,7 +25,7 @@ test("reports invalid options by their flag names", () => {
   expect(complaint({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
 });
 
-test("reports a value from the environment by its variable name", () => {
+test("refers to an invalid environment value by its variable name", () => {
   expect(inFlags(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
     "DANUBE_URL must not be empty",
   );
@@ -94,7 +94,7 @@ describe("errors and warnings of a running client", async () => {
     await expect.poll(() => warnings).toEqual([expect.stringContaining("--create requests a reliable topic")]);
   });
 
-  test("suggests subscriptions create for a new topic without subscriptions", async () => {
+  test('suggests the "subscriptions create" command for a new topic without subscriptions', async () => {
     const { danube, warnings } = start();
     await (await danube.createProducer({ topic: "/default/c", dispatch: "reliable" })).send("x");
     await expect
@@ -102,14 +102,14 @@ describe("errors and warnings of a running client", async () => {
       .toEqual([expect.stringMatching(/`danube subscriptions create \/default\/c NAME`$/)]);
   });
 
-  test("reports an unsupported feature by its flag and suggests a command", async () => {
+  test("names the flag that requires an unsupported feature, and suggests a command", async () => {
     await broker.createTopic("/default/d", { dispatch: "reliable" });
     expect(
       await failure(start().danube.subscribe({ topic: "/default/d", subscription: "s", from: "beginning" })),
     ).toMatch(/^--from requires Danube 0.17 .*`danube subscriptions create`$/);
   });
 
-  test("reports a protocol version mismatch by its flag", async () => {
+  test("names the protocol flag when reporting a protocol version mismatch", async () => {
     expect(await failure(start({ protocol: "0.4" }).danube.createProducer({ topic: "/default/e" }))).toContain(
       "--protocol 0.4; omit it",
     );

@@ -59,7 +59,7 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
   expect((await send(value as never)).sequence).toBe(1n);
 });
 
-test("supports intents, ttlMs and task in the publish-only build", async () => {
+test("supports topic intents and the ttlMs and task options in the publish-only build", async () => {
   const { danube, broker } = await client({}, "0.19");
   const { send, dispatch } = await danube.createProducer({ topic: "/default/lean", create: { intent: "task_queue" } });
   await send("job", { ttlMs: 60_000, task: "report" });
@@ -90,7 +90,7 @@ test.each<[string, (danube: Danube) => unknown]>([
   expect(danube.status().counters.transports).toBe(0);
 });
 
-test("rejects danube.schemas calls with a pointer to the full entry point", async () => {
+test("rejects danube.schemas calls and suggests the full entry point", async () => {
   const { danube } = await client();
   expect(await rejection(danube.schemas.latest("s"))).toMatchObject({
     code: "UNSUPPORTED",

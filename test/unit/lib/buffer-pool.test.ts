@@ -34,7 +34,7 @@ test("never overwrites a buffer in use during 50,000 random operations", () => {
   expect(seen.size).toBeLessThan(3_000);
 });
 
-test("reuses one slab for sequential allocations, and one view for equal lengths", () => {
+test("reuses one slab for sequential allocations, and one view for allocations of equal length", () => {
   const { place, free } = createBufferPool(100, 4);
   const first = place(30);
   free(first);

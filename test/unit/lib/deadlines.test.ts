@@ -116,7 +116,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("reuses one timer for sequential items and refs it only while one is pending", async () => {
+  test("reuses one timer for sequential items, and refs the timer only while an item is pending", async () => {
     const made: { ref: () => void; unref: () => void }[] = [];
     const holds: boolean[] = [];
     vi.stubGlobal("setTimeout", () => {
@@ -151,7 +151,7 @@ describe("createDeadlines", () => {
     timers.mockRestore();
   });
 
-  test("clears the timer when idle if timers are numbers and cannot be unrefed", async () => {
+  test("clears the timer when idle on runtimes whose timers cannot be unrefed", async () => {
     const timers = new Set<number>();
     vi.stubGlobal("setTimeout", () => {
       timers.add(timers.size + 1);

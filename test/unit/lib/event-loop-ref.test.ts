@@ -7,7 +7,7 @@ function setUp() {
   return { applied, hold: createEventLoopRef((on) => void applied.push(on)) };
 }
 
-test("defers unref and applies ref immediately", async () => {
+test("defers unref() but calls ref() immediately", async () => {
   const { applied, hold } = setUp();
   hold(true);
   hold(false);
@@ -21,7 +21,7 @@ test("defers unref and applies ref immediately", async () => {
   expect(applied).toEqual([false, true]);
 });
 
-test("skips the unref if a promise continuation needs the ref again", async () => {
+test("skips unref() if a promise continuation needs to keep the event loop alive again", async () => {
   const { applied, hold } = setUp();
   for (let i = 0; i < 3; i++) {
     const ended = Promise.resolve();

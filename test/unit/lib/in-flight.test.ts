@@ -35,7 +35,7 @@ describe("partition", () => {
 });
 
 describe("key", () => {
-  test("runs different keys concurrently and each key in order", () => {
+  test("runs items with different keys concurrently, and items with the same key in order", () => {
     const { window, numbers } = setUp("key", 100);
     const all = items("a", "a", "b", "b", "a");
     all.forEach(window.add);
@@ -109,7 +109,7 @@ test("starts items in order when the backlog outgrows its buffer and never drain
 
 // Random interleavings of additions, removals and completions.
 describe.each(["partition", "key", "none"] as const)("order %s, random schedules", (order) => {
-  test("starts each remaining item once, in order, using but never exceeding maxInFlight", () => {
+  test("starts each item that was not removed once, in order, and keeps up to maxInFlight items running", () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = seeded(seed);
       const maxInFlight = 1 + random.below(6);

@@ -89,7 +89,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("rejects on a final failure without trying other candidates or accepting late results", async () => {
+  test("rejects on a permanent failure without trying other candidates or accepting late results", async () => {
     const { asked, result, resolve, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(1_000);
     await reject("b", final);

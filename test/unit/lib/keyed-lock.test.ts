@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createKeyedLock } from "../../../src/lib/keyed-lock.ts";
 
-test("serializes work per key, even after a failure, and starts aborted waiters immediately", async () => {
+test("serializes work per key, even after a failure, but runs work immediately if its wait is aborted", async () => {
   const lock = createKeyedLock();
   const log: string[] = [];
   const never = new AbortController().signal;

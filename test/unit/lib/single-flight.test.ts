@@ -95,7 +95,7 @@ describe("singleFlight", () => {
     expect(await staying).toBe("done");
   });
 
-  test("starts a new run after an abandoned one and ignores the abandoned result", async () => {
+  test("starts a new run after all callers abort, and ignores the result of the old run", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controller = new AbortController();

@@ -25,7 +25,7 @@ test("extends the timeout by the duration of an event loop stall", () => {
   end();
 });
 
-test("aborts with a linked signal without reporting a timeout", () => {
+test("aborts when a linked signal aborts, without reporting a timeout", () => {
   const other = new AbortController();
   const { signal, isOver, end } = timeLimit(1_000, undefined, other.signal);
   other.abort();

@@ -94,7 +94,7 @@ describe("send", () => {
     expect((await producer.send("x")).sequence).toBe(1n);
   });
 
-  test('times out with outcome "unknown" if in flight and "not-sent" if queued', async () => {
+  test('times out with outcome "unknown" for an in-flight message and "not-sent" for a queued one', async () => {
     const { create } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [
@@ -188,7 +188,7 @@ describe("flush", () => {
   });
 });
 
-test("keeps the sequence and counters across long idle periods and slow sends", async () => {
+test("keeps the sequence number and counters across long idle periods and slow sends", async () => {
   const { create, handlers } = setUp();
   const { producer, status } = await create();
   await producer.send("1");
@@ -207,11 +207,25 @@ describe("failed send attempts", () => {
   const novel = said(7, "words that are new");
 
   test.each<[string, Partial<ProducerOptions>, CallFailure[], isAlive: boolean, result: object, attempts: number]>([
-    ["fails on an unknown error if the producer exists", {}, [novel], true, { outcome: "rejected" }, 1],
-    ["retries an unknown error if the producer is gone", {}, [novel], false, { sequence: 1n }, 2],
-    ['reports "rejected" after an unsent attempt', {}, [unreachable, novel], true, { outcome: "rejected" }, 2],
+    ["fails on an unknown error if the broker still has the producer", {}, [novel], true, { outcome: "rejected" }, 1],
     [
-      'reports "unknown" after an attempt that may have arrived',
+      "retries after an unknown error if the broker no longer has the producer",
+      {},
+      [novel],
+      false,
+      { sequence: 1n },
+      2,
+    ],
+    [
+      'reports outcome "rejected" if the earlier attempt was not sent',
+      {},
+      [unreachable, novel],
+      true,
+      { outcome: "rejected" },
+      2,
+    ],
+    [
+      'reports outcome "unknown" if the earlier attempt may have reached the broker',
       {},
       [lost, unreachable, novel],
       true,
@@ -219,7 +233,7 @@ describe("failed send attempts", () => {
       3,
     ],
     [
-      'resend "never" fails after a lost connection',
+      'with resend: "never", fails after a lost connection',
       { resend: "never" },
       [lost],
       true,
@@ -227,7 +241,7 @@ describe("failed send attempts", () => {
       1,
     ],
     [
-      'resend "never" retries a message that was not accepted',
+      'with resend: "never", retries a message that the broker did not accept',
       { resend: "never" },
       [gone, unreachable],
       true,
@@ -235,7 +249,7 @@ describe("failed send attempts", () => {
       3,
     ],
     [
-      'resend "never" fails on an unknown error if the producer is gone',
+      'with resend: "never", fails on an unknown error if the broker no longer has the producer',
       { resend: "never" },
       [novel],
       false,
@@ -253,7 +267,7 @@ describe("failed send attempts", () => {
     expect([first.value, next.state, count("sendMessage")]).toMatchObject([result, "resolved", attempts + 1]);
   });
 
-  test("recreates the producer once after a move and fails only messages that became too large", async () => {
+  test("recreates the producer once after a topic move, and fails only messages that now exceed the size limit", async () => {
     const { create, place, count, events } = setUp({
       sendMessage: (_, url) => (url === "http://a:1" ? Promise.reject(gone) : {}),
     });
@@ -290,7 +304,7 @@ describe("close", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("rejects pending sends with CLOSED after the timeoutMs of a second close() call", async () => {
+  test("rejects pending sends with CLOSED when the timeout of a second close() call expires", async () => {
     const { create, danube } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [watch(producer.send("1")), watch(producer.send("2"))];

@@ -27,7 +27,7 @@ test("measures the send rate only while other messages are queued", () => {
   expect(steps).toEqual(["begin", "step", "begin"]);
 });
 
-test("a slow queue blocks ready() but not enter(), even with free capacity", async () => {
+test("ready() waits but enter() succeeds when the queue has capacity but is draining too slowly", async () => {
   let isLate = false;
   const limit = createQueueLimit({ ...wide, late: () => isLate });
   // An empty queue is never late.

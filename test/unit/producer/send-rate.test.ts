@@ -25,7 +25,7 @@ test("allows 64 queued messages before the rate is measured", () => {
   expect(setUp(15_000).limit()).toBe(64);
 });
 
-test("allows as many queued messages as can be sent within the horizon", () => {
+test("allows as many queued messages as can be sent within horizonMs", () => {
   const { steps, limit } = setUp(15_000);
   steps(200, 10);
   expect(limit()).toBe(1_500);

@@ -113,25 +113,28 @@ describe("an existing topic with one of two subscriptions missing", () => {
     expect([warnings(), events.slice(count)]).toEqual([[], []]);
   });
 
-  test.each(["0.15", "0.19"] as const)("warns on Danube %s if listing is denied", async (generation) => {
-    const broker = await start({ generation });
-    await running(broker);
-    const heal = broker.fault({
-      rpc: "ListSubscriptions",
-      times: 2,
-      code: 7,
-      message: "no binding grants ManageTopic",
-    });
-    const { danube, warnings } = client(broker);
-    await danube.createProducer({ topic, subscriptions });
-    heal();
-    expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
-    expect(warnings()).toEqual([
-      expect.stringMatching(/^SUBSCRIPTION_MISSING: .*`danube subscriptions create \/default\/orders mail`/),
-    ]);
-  });
+  test.each(["0.15", "0.19"] as const)(
+    "warns on Danube %s if permission to list subscriptions is denied",
+    async (generation) => {
+      const broker = await start({ generation });
+      await running(broker);
+      const heal = broker.fault({
+        rpc: "ListSubscriptions",
+        times: 2,
+        code: 7,
+        message: "no binding grants ManageTopic",
+      });
+      const { danube, warnings } = client(broker);
+      await danube.createProducer({ topic, subscriptions });
+      heal();
+      expect(await administration(broker).subscriptions.list(topic)).toEqual(["billing"]);
+      expect(warnings()).toEqual([
+        expect.stringMatching(/^SUBSCRIPTION_MISSING: .*`danube subscriptions create \/default\/orders mail`/),
+      ]);
+    },
+  );
 
-  test("creates the missing subscription with admin, even if it has a failure policy", async () => {
+  test("creates the missing subscription through the admin client, even if it already has a failure policy", async () => {
     const broker = await start();
     const { events, count } = await running(broker);
     const admin = administration(broker);
@@ -327,7 +330,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
 });
 
 test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(next) => next] }])(
-  "makes admin calls over Connect with %o",
+  "makes admin calls through a Connect transport with the options %o",
   async (options) => {
     const broker = await start({ generation: "0.19" });
     await broker.createTopic(topic);
@@ -337,7 +340,7 @@ test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(nex
 );
 
 test.each(["0.17", "0.19"] as const)(
-  "creates a subscription that has only a failure policy on Danube %s",
+  "creates a subscription on Danube %s if only its failure policy exists",
   async (generation) => {
     const { danube, broker, admin } = await world({ generation });
     await broker.createTopic(topic);

@@ -132,12 +132,12 @@ describe("a schema with a definition", () => {
     expect(warnings()).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("rejects with SCHEMA_MISMATCH if it is exact and no version matches", async () => {
+  test("rejects with SCHEMA_MISMATCH if an exact match is required and no version matches", async () => {
     const { resolve } = registryOf('{"a":1}');
     expect(await rejection(resolve({ definition: '{"c":1}', exact: true }))).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 
-  test('resolves to the latest version if version is "latest"', async () => {
+  test('resolves to the latest version if the "version" option is "latest"', async () => {
     const { resolve, warnings } = registryOf('{"a":1}', '{"b":1}');
     expect(await resolve({ definition: '{"a":1}', version: "latest" })).toMatchObject({ version: 2 });
     expect(warnings()).toEqual([]);
@@ -264,7 +264,7 @@ describe("evolve", () => {
     expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"theirs":2}', '{"b":1}']);
   });
 
-  test("resolves to the requested version", async () => {
+  test('resolves to the requested version when "register" is "evolve"', async () => {
     const { resolve } = registryOf('{"a":1}');
     const evolving = { register: "evolve", definition: '{"b":1}' } as const;
     expect(await resolve({ ...evolving, version: 1 })).toMatchObject({ version: 1 });
@@ -288,7 +288,7 @@ test("rejects with the last failure when aborted during retries", async () => {
 });
 
 describe("schema matching", () => {
-  test("checks an exact definition even if a version is specified", async () => {
+  test("requires an exact definition to match even if a version is specified", async () => {
     const { resolve } = registryOf('{"a":1}', '{"b":1}');
     const exact = { definition: '{"a":1}', exact: true };
     expect(await resolve({ ...exact, version: 1 })).toMatchObject({ version: 1 });

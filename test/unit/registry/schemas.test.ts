@@ -304,7 +304,7 @@ describe("read-after-write consistency", () => {
     expect(never.state).toBe("resolved");
   });
 
-  test("delete() waits until the version is unlisted, but not for an unknown subject", async () => {
+  test("delete() waits until the version is no longer listed, unless the subject is unknown", async () => {
     let versions = [{ version: 1 }, { version: 2 }];
     const { schemas, handlers, count } = setUp({
       deleteSchemaVersion: () => ({}),

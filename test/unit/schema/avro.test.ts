@@ -22,20 +22,20 @@ describe("avro", () => {
     }
   });
 
-  test("datum writes Avro's binary encoding without framing", () => {
+  test("the datum encoding writes Avro binary data without framing", () => {
     // Per the specification: a string is length + UTF-8, a union is index + value, and integers are zigzag-encoded.
     expect([...users("datum").encode(bob)]).toEqual([6, 0x42, 0x6f, 0x62, 0]);
     expect(users("datum").exact).toBe(true);
     expect(users("json").exact).toBe(false);
   });
 
-  test("json writes Avro's JSON encoding", () => {
+  test("the json encoding writes Avro JSON", () => {
     expect(new TextDecoder().decode(users("json").encode({ name: "Ann", age: 41 }))).toBe(
       '{"name":"Ann","age":{"int":41}}',
     );
   });
 
-  test("container writes a file that avsc can read", async () => {
+  test("the container encoding writes a file that avsc can read", async () => {
     const file = users("container").encode({ name: "Ann", age: 41 });
     expect([...file.subarray(0, 4)]).toEqual([0x4f, 0x62, 0x6a, 1]);
     const decoder = new avsc.streams.BlockDecoder();
@@ -295,7 +295,7 @@ describe("avro", () => {
     expect(inJson([typeOf("date"), typeOf("timestamp-millis")], new Date(5))).toEqual({ long: 5 });
   });
 
-  test("encodes the value of a named union branch", () => {
+  test("encodes a union value with or without an explicit branch name", () => {
     const user = { ...record("User", { name: "age", type: "int", default: 0 }), namespace: "com.shop" };
     const named = { "com.shop.User": { age: 7 } };
     for (const value of [{ age: 7 }, { User: { age: 7 } }, named]) {

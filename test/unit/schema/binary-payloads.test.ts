@@ -39,7 +39,7 @@ test.each([
   [new ReadableStream(), "await new Response(stream)"],
   [Promise.resolve("a"), "await it"],
   [chunks(), "await Array.fromAsync"],
-])("rejects %o with a hint on what to await", (payload, fix) => {
+])("rejects %o with a hint about the missing await", (payload, fix) => {
   expect(() => bytes().encode(payload as never)).toThrow(fix);
   expect(() => json("s").encode(payload)).toThrow(fix);
 });

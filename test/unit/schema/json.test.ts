@@ -133,7 +133,7 @@ describe("draft selection by $schema", () => {
     },
   );
 
-  test("accepts any value for the schema true, and none for false", () => {
+  test("accepts every value if the schema is true, and no value if the schema is false", () => {
     expect(validatorOf("true")({})).toBeUndefined();
     expect(validatorOf("false")({})).toBeDefined();
   });
@@ -156,7 +156,7 @@ describe("parity with broker validation", () => {
   const complaint = (draft: keyof typeof drafts, schema: object, value: unknown) =>
     validatorOf(JSON.stringify({ ...(drafts[draft] && { $schema: drafts[draft] }), ...schema }))(value);
 
-  test("asserts the draft's formats up to draft 7, and ignores formats in later drafts", () => {
+  test('validates the "format" keyword up to draft 7, and ignores it in later drafts', () => {
     for (const draft of [4, 6, 7] as const) {
       expect(complaint(draft, { format: "email" }, "nobody")).toMatch(/email/);
       for (const format of ["uuid", "duration", "url", "color"]) {
@@ -229,7 +229,7 @@ describe("$dynamicRef", () => {
     }
   });
 
-  test("throws a TypeError up front if the target depends on the value", () => {
+  test("throws a TypeError on creation if a $dynamicRef has more than one possible target", () => {
     const other = { $id: "other", $dynamicAnchor: "node", $ref: "tree" };
     const schema = { anyOf: [{ $ref: "tree" }, { $ref: "other" }], $defs: { tree, other } };
     const error = thrown(() => json("orders", { schema }));
@@ -264,7 +264,7 @@ describe("consumer-side validation", () => {
     expect(() => json("orders", { validate: true })).toThrow('"validate" requires "schema"');
   });
 
-  test("delivers invalid messages and warns about the first one by default", async () => {
+  test("by default, delivers invalid messages and warns about the first one", async () => {
     const plain = json("orders", { schema });
     await plain.prepare?.();
     const told: string[] = [];
@@ -302,7 +302,7 @@ describe("Standard Schema", () => {
     expect(json("orders", { schema: order, validate: false }).decode?.(bytes({ id: 5 }))).toEqual({ id: 5 });
   });
 
-  test("accepts jsonSchema for a schema that cannot be converted", () => {
+  test("accepts the jsonSchema option for a schema that cannot be converted to JSON Schema", () => {
     const dates = z.object({ at: z.coerce.date() }).refine(() => true);
     const jsonSchema = { type: "object", properties: { at: { type: "string" } } };
     const input = () => {

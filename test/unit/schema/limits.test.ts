@@ -34,18 +34,18 @@ describe("Avro", () => {
     avro("s", { schema, encoding: "container" }).decode?.(file);
 
   test.each([utf8("Привет"), utf8(""), Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)])(
-    "checks the magic bytes of %j",
+    "rejects %j, which lacks the container magic bytes",
     (bytes) => {
       expect(() => decode(bytes)).toThrow("not an Avro object container file");
     },
   );
 
-  test("bounds the counts in a header", () => {
+  test("rejects a container header with an excessive entry count", () => {
     expect(() => decode(Buffer.concat([utf8("Obj\x01"), long(2 ** 31)]))).toThrow(/limit of \d+ decoded values/);
   });
 
   test.each(["null", record("Nothing", {}), { type: "fixed", name: "None", size: 0 }])(
-    "bounds an array of %j",
+    "limits the length of an array of %j",
     (items) => {
       const schema = { type: "array", items };
       const read = (count: number) => decode(container(schema, Buffer.concat([long(count), long(0)])), schema);
@@ -54,7 +54,7 @@ describe("Avro", () => {
     },
   );
 
-  test("bounds a writer schema whose records double at each level", () => {
+  test("limits the number of decoded values if the writer schema doubles its records at each level", () => {
     let schema: object = record("R0", {});
     for (let i = 1; i < 60; i++) {
       const fields = [schema, `R${i - 1}`].map((type, n) => ({ name: `f${n}`, type, default: {} }));
@@ -63,7 +63,7 @@ describe("Avro", () => {
     expect(() => decode(container(record("Event", { a: schema }), new Uint8Array()))).toThrow("decoded values");
   });
 
-  test("bounds the inflated size, and the values in it", () => {
+  test("limits the decompressed size and the number of decoded values in a compressed container", () => {
     const schema = { type: "array", items: "int" };
     const inflating = (data: Uint8Array) => () => decode(container(schema, deflateRawSync(data), "deflate"), schema);
     expect(inflating(Buffer.alloc(65 * 2 ** 20))).toThrow("limit of 64 MiB");
@@ -81,7 +81,7 @@ describe("Avro", () => {
     expect(() => decode(container("int", long(2 ** 31)), { type: "int" })).toThrow("32 bits");
   });
 
-  test("compiles each of several alternating versions once", () => {
+  test("compiles each writer schema only once when messages alternate between versions", () => {
     const files = [1, 2, 3].map((n) => container(record("Event", { [`f${n}`]: "int" }), long(n)));
     const schema = avro("s", { schema: empty, encoding: "container" });
     const decodeAll = () => files.map((file) => schema.decode?.(file));
@@ -94,7 +94,7 @@ describe("Avro", () => {
   const listOf = (levels: number) => nested(levels, (next) => ({ next }), null);
 
   test.each(["datum", "container", "json", "plain-json"] as const)(
-    "%s accepts 500 nested records and rejects 501",
+    "the %s encoding accepts 500 nested records and rejects 501",
     (encoding) => {
       const schema = avro("s", { schema: list, encoding });
       expect(JSON.stringify(schema.decode?.(schema.encode(listOf(500))))).toBe(JSON.stringify(listOf(500)));
@@ -106,7 +106,7 @@ describe("Avro", () => {
     ["datum", Buffer.alloc(100_000, 2)],
     ["json", utf8(`${'{"next":{"Node":'.repeat(600)}{"next":null}${"}}".repeat(600)}`)],
     ["plain-json", utf8(listOf(600))],
-  ] as const)("%s rejects deeper nesting when decoding", (encoding, bytes) => {
+  ] as const)("the %s encoding rejects excessive nesting when decoding", (encoding, bytes) => {
     expect(() => avro("s", { schema: list, encoding }).decode?.(bytes)).toThrow("limit of 500 levels");
   });
 
@@ -146,14 +146,14 @@ describe("JSON", () => {
     expect(() => encode(filter(40, 5))).toThrow("does not match");
   });
 
-  test("bounds a recursive union without a discriminator", async () => {
+  test("limits the validation steps for a recursive union without a discriminator", async () => {
     const { encode, decode } = await validating(undiscriminated);
     expect(decode?.(encode(filter(5)))).toEqual(filter(5));
     expect(() => decode?.(utf8(filter(40)))).toThrow(/limit of \d+ validation steps/);
     expect(decode?.(encode(filter(5)))).toEqual(filter(5));
   });
 
-  test("bounds a recursive Valibot union", () => {
+  test("limits the validation steps for a recursive Valibot union", () => {
     const node = (op: string) => v.object({ of: v.array(schema), op: v.literal(op) });
     const schema: v.GenericSchema = v.lazy(() => v.union([node("or"), node("not"), node("and"), v.string()]));
     const { decode } = json("s", { schema });
@@ -169,7 +169,7 @@ describe("JSON", () => {
     expect(() => encode({ ids: [1, 2, 1] })).toThrow("#/ids: Duplicate items");
   });
 
-  test("delivers costly messages to a non-validating consumer, and still warns about the next mismatch", async () => {
+  test("a non-validating consumer receives messages that exceed validation limits, and still warns about invalid ones", async () => {
     const { broker, danube } = await world();
     await broker.createTopic("/default/t");
     const schema = json("s", { schema: undiscriminated });

@@ -21,7 +21,7 @@ const judged: [pattern: string, good: string[], bad: string[]][] = [
   ["(?u)^a$", ["a"], ["A"]],
 ];
 
-test.each(judged)("matches %s like the broker", (pattern, good, bad) => {
+test.each(judged)("matches the pattern %s in the same way as the broker", (pattern, good, bad) => {
   expect([good.map((text) => fits(pattern, text)), bad.map((text) => fits(pattern, text))]).toEqual([
     good.map(() => true),
     bad.map(() => false),

@@ -25,7 +25,7 @@ describe("registration", () => {
     expect(anything.subject).toBeUndefined();
   });
 
-  test("keeps valid options and names invalid ones in the error", () => {
+  test("keeps valid schema options, and throws an error that names an invalid option", () => {
     expect(text("s", { version: { min: 2 }, register: "evolve" })).toMatchObject({
       version: { min: 2 },
       register: "evolve",

@@ -17,7 +17,7 @@ describe("protobuf", () => {
     expect(schema.decode?.(encoded)).toEqual(message);
   });
 
-  test("uses the given source as the definition, or else the descriptors", () => {
+  test("uses the provided .proto source as the definition, and falls back to the descriptors", () => {
     expect(protobuf("s", TimestampSchema, { source: 'syntax = "proto3";' }).definition).toBe('syntax = "proto3";');
     const definition = protobuf("s", StreamMessageSchema).definition ?? "";
     const { file } = fromBinary(FileDescriptorSetSchema, base64Decode(definition));

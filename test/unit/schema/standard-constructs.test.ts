@@ -90,7 +90,7 @@ describe("a generated default", () => {
     ["Valibot, random", valibot(v.optional(v.string(), uuid))],
     ["Valibot, ISO 8601", valibot(v.optional(v.string(), () => new Date().toISOString()))],
     ["ArkType, random", arktype(type("string").default(uuid))],
-  ])("%s: is stable across redeliveries and is not registered", (_, create) => {
+  ])("%s: a generated default is stable across redeliveries and is not registered", (_, create) => {
     const schema = schemaOf(create);
     const bytes = schema.encode({});
     const first = schema.decode?.(bytes);
@@ -104,7 +104,7 @@ describe("a generated default", () => {
     }
   });
 
-  test("is not sent if a transform would change it again", () => {
+  test("a generated default is not sent if a transform would be applied to it twice", () => {
     const schema = schemaOf(
       zod(
         z
@@ -116,7 +116,7 @@ describe("a generated default", () => {
     expect(schema.decode?.(schema.encode({}))).toEqual({ field: expect.stringMatching(/^id-[\da-f]{8}-/) });
   });
 
-  test("is ignored when comparing with a registered definition", () => {
+  test("a generated default is ignored when comparing with a registered definition", () => {
     const withDefault = z.object({ field: z.string().default(uuid) });
     const registered = JSON.stringify(z.toJSONSchema(withDefault, { io: "input" }));
     expect(schemaOf(() => withDefault).isSame?.(registered)).toBe(true);
@@ -147,7 +147,7 @@ test.each<[string, () => StandardSchema]>([
     ),
   ],
   ["ArkType", arktype(type("string").pipe((text) => BigInt(text)))],
-])("%s: a transform that throws rejects the message, without quoting it", (_, create) => {
+])("%s: rejects a message if a transform throws, without including the payload in the error", (_, create) => {
   const schema = schemaOf(create);
   const expected = {
     message: expect.stringMatching(/a transform or refinement threw SyntaxError$/),

@@ -18,22 +18,25 @@ const schemas = {
   arktype: json("orders", { schema: type({ total: type("number").pipe(cents) }) }),
 };
 
-test.each(Object.entries(schemas))("%s: validates on both sides and applies a transform once", async (_, schema) => {
-  const { danube, broker } = await world();
-  const orders = await danube.subscribe({ ...billing, schema, deadLetter: () => {} });
-  const { request } = await danube.createRequester({ topic, schema, replySchema: schema });
-  await expect(request({ total: "3" as never })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
-  await broker.publish(topic, '{"total":"3"}');
-  const running = orders.run(({ payload, reply }) => reply({ total: Number(payload.total) + 1 }, { schema }), {
-    limit: 2,
-  });
-  const { payload } = await request({ total: 3 });
-  expectTypeOf(payload).toEqualTypeOf<{ total: string }>();
-  expect([payload, await running]).toMatchObject([{ total: "30100" }, { handled: 1, failed: 1 }]);
-  expect(JSON.parse((await danube.schemas.latest("orders")).definition)).toMatchObject({
-    properties: { total: { type: "number" } },
-  });
-});
+test.each(Object.entries(schemas))(
+  "%s: validates when publishing and when consuming, and applies a transform once",
+  async (_, schema) => {
+    const { danube, broker } = await world();
+    const orders = await danube.subscribe({ ...billing, schema, deadLetter: () => {} });
+    const { request } = await danube.createRequester({ topic, schema, replySchema: schema });
+    await expect(request({ total: "3" as never })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
+    await broker.publish(topic, '{"total":"3"}');
+    const running = orders.run(({ payload, reply }) => reply({ total: Number(payload.total) + 1 }, { schema }), {
+      limit: 2,
+    });
+    const { payload } = await request({ total: 3 });
+    expectTypeOf(payload).toEqualTypeOf<{ total: string }>();
+    expect([payload, await running]).toMatchObject([{ total: "30100" }, { handled: 1, failed: 1 }]);
+    expect(JSON.parse((await danube.schemas.latest("orders")).definition)).toMatchObject({
+      properties: { total: { type: "number" } },
+    });
+  },
+);
 
 test("accepts a TypeBox schema as a JSON Schema", async () => {
   const Order = Type.Object({ total: Type.Number() });

@@ -102,7 +102,7 @@ describe("0.4", () => {
     expect(await failure(create06(who))).toEqual([Code.InvalidArgument, needsSchema, ErrorType.UNKNOWN_ERROR]);
   });
 
-  test("uses a version-specific message for a topic served by another broker", async () => {
+  test("returns the Danube 0.4 error message for a topic served by another broker", async () => {
     await using world = await startOld({ generation: "0.4", brokers: 2 });
     const { callsWith, settle, broker } = world;
     await failure(callsWith({ at: 0 }).create04(form04));
@@ -202,7 +202,7 @@ describe.each(["0.6", "0.7", "0.15", "0.19"] as const)("%s", (generation) => {
   });
 });
 
-test("0.6 no longer requires a schema, and 0.7 checks the partition layout", async () => {
+test("Danube 0.6 does not require a schema, and Danube 0.7 checks the partition layout", async () => {
   await using six = await startOld({ generation: "0.6" });
   await six.settle(() => six.calls.create06({ ...form06, topicName: "/default/t-part-0" }));
   await six.settle(() => six.calls.create06(form06));
@@ -212,7 +212,7 @@ test("0.6 no longer requires a schema, and 0.7 checks the partition layout", asy
   expect(code).toBe(Code.AlreadyExists);
 });
 
-test("0.17 or later accepts a non-reliable producer on a reliable topic", async () => {
+test("Danube 0.17 or later accepts a non-reliable producer on a reliable topic", async () => {
   const mismatch = "Producer requested dispatch strategy does not match topic strategy";
   for (const generation of ["0.15", "0.17", "0.19"] as const) {
     await using world = await startOld({ generation });

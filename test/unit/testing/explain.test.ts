@@ -28,7 +28,7 @@ test("ExplainConsumerStall reports a subscription's consumers and backlog", asyn
   await expect.poll(explain).toMatchObject(left);
 });
 
-test("ExplainConsumerStall is unimplemented before 0.17", async () => {
+test("ExplainConsumerStall is unimplemented before Danube 0.17", async () => {
   await using broker = await startBroker();
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await expect(admin.explainConsumerStall({ topic: "/default/a", subscription: "s" })).rejects.toThrow("unimplemented");

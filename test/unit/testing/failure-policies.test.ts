@@ -27,13 +27,13 @@ async function start(
   return { broker, admin };
 }
 
-test("the drop policy settles a poison message", async () => {
+test('the "drop" policy discards a poison message', async () => {
   const policy = { ackTimeoutMs: 20, maxRedeliveryCount: 1, baseRedeliveryDelayMs: 0, poisonPolicy: "drop" } as const;
   const { broker } = await start(policy, { redeliveryMs: 600 });
   await broker.acknowledged(topic, "s");
 });
 
-test("holds a message while its dead-letter topic is non-reliable, and creates a missing one", async () => {
+test("holds a message while its dead-letter topic is non-reliable, and creates that topic if it is missing", async () => {
   const letters = "/default/letters";
   const policy = {
     ackTimeoutMs: 20,

@@ -111,7 +111,7 @@ test.concurrent("holds a message while its dead-letter topic cannot be created",
   expect(broker.messages(letters)).toMatchObject([{ text: "poison" }]);
 });
 
-test.concurrent("audit_log: stops the subscription after eleven deliveries of a failing message", async () => {
+test.concurrent("the audit_log intent stops the subscription after eleven deliveries of a failing message", async () => {
   await using world = await start("audit_log");
   const { broker, consumer } = world;
   const stream = await refuse(broker, consumer, 11);
@@ -120,7 +120,7 @@ test.concurrent("audit_log: stops the subscription after eleven deliveries of a 
   expect(stream.texts()).toEqual(Array(11).fill("poison"));
 });
 
-test("applies the intent passed to the admin API", async () => {
+test("applies the topic intent passed to the admin API", async () => {
   await using broker = await startBroker({ generation: "0.17" });
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await admin.createTopic({ name: "/default/live", intent: "realtime" });
@@ -155,7 +155,7 @@ test("applies the intent passed to the admin API", async () => {
   ]);
 });
 
-test("does not support intents before 0.17", async () => {
+test("does not support topic intents before Danube 0.17", async () => {
   await using broker = await startBroker();
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await admin.createTopic({ name: topic, intent: "task_queue" });

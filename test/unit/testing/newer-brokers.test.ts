@@ -35,7 +35,7 @@ test("accepts dotted, multi-segment and single-segment topic names", async () =>
 test.each([
   ["0.15", "Unable to publish the message: the producer with id ID is not attached to topic name: /default/b"],
   ["0.17", "The producer with id ID is not authorized for topic /default/b"],
-] as const)("%s rejects a send from another topic's producer", async (generation, text) => {
+] as const)("Danube %s rejects a send from another topic's producer", async (generation, text) => {
   await using world = await startOld({ generation });
   const { create06: create, producers } = world.calls;
   const { producerId } = await create({ producerName: "p", topicName: "/default/a" });
@@ -48,7 +48,7 @@ test.each([
   ["0.15", [Code.PermissionDenied, "no binding"]],
   ["0.17", [Code.NotFound, "The consumer with the id 7 does not exist"]],
 ] as const)(
-  "%s: orders the permission check and the consumer lookup in ReceiveMessages",
+  "Danube %s: ReceiveMessages checks permission and looks up the consumer in the same order as the real broker",
   async (generation, expected) => {
     await using world = await startOld({ generation });
     const { create06: create, consumers } = world.calls;

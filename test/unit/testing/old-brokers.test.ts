@@ -37,7 +37,7 @@ test("names the invalid option in errors", async () => {
   await expect(startBroker({ apiKeys: ["k"] })).rejects.toThrow(TypeError);
 });
 
-test.each(["0.4", "0.5", "0.6"] as const)("%s reports the error type in a trailer", async (generation) => {
+test.each(["0.4", "0.5", "0.6"] as const)("Danube %s reports the error type in a trailer", async (generation) => {
   await using world = await startOld({ generation, autoCreateTopics: false });
   const { discovery, health, consumers, create06, create05, create04, producers } = world.calls;
   const unknown = [Code.InvalidArgument, `Unable to find the requested topic: ${topicName}`, ErrorType.TOPIC_NOT_FOUND];
@@ -64,29 +64,32 @@ test.each(["0.4", "0.5", "0.6"] as const)("%s reports the error type in a traile
   ]);
 });
 
-test.each(["0.7", "0.15"] as const)("%s reports errors without a trailer", async (generation) => {
+test.each(["0.7", "0.15"] as const)("Danube %s reports errors without a trailer", async (generation) => {
   await using world = await startOld({ generation });
   const { discovery } = world.calls;
   const unknown = [Code.NotFound, `Unable to find the requested topic: ${topicName}`];
   expect(await failure(discovery.topicLookup({ topic: topicName }))).toEqual(unknown);
 });
 
-test.each(["0.4", "0.5", "0.6", "0.7"] as const)("%s advertises itself without a URL scheme", async (generation) => {
-  await using world = await startOld({ generation, brokers: 2, advertisedHost: "broker.internal" });
-  const { broker, callsWith } = world;
-  await produce(world, generation).catch(() => {});
-  const owner = broker.topics()[0]?.owner as number;
-  const { host, port } = new URL(broker.urls[owner] as string);
-  const { Connect, Redirect } = TopicLookupResponse_LookupType;
-  const lookup = async (at: number) => {
-    const answer = await callsWith({ at }).discovery.topicLookup({ topic: topicName });
-    return [answer.responseType, answer.connectUrl, answer.brokerUrl, answer.proxy];
-  };
-  await vi.waitFor(async () => expect(await lookup(owner)).toEqual([Connect, host, "", false]));
-  expect(await lookup(1 - owner)).toEqual([Redirect, `http://broker.internal:${port}`, "", false]);
-});
+test.each(["0.4", "0.5", "0.6", "0.7"] as const)(
+  "Danube %s advertises its address without a URL scheme",
+  async (generation) => {
+    await using world = await startOld({ generation, brokers: 2, advertisedHost: "broker.internal" });
+    const { broker, callsWith } = world;
+    await produce(world, generation).catch(() => {});
+    const owner = broker.topics()[0]?.owner as number;
+    const { host, port } = new URL(broker.urls[owner] as string);
+    const { Connect, Redirect } = TopicLookupResponse_LookupType;
+    const lookup = async (at: number) => {
+      const answer = await callsWith({ at }).discovery.topicLookup({ topic: topicName });
+      return [answer.responseType, answer.connectUrl, answer.brokerUrl, answer.proxy];
+    };
+    await vi.waitFor(async () => expect(await lookup(owner)).toEqual([Connect, host, "", false]));
+    expect(await lookup(1 - owner)).toEqual([Redirect, `http://broker.internal:${port}`, "", false]);
+  },
+);
 
-test.each(["0.4", "0.5"] as const)("%s returns a topic's schema from GetSchema", async (generation) => {
+test.each(["0.4", "0.5"] as const)("Danube %s returns a topic's schema from GetSchema", async (generation) => {
   await using world = await startOld({ generation });
   const { oldDiscovery } = world.calls;
   await produce(world, generation, "/default/t-part-0");
@@ -121,7 +124,7 @@ test("returns Unimplemented for calls that the emulated version lacks", async ()
   expect(await newest.calls.registry.listSubjects({})).toMatchObject({ subjects: [] });
 });
 
-test.each(["0.4", "0.7"] as const)("%s exchanges API keys for tokens", async (generation) => {
+test.each(["0.4", "0.7"] as const)("Danube %s exchanges API keys for tokens", async (generation) => {
   await using world = await startOld({ generation, brokers: 2, apiKeys: ["key"], tokens: ["fixed"] });
   const { calls, callsWith } = world;
   const lookup = (token: string, at: number) =>
@@ -157,7 +160,7 @@ test.each([
   ["0.5", undefined],
   ["0.7", undefined],
   ["0.15", "k"],
-] as const)("%s forwards only the message fields that it supports", async (generation, key) => {
+] as const)("Danube %s forwards only the message fields that it supports", async (generation, key) => {
   await using world = await startOld({ generation });
   const { producers, consumers } = world.calls;
   const producerId = await produce(world, generation);
@@ -187,7 +190,7 @@ test.each([
   ["0.5", undefined, undefined],
   ["0.6", 1n, 1],
 ] as const)(
-  "%s stores a message's schema ID and version only if it has a registry",
+  "Danube %s stores a message's schema ID and version only if it has a schema registry",
   async (generation, schemaId, schemaVersion) => {
     await using world = await startOld({ generation });
     const { producers, registry } = world.calls;

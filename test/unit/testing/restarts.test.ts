@@ -51,7 +51,7 @@ test.each([
   ["0.17", []],
   ["0.19", [0]],
 ] as const)(
-  "%s: a standalone broker reloads topics after a restart only in 0.19 or later",
+  "%s: a standalone broker reloads topics after a restart only in Danube 0.19 or later",
   async (generation, servedBy) => {
     await using broker = await startBroker({ generation });
     await using danube = connect({ brokers: broker.urls, onEvent() {} });

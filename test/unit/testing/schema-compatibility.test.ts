@@ -74,7 +74,7 @@ describe("json", () => {
     expect(await failure(world.register(subject, "json", next))).toEqual(refused(subject, "Forward", why));
   });
 
-  test("full: checks backward compatibility, then forward", async () => {
+  test("full: checks backward compatibility, then forward compatibility", async () => {
     const subject = await subjectOf("json", object({ id: integer, name: text }, ["id", "name"]), "FULL");
     const next = object({ id: integer, name: text, description: text }, ["id", "name"]);
     expect(await world.register(subject, "json", next)).toMatchObject({ version: 2 });
@@ -86,13 +86,13 @@ describe("json", () => {
     ).toEqual(["Forward incompatible: added new required field 'more'"]);
   });
 
-  test("none: allows any change, including the schema type", async () => {
+  test("none: allows any change, including a change of schema type", async () => {
     const subject = await subjectOf("json", name, "None");
     await world.register(subject, "json", object({ age: integer }, ["age"]));
     expect(await world.register(subject, "string")).toMatchObject({ version: 3 });
   });
 
-  test("CheckCompatibility does not register, and its mode overrides the subject's", async () => {
+  test("CheckCompatibility registers no version, and the requested mode overrides the subject's mode", async () => {
     const subject = await subjectOf("json", object({ id: integer }, ["id"]), "backward");
     const next = object({ name: text }, ["name"]);
     expect(await world.compatible(subject, "json", next)).toEqual([
@@ -128,7 +128,7 @@ test.each([
   expect(await failure(world.register(subject, next, definition))).toEqual(refused(subject, "Backward", why));
 });
 
-test("treats an identical fingerprint as the same version, regardless of type", async () => {
+test("reuses the version of a schema with the same fingerprint, regardless of schema type", async () => {
   const subject = await subjectOf("protobuf", "{}");
   expect(await world.register(subject, "json", "{}")).toMatchObject({ version: 1, isNewVersion: false });
 });

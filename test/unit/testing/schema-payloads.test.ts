@@ -71,7 +71,7 @@ test("number: requires 4 or 8 bytes", async () => {
   expect(await refusal("12345")).toBe(`${why}5`);
 });
 
-test("validates all messages of a subject against the first message's version", async () => {
+test("validates all messages of a subject against the schema version of the first message", async () => {
   const { send, refusal } = await checked("json", object({ name: text }, ["name"]));
   const why = /^Schema version not found: subject-\d+\/9 - Schema version 9 not found for subject: subject-\d+$/;
   expect(await refusal('{"name":"x"}', 9)).toMatch(why);

@@ -27,7 +27,7 @@ async function prepared(): Promise<World> {
 }
 
 describe("the first producer", () => {
-  test("assigns its subject to the topic, unless it creates the topic", async () => {
+  test("a producer assigns its subject to an existing topic, but not to a topic that it creates", async () => {
     await using world = await startWorld();
     await world.register("a", "string");
     await world.produce(topic, { subject: "a" });
@@ -38,7 +38,7 @@ describe("the first producer", () => {
     await world.produce(topic, { subject: "a", name: "third" });
   });
 
-  test("locks out producers with another subject, but not those without one", async () => {
+  test("rejects later producers with a different subject, but accepts producers without a subject", async () => {
     await using world = await prepared();
     await world.produce(topic, { subject: "a" });
     expect(await failure(world.produce(topic, { subject: "b" }))).toEqual([
@@ -48,7 +48,7 @@ describe("the first producer", () => {
     await world.produce(topic, { name: "without" });
   });
 
-  test("is rejected if its subject is not registered", async () => {
+  test("rejects a producer whose subject is not registered", async () => {
     await using world = await prepared();
     const why = (subject: string) =>
       `Failed to assign schema '${subject}' to topic '/default/orders': Schema subject '${subject}' not found in registry. Please register schema first.. Ensure schema is registered first.`;
@@ -61,7 +61,7 @@ describe("the first producer", () => {
     ]);
   });
 
-  test("has its dispatch strategy checked before its subject", async () => {
+  test("checks a producer's dispatch strategy before its subject", async () => {
     await using world = await prepared();
     const [, why] = await failure(world.produce(topic, { subject: "c", reliable: true }));
     expect(why).toBe("Producer requested dispatch strategy does not match topic strategy");
@@ -127,7 +127,7 @@ describe("topic schema settings", () => {
     expect(await failure(world.registry.getTopicSchemaConfig(elsewhere))).toEqual(notHere);
   });
 
-  test("applies a policy without a subject even though the call fails", async () => {
+  test("applies a validation policy to a topic without a subject, even though the call returns an error", async () => {
     await using world = await prepared();
     const update = world.registry.updateTopicValidationPolicy({ topicName: topic, validationPolicy: "enforce" });
     expect(await failure(update)).toEqual([
@@ -144,7 +144,7 @@ describe("topic schema settings", () => {
 });
 
 describe("validation policies", () => {
-  test("enforce rejects missing, unknown and mismatched schema IDs", async () => {
+  test('the "enforce" policy rejects missing, unknown and mismatched schema IDs', async () => {
     await using world = await prepared();
     const { schemaId: a } = await world.register("a", "json", object({ a: text }));
     const { schemaId: b } = await world.register("b", "json", object({ b: integer }));
@@ -166,7 +166,7 @@ describe("validation policies", () => {
     expect((await failure(send("x", a, 1)))[1]).toContain(`message schema_id=${a} belongs to subject 'a'`);
   });
 
-  test("warn rejects only unknown schema IDs and invalid payloads", async () => {
+  test('the "warn" policy rejects only unknown schema IDs and invalid payloads', async () => {
     await using world = await prepared();
     const { schemaId: b } = await world.register("b", "json", object({ b: integer }));
     const { schemaId: words } = await world.register("words", "string");
@@ -182,7 +182,7 @@ describe("validation policies", () => {
     );
   });
 
-  test("none accepts every message", async () => {
+  test('the "none" policy accepts every message', async () => {
     await using world = await prepared();
     await configure(world, "a", "none", true);
     const send = await world.produce(topic);
@@ -243,7 +243,7 @@ describe("in a cluster", () => {
     expect(await configOf(world, owner())).toMatchObject({ schemaSubject: "", validationPolicy: "warn" });
   });
 
-  test("restores configured settings after a move and after a kill", async () => {
+  test("restores configured schema settings after a topic move and after a broker crash", async () => {
     const { world, owner } = await cluster();
     await using _ = world;
     await world.produce(topic, { reliable: true, at: owner() });

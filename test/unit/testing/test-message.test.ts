@@ -21,7 +21,7 @@ test("uses the bytes as the payload and assigns each message a unique ID", () =>
   expect(message.id).not.toBe(createTestMessage().id);
 });
 
-test("records replies, checkpoints, and the first of ack() and nack()", async () => {
+test("records replies, checkpoints, and only the first call to ack() or nack()", async () => {
   const handler: Handler<{ total: number }> = async ({ payload, reply, ack, nack }, { checkpoint, signal }) => {
     signal.throwIfAborted();
     await checkpoint({ step: 1 });

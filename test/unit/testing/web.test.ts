@@ -26,7 +26,7 @@ async function take(subscription: Subscription, limit: number) {
 test.each([
   ["one broker", {}],
   ["a cluster", { brokers: 3 }],
-  ["a cluster of 0.15", { brokers: 3, generation: "0.15" }],
+  ["a Danube 0.15 cluster", { brokers: 3, generation: "0.15" }],
   ["a cluster behind a proxy", { brokers: 3, proxy: true }],
 ])("a web client publishes and consumes a partitioned topic on %s", async (_, options) => {
   const { broker, danube } = await start(options);
@@ -125,7 +125,7 @@ describe("CORS", () => {
     ["http://localhost.example.com", false],
     ["http://127.0.0.1.example.com", false],
     ["null", false],
-  ])("default for origin %s: allowed is %s", async (origin, expected) => {
+  ])("applies the default CORS policy to origin %s (allowed: %s)", async (origin, expected) => {
     const { broker } = await start();
     expect(await allows(broker, origin)).toBe(expected);
     expect(broker.calls("TopicLookup")).toBe(expected ? 1 : 0);

@@ -47,7 +47,7 @@ describe("plain JSON and Avro JSON input", () => {
     expect(sent(definition, own)).toEqual(own);
   });
 
-  test("reads a single-entry object as a map if its key is not a branch name", () => {
+  test("reads a single-entry object as a map if its key does not name a union branch", () => {
     expect(sent(["null", { type: "map", values: "string" }], { string: "x" })).toEqual({ map: { string: "x" } });
   });
 

@@ -137,7 +137,7 @@ describe("an Avro decimal in JSON", () => {
     },
   );
 
-  test("is always read as bytes in consume --json output", () => {
+  test("reads the decimal as bytes when the input is consume --json output", () => {
     expect(sent('"$5"', "dump")).toBe("92.69");
   });
 });

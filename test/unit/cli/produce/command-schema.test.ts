@@ -49,7 +49,7 @@ describe("--key-from", () => {
     ]);
   });
 
-  test("sends lines of one key to one partition, in order", patience, async () => {
+  test("sends lines with the same key to the same partition, in order", patience, async () => {
     const topic = newTopic();
     const lines = Array.from({ length: 200 }, (_, i) => `${i % 7},${i}`);
     const options = ["--key-from", "csv:1", "--partitions", "3", "--order", "key"];

@@ -99,7 +99,7 @@ describe("text encodings", () => {
   test.each([
     ["a.log", "a\nZo\xeb\n", ["--schema", "text:latin"], "a"],
     ["a.csv", "name\nZo\xeb\n", ["--header", "--objects"], undefined],
-  ])("rejects a Latin-1 line of %s that has to be decoded", async (name, text, args, first) => {
+  ])("rejects a Latin-1 line in %s if the line must be decoded as text", async (name, text, args, first) => {
     const { code, payloads, said } = await send(name, Buffer.from(text, "latin1"), ...args);
     expect({ code, payloads }).toEqual({ code: 1, payloads: first ? [first] : [] });
     expect(said).toMatch(/line 2: .*--encoding windows-1252/);
@@ -112,7 +112,7 @@ describe("text encodings", () => {
 });
 
 describe("blank lines", () => {
-  test("are sent for plain text unless --blank-lines skip is set", async () => {
+  test("sends blank lines in plain text unless --blank-lines skip is set", async () => {
     expect((await send("a.log", "a\n\nb\n\n")).payloads).toEqual(["a", "", "b", ""]);
     const { payloads, said } = await send("a.log", "a\n\n  \nb\n", "--blank-lines", "skip");
     expect(payloads).toEqual(["a", "b"]);
@@ -120,7 +120,7 @@ describe("blank lines", () => {
     expect(said).toContain("2 blank lines skipped");
   });
 
-  test("are skipped for JSON Lines, CSV and --key-from", async () => {
+  test("skips blank lines in JSON Lines and CSV input, and with --key-from", async () => {
     const json = await send("a.jsonl", '{"a":1}\n\n{"a":2}\n\n');
     expect(json).toMatchObject({ code: 0, payloads: ['{"a":1}', '{"a":2}'] });
     expect(json.said).toContain("2 blank lines skipped");
@@ -343,7 +343,7 @@ describe("consume --json output as input", () => {
     expect((await send("a.jsonl", text, "--format", "messages", "--key", "own")).keys).toEqual(["own", "own"]);
   });
 
-  test("is sent unchanged by default, with a hint to use --format messages", async () => {
+  test("sends consume --json output unchanged by default, and suggests --format messages", async () => {
     const { payloads, said } = await send("a.jsonl", lines.join("\n"));
     expect(payloads).toEqual(lines);
     expect(said).toContain("--format messages");
@@ -362,7 +362,7 @@ describe("consume --json output as input", () => {
   });
 });
 
-test("--strip-key removes the key field from every message, even if it is empty", async () => {
+test("--strip-key removes the key field from every message, even if the key is empty", async () => {
   const options = ["--strip-key", "--key-optional", "--key-from"];
   const csv = 'id,customer,total\n1,,5\n2,c-7,6\n3,"",7\n';
   const table = await send("a.csv", csv, "--header", ...options, "csv:customer");

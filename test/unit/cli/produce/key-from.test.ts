@@ -140,16 +140,16 @@ describe("match:REGEX", () => {
 describe("invalid UTF-8", () => {
   const line = Uint8Array.from([...bytes("user=a "), 0xff, 0x20, ...bytes("b")]);
 
-  test("is allowed outside the key", () => {
+  test("allows invalid UTF-8 outside the key", () => {
     expect(parseKeyFrom("field:1")(line).key).toBe("user=a");
     expect(parseKeyFrom("match:user=(\\w)")(line).key).toBe("a");
   });
 
-  test("is rejected in the key, where distinct keys would collide", () => {
+  test("rejects invalid UTF-8 in the key, because distinct keys could collide", () => {
     expect(complaint("field:2", line)).toBe("cannot extract key with field:2: the key is not valid UTF-8");
   });
 
-  test("is not confused with a literal U+FFFD in the key", () => {
+  test("does not mistake a literal U+FFFD in the key for invalid UTF-8", () => {
     expect(key("field:1", "\ufffd")).toBe("\ufffd");
   });
 });

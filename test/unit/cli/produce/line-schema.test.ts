@@ -55,7 +55,7 @@ const encoded = (schema: Schema<Uint8Array>, line: string) =>
   Buffer.from(schema.encode(bytes(line))).toString("latin1");
 
 describe("--schema", () => {
-  test("uses no schema when omitted", async () => {
+  test("uses no schema if --schema is omitted", async () => {
     expect(await lineSchema({}, context())).toBeUndefined();
   });
 
@@ -243,7 +243,7 @@ describe("registered definitions (without --schema-file)", () => {
     }
   });
 
-  test("warns about a new subject, and rejects a subject of a different type", async () => {
+  test("warns about an unregistered subject, and rejects a subject registered with a different type", async () => {
     const { said, ...world } = context({ subject: "orders", type: "string", definition: "" });
     await lineSchema({ schema: "text:ordres" }, world);
     expect(said).toEqual([expect.stringMatching(/subject ordres not found.*--register none.*did you mean orders\?/)]);
@@ -277,7 +277,7 @@ describe("--schema-version and --register", () => {
     ).toBe(register);
   });
 
-  test("uses the schema's defaults when both flags are omitted", async () => {
+  test("uses the schema's defaults if --schema-version and --register are omitted", async () => {
     expect(await lineSchema({ schema: "text:s" }, context())).toMatchObject({
       version: undefined,
       register: undefined,

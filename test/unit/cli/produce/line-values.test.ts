@@ -113,13 +113,13 @@ describe("ofLines", () => {
     expect(schema.decode).toBeUndefined();
   });
 
-  test("does not throw a TypeError for an invalid line, which would indicate a programming error", () => {
+  test("does not report an invalid line as a TypeError, which is reserved for programming errors", () => {
     const error = thrown(() => ofLines(int64("n"), wholeNumberIn).encode(bytes(String(2n ** 63n))));
     expect(error).not.toBeInstanceOf(TypeError);
     expect((error as Error).message).toContain("signed 64-bit integer");
   });
 
-  test("rethrows the schema's own rejection unchanged", () => {
+  test("rethrows a validation error from the schema unchanged", () => {
     const refusal = rejected("s", "no");
     const schema = ofLines(
       {

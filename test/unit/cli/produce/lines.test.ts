@@ -46,7 +46,7 @@ describe("lines", () => {
     ['"b\nc"\r\nd\r\n', ['"b', 'c"', "d"]],
     ['5" disk\r\nb\r\n', ['5" disk', "b"]],
     ['"a', ['"a']],
-  ])("ignores a quoted LF when detecting line endings with hasQuotes: %j", async (text, expected) => {
+  ])("ignores a quoted LF when detecting the line endings of %j if hasQuotes is set", async (text, expected) => {
     for (const chunks of [[bytes(text)], [...bytes(text)].map((byte) => Uint8Array.of(byte))]) {
       expect(await linesOf(stream(chunks), { hasQuotes: true })).toEqual(expected);
     }

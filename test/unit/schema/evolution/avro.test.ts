@@ -84,7 +84,7 @@ describe("compatibility check", () => {
     ["string", "long"],
   ];
   const all = types.flatMap((reader) => types.map((writer) => [reader, writer] as const));
-  test.each(all)("agrees with avsc on reading as %j data written as %j", (reader, writer) => {
+  test.each(all)("agrees with avsc for reader schema %j and writer schema %j", (reader, writer) => {
     const read = () =>
       avsc.Type.forSchema(reader as avsc.Schema).createResolver(avsc.Type.forSchema(writer as avsc.Schema));
     if (faults(reader, writer).length === 0) {

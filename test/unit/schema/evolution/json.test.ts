@@ -162,7 +162,7 @@ test.each(widened)("allows widening %j to %j, but not the reverse", (narrow, wid
   expect(faults(narrow, wide)).not.toEqual([]);
 });
 
-test("reports a problem whenever the validator finds a value that only the writer accepts", async () => {
+test("reports an incompatibility whenever a value is valid for the writer but invalid for the reader", async () => {
   const plain = [null, true, 1, 2.5, 4, 5, 10, "", "a", "abc"];
   const values = [...plain, [], {}, ...plain.flatMap((a) => [[a], ["a", a], { a }, { a, b: 2 }, { ab: a }])];
   const all = await Promise.all(

@@ -31,7 +31,7 @@ async function killedAt53(options: BrokerOptions) {
 test.each([
   [[], ["next"]],
   [["cursor-is-stored-late"], ["50", "51", "52", "next"]],
-] as const)("with faults %j, delivers %j after a kill", async (faults, expected) => {
+] as const)("with faults %j, delivers %j after the broker is killed", async (faults, expected) => {
   await using world = await killedAt53({ faults });
   await world.broker.publish(topic, "next");
   await eventually(world.stream.texts, [...expected]);
@@ -45,7 +45,7 @@ test("skips messages if the stored cursor is beyond the end of a new log", async
   await eventually(world.stream.texts, ["50", "51"]);
 });
 
-test("blocks the topic on 0.15.1 if the stored cursor is beyond the end of a new log", async () => {
+test("blocks the topic on Danube 0.15.1 if the stored cursor is beyond the end of a new log", async () => {
   await using world = await killedAt53({ generation: "0.15", mode: "cluster", faults: "0.15.1" });
   await world.stream.accepted;
   let acknowledged = 0;
@@ -58,22 +58,25 @@ test("blocks the topic on 0.15.1 if the stored cursor is beyond the end of a new
 test.each([
   [0, 40],
   [3, 32],
-])("a new subscription on a topic with %i messages responds to %i of 40 nacks", async (count, expected) => {
-  const { topic, send } = await publisher();
-  await send(...numbered(count));
-  const over = connection();
-  const stream = (await subscriber({ topic, over })).receive();
-  await stream.accepted;
-  await sleep(1_500);
-  const request = { subscriptionName: "s", msgId: { topicName: topic, topicOffset: 99n } };
-  const nacks = await Promise.allSettled(numbered(40).map(() => over.consumers.nack(request, { timeoutMs: 2_000 })));
-  expect(nacks.filter(({ status }) => status === "fulfilled")).toHaveLength(expected);
-});
+])(
+  "with a new subscription on a topic with %i messages, the broker responds to %i of 40 nacks",
+  async (count, expected) => {
+    const { topic, send } = await publisher();
+    await send(...numbered(count));
+    const over = connection();
+    const stream = (await subscriber({ topic, over })).receive();
+    await stream.accepted;
+    await sleep(1_500);
+    const request = { subscriptionName: "s", msgId: { topicName: topic, topicOffset: 99n } };
+    const nacks = await Promise.allSettled(numbered(40).map(() => over.consumers.nack(request, { timeoutMs: 2_000 })));
+    expect(nacks.filter(({ status }) => status === "fulfilled")).toHaveLength(expected);
+  },
+);
 
 test.each([
   ["0.17", 10],
   ["0.19", 0],
-] as const)("after ten acknowledged messages, %s reports a backlog of %i", async (generation, backlog) => {
+] as const)("after ten acknowledged messages, Danube %s reports a backlog of %i", async (generation, backlog) => {
   await using broker = await startBroker({ generation });
   await using danube = connect(broker.urls);
   await using admin = connectAdmin(broker.adminUrl);

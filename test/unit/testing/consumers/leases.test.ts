@@ -44,7 +44,7 @@ test.concurrent.each([
   ["shared", Type.Shared],
   ["failover", Type.Failover],
   ["key-shared", Type.KeyShared],
-] as const)("%s: extensions accumulate, and the message is redelivered after they expire", async (_, type) => {
+] as const)("%s: deadline extensions accumulate, and the message is redelivered after they expire", async (_, type) => {
   await using world = await start(type);
   for (let i = 0; i < 2; i++) {
     const before = Date.now();

@@ -9,20 +9,23 @@ const types = [
   ["shared", Type.Shared],
 ] as const;
 
-test.concurrent.each(types)("%s: delays redelivery until the next publish if the newest is acked", async (_, type) => {
-  const { topic, send } = await publisher();
-  const consumer = await subscriber({ topic, type });
-  const stream = consumer.receive();
-  await send("0", "1");
-  const [older, newest] = await stream.count(2);
-  await consumer.ack(...(newest ? [newest] : []));
-  await consumer.nack(older as NonNullable<typeof older>);
-  await sleep(3_000);
-  expect(stream.texts()).toEqual(["0", "1"]);
-  await send("2");
-  await stream.count(4);
-  expect(stream.texts().slice(2).sort()).toEqual(["0", "2"]);
-});
+test.concurrent.each(types)(
+  "%s: delays redelivery until the next publish if the newest message is acknowledged",
+  async (_, type) => {
+    const { topic, send } = await publisher();
+    const consumer = await subscriber({ topic, type });
+    const stream = consumer.receive();
+    await send("0", "1");
+    const [older, newest] = await stream.count(2);
+    await consumer.ack(...(newest ? [newest] : []));
+    await consumer.nack(older as NonNullable<typeof older>);
+    await sleep(3_000);
+    expect(stream.texts()).toEqual(["0", "1"]);
+    await send("2");
+    await stream.count(4);
+    expect(stream.texts().slice(2).sort()).toEqual(["0", "2"]);
+  },
+);
 
 test.concurrent("delivers only the newest 256 messages to a lagging subscription", async () => {
   const { topic, send } = await publisher();

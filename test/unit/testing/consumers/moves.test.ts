@@ -55,7 +55,7 @@ test("drops consumers when a topic moves, and redelivers unacknowledged messages
   expect(rest.messages.map(({ msgId }) => msgId?.topicOffset)).toEqual([1n, 2n]);
 });
 
-test("fails the stream when the owner is killed, and redelivers from the next owner", async () => {
+test("fails the stream when the topic's owner is killed, and redelivers messages from the new owner", async () => {
   await using world = await cluster();
   const { broker, owner, subscribe } = world;
   const first = await subscribe();

@@ -25,40 +25,46 @@ const types = [
   ["shared", Type.Shared],
 ] as const;
 
-test.concurrent.each(types)("%s: 0.17 or later redelivers unacked messages on each new stream", async (_, type) => {
-  for (const [generation, texts] of [
-    ["0.15", []],
-    ["0.17", ["0", "1"]],
-  ] as const) {
-    await using world = await start(generation);
-    const consumer = await world.subscribe(type);
-    const first = consumer.receive();
-    await world.broker.publish(topic, "0");
-    await world.broker.publish(topic, "1");
-    await first.count(2);
-    const second = consumer.receive(world.over());
-    expect(await first.ended).toBe("end");
-    await second.accepted;
-    await sleep(200);
-    expect(second.texts()).toEqual(texts);
-  }
-});
+test.concurrent.each(types)(
+  "%s: Danube 0.17 or later redelivers unacknowledged messages on each new stream",
+  async (_, type) => {
+    for (const [generation, texts] of [
+      ["0.15", []],
+      ["0.17", ["0", "1"]],
+    ] as const) {
+      await using world = await start(generation);
+      const consumer = await world.subscribe(type);
+      const first = consumer.receive();
+      await world.broker.publish(topic, "0");
+      await world.broker.publish(topic, "1");
+      await first.count(2);
+      const second = consumer.receive(world.over());
+      expect(await first.ended).toBe("end");
+      await second.accepted;
+      await sleep(200);
+      expect(second.texts()).toEqual(texts);
+    }
+  },
+);
 
 test.concurrent.each([
   ["0.15", ["early", "late"], "CLOSE"],
   ["0.17", ["late"], "OK"],
-] as const)("%s: handles a consumer before its stream opens and after it ends", async (generation, got, health) => {
-  await using world = await start(generation, "non-reliable");
-  const consumer = await world.subscribe();
-  await world.broker.publish(topic, "early");
-  const stream = consumer.receive();
-  await stream.accepted;
-  await world.broker.publish(topic, "late");
-  await stream.count(got.length);
-  expect(stream.texts()).toEqual(got);
-  stream.leave();
-  await stream.ended;
-  await eventually(consumer.health, health);
-  await sleep(100);
-  expect(await consumer.health()).toBe(health);
-});
+] as const)(
+  "Danube %s: emulates delivery before a consumer's stream opens and its health status after the stream ends",
+  async (generation, got, health) => {
+    await using world = await start(generation, "non-reliable");
+    const consumer = await world.subscribe();
+    await world.broker.publish(topic, "early");
+    const stream = consumer.receive();
+    await stream.accepted;
+    await world.broker.publish(topic, "late");
+    await stream.count(got.length);
+    expect(stream.texts()).toEqual(got);
+    stream.leave();
+    await stream.ended;
+    await eventually(consumer.health, health);
+    await sleep(100);
+    expect(await consumer.health()).toBe(health);
+  },
+);

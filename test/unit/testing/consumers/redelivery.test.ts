@@ -58,7 +58,7 @@ test.concurrent.each([
   expect(stream.texts()).toEqual(Array(6).fill("0"));
 });
 
-test.concurrent("honors a longer nack delay and keeps delayed messages in the unacked window", async () => {
+test.concurrent("honors a longer nack delay, and counts delayed messages as unacknowledged", async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();

@@ -61,22 +61,25 @@ test.concurrent.each(types)("%s: allows ten unacknowledged messages at a time", 
   expect(stream.texts()).toEqual(numbered(13));
 });
 
-test.concurrent.each(types)("%s: resubscribing by name keeps the ID and ends the old stream", async (_, type) => {
-  const { topic, send } = await publisher();
-  const first = await subscriber({ topic, type });
-  const old = first.receive();
-  await send("0", "1", "2");
-  const [done] = await old.count(3);
-  await first.ack(...(done ? [done] : []));
-  const second = await subscriber({ topic, type });
-  expect(second.id).toBe(first.id);
-  expect(await old.ended).toBe("end");
-  // The new stream receives the messages that the first did not acknowledge.
-  const stream = second.receive();
-  await stream.count(2);
-  expect(new Set(stream.texts())).toEqual(new Set(["1", "2"]));
-  expect([await first.health(), await second.health()]).toEqual(["OK", "OK"]);
-});
+test.concurrent.each(types)(
+  "%s: resubscribing with the same name keeps the consumer ID and ends the old stream",
+  async (_, type) => {
+    const { topic, send } = await publisher();
+    const first = await subscriber({ topic, type });
+    const old = first.receive();
+    await send("0", "1", "2");
+    const [done] = await old.count(3);
+    await first.ack(...(done ? [done] : []));
+    const second = await subscriber({ topic, type });
+    expect(second.id).toBe(first.id);
+    expect(await old.ended).toBe("end");
+    // The new stream receives the messages that the first did not acknowledge.
+    const stream = second.receive();
+    await stream.count(2);
+    expect(new Set(stream.texts())).toEqual(new Set(["1", "2"]));
+    expect([await first.health(), await second.health()]).toEqual(["OK", "OK"]);
+  },
+);
 
 test.concurrent.each(types)("%s: redelivers unacknowledged messages after a reconnect", async (_, type) => {
   const { topic, send } = await publisher();

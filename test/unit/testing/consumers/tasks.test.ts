@@ -46,7 +46,7 @@ test.concurrent.each([
   expect(offsetsOf(stream).sort()).toEqual([1, 3]);
 });
 
-test.concurrent("0.15 ignores deadlines and does not implement the task calls", async () => {
+test.concurrent("Danube 0.15 ignores deadlines and does not implement the task RPCs", async () => {
   await using world = await start({ generation: "0.15" });
   const stream = (await world.subscribe()).receive();
   await world.publish("0", { "x-danube-deadline-ms": "1" });
@@ -88,7 +88,7 @@ const checkpointsOf = ({ messages }: Stream) =>
     ({ attributes }) => attributes["x-danube-checkpoint-b64"] && atob(attributes["x-danube-checkpoint-b64"]),
   );
 
-test.concurrent("redelivers with the checkpoint, which survives a topic move but not a kill", async () => {
+test.concurrent("redelivers a message with its checkpoint, which survives a topic move but not a broker crash", async () => {
   await using world = await start({ brokers: 2, failoverMs: 50 });
   const consumer = await world.subscribe();
   const stream = consumer.receive();

@@ -54,7 +54,7 @@ test.concurrent("shared: redelivers a disconnected consumer's messages to the ot
   await b?.ack(...kept);
 });
 
-test.concurrent("failover: the standby receives nothing, even after the active consumer leaves", async () => {
+test.concurrent("failover: the standby consumer receives no messages, even after the active consumer leaves", async () => {
   const { topic, send } = await publisher();
   const [a, b] = await group(topic, Type.Failover, ["a", "b"]);
   await send("0", "1");

@@ -85,7 +85,7 @@ test.each(["{}", "message A {", "message A { string = 1; }"])("rejects %s as an 
   expect(() => protobufFaults(text, message())).toThrow("invalid .proto file: illegal");
 });
 
-test("requires a message type, but not the imported files", () => {
+test("requires the definition to contain a message type, but does not require its imported files", () => {
   expect(() => protobufFaults("enum A { B = 0; }", message())).toThrow("contains no message types");
   const imports = 'syntax = "proto3"; import "shop/money.proto"; message Order { shop.Money m = 1; }';
   expect(protobufFaults(imports, imports.replace("Money", "Price"))).toEqual([
@@ -109,7 +109,7 @@ test.each<[string, string, string, boolean]>([
     false,
   ],
   [
-    "a field moves into a oneof with a new one",
+    "a field moves into a oneof together with a new field",
     message("oneof x { bool a = 1; bool b = 2; }"),
     message("bool a = 1;"),
     true,
@@ -124,8 +124,18 @@ test.each<[string, string, string, boolean]>([
   ["a type becomes an enum with the same short name", twins("C.S"), twins("A.S"), false],
   ["a map becomes a list of its entries", entries("string", "int32"), message("map<string, int32> a = 1;"), true],
   ["a list of entries becomes a map", message("map<string, int64> a = 1;"), entries("string", "int32"), true],
-  ["a map becomes a list with other keys", entries("int32", "int32"), message("map<string, int32> a = 1;"), false],
-  ["a map becomes a list with other values", entries("string", "string"), message("map<string, int32> a = 1;"), false],
+  [
+    "a map becomes a list of entries with a different key type",
+    entries("int32", "int32"),
+    message("map<string, int32> a = 1;"),
+    false,
+  ],
+  [
+    "a map becomes a list of entries with a different value type",
+    entries("string", "string"),
+    message("map<string, int32> a = 1;"),
+    false,
+  ],
   ["a map becomes a list of its values", message("repeated int32 a = 1;"), message("map<string, int32> a = 1;"), false],
   ["a singular field becomes repeated", message("repeated string a = 1;"), message("string a = 1;"), true],
   [
