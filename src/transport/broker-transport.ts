@@ -4,22 +4,25 @@ import type { BrokerTransportOptions } from "./transport-options.ts";
 /** Size of the prefix before each gRPC message: the compression flag and the length. */
 export const prefixBytes = 5;
 
-/** Maximum size of a response, in bytes. Far larger than any response that a broker sends. */
+/** Maximum size of a response, in bytes. This limit is far larger than any response that a broker sends. */
 export const maxReceiveBytes: number = 64 * 1024 * 1024;
 
 /** Maximum call timeout in milliseconds. The `grpc-timeout` header holds at most eight digits. */
 export const maxTimeoutMs = 99_999_999;
 
 /**
- * Request metadata, as pairs of a lowercase name and a value. Avoids `Headers`, whose first use makes Node load all of
- * `fetch`.
+ * Request metadata, as pairs of a lowercase name and a value. The `Headers` class is avoided, because its first use
+ * makes Node load the entire `fetch` implementation.
  */
 export type Metadata = Iterable<[name: string, value: string]>;
 
 /** An encoded unary request. */
 export interface UnaryRequest {
   rpc: RpcMethod;
-  /** The encoded message, including its five-byte gRPC prefix. The caller may reuse the buffer after `onAnswer`. */
+  /**
+   * The encoded message, including its five-byte gRPC prefix. The caller may reuse the buffer after `onAnswer` is
+   * called.
+   */
   request: Uint8Array;
   /** Request metadata. The transport may retain it, so the caller must not modify it afterwards. */
   header: Metadata;
@@ -27,7 +30,7 @@ export interface UnaryRequest {
   timeoutMs: number;
 }
 
-/** Receives the result of a call exactly once, possibly synchronously. Must not throw. */
+/** Receives the result of a call exactly once, possibly synchronously. Its methods must not throw. */
 export interface UnaryListener {
   /** Called with the encoded response message, including its prefix. */
   onAnswer(answer: Uint8Array): void;
@@ -50,7 +53,7 @@ export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs"> {
   timeoutMs: number | undefined;
 }
 
-/** Receives the events of a stream in order. A failure may be reported synchronously. Must not throw. */
+/** Receives the events of a stream in order. A failure may be reported synchronously. Its methods must not throw. */
 export interface StreamListener {
   /** Called when the response headers arrive. Some servers send them before they decide whether to reject the call. */
   onOpen(): void;
@@ -65,21 +68,22 @@ export interface StreamListener {
 /** An open response stream. */
 export interface MessageStream extends Cancelable {
   /**
-   * Releases flow-control credit for `bytes` of the messages passed to `onMessage`. The broker can send about 1 MiB, or
-   * one message, ahead of the reader.
+   * Releases flow-control credit after the reader has consumed `bytes` bytes of the messages passed to `onMessage`. The
+   * broker can send about 1 MiB, or one larger message, ahead of the reader.
    */
   taken(bytes: number): void;
 }
 
-/** A transport to one broker. Uses callbacks, because promises would dominate the cost of a call. */
+/** A transport to one broker. It uses callbacks, because the overhead of promises would dominate the cost of a call. */
 export interface BrokerTransport {
   /** Starts a unary call. Throws if the metadata is invalid. */
   unary(call: UnaryRequest, listener: UnaryListener): Cancelable;
   /** Opens a stream. Throws if the metadata is invalid. Omitted in entry points that never read streams. */
   stream?(call: StreamRequest, listener: StreamListener): MessageStream;
   /**
-   * Milliseconds that calls have waited since data last arrived from the broker. Only implemented by transports that
-   * send keepalive pings. A broker that responds to pings is slow, but its connection is healthy.
+   * Returns how many milliseconds pending calls have waited since data last arrived from the broker. Implemented only
+   * by transports that send keepalive pings. Ping responses count as data, so a slow broker with a healthy connection
+   * is not reported as unresponsive.
    */
   silentMs?(): number;
   /** Closes the connection and fails all calls on it. */

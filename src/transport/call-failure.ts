@@ -16,8 +16,8 @@ export type FailureKind =
   /** The broker reset the stream, but the connection is still open. The broker may have processed the call. */
   | "reset"
   /**
-   * The connection closed before any HTTP/2 data (with `fetch`, any HTTP data) arrived. The peer is not a broker,
-   * expects TLS, or is a proxy with no broker behind it.
+   * The connection closed before any HTTP/2 data arrived or, with `fetch`, before any HTTP data arrived. The peer may
+   * not be a broker, may expect TLS, or may be a proxy with no broker behind it.
    */
   | "silent"
   /** The attempt timed out. The broker may have processed the call. */
@@ -56,8 +56,8 @@ export class CallFailure extends Error {
   /** The category of the failure. */
   readonly kind: FailureKind;
   /**
-   * The gRPC status code if `kind` is `"status"`. If `kind` is `"garbled"` and the peer sent an HTTP error status, the
-   * gRPC code that the HTTP status maps to.
+   * The gRPC status code, if `kind` is `"status"`. If `kind` is `"garbled"` and the peer sent an HTTP error status,
+   * this is the gRPC code that the HTTP status maps to.
    */
   readonly status: number | undefined;
   /**

@@ -4,8 +4,8 @@ import { errorText } from "../lib/user-callbacks.ts";
 /** Returns troubleshooting advice for a server that does not support HTTP/2. */
 export function notHttp2Hint(url: string): string {
   return url.startsWith("https:")
-    ? "check that it is a broker and supports HTTP/2 (ALPN h2)"
-    : "check that it is a broker; if it requires TLS, use an https:// URL";
+    ? "check that the server is a broker and supports HTTP/2 (ALPN h2)"
+    : "check that the server is a broker; if it requires TLS, use an https:// URL";
 }
 
 /** Checks whether an error message indicates that the Deno or Node permission system denied the connection. */
@@ -32,7 +32,7 @@ export function messageOf(cause: unknown): string {
   return isError(cause) ? cause.message : "";
 }
 
-/** Returns the first error in the chain of causes that satisfies `is`. */
+/** Returns the first error in the chain of causes for which the predicate `is` returns `true`. */
 export function findCause(reason: unknown, is: (cause: unknown) => boolean): unknown {
   const seen = new Set<unknown>();
   for (let cause = reason; cause !== null && typeof cause === "object" && !seen.has(cause); ) {

@@ -81,8 +81,8 @@ export function lazily(
 }
 
 /**
- * Classifies a failed import. Browsers load code over the network, so the failure may be transient. It is permanent if
- * the module is missing or throws.
+ * Classifies a failed import. A network failure is transient, and can occur because browsers load code over the
+ * network. The failure is permanent if the module is missing or throws an error.
  */
 function loadFailure(url: string, cause: unknown): CallFailure {
   if (cause instanceof CallFailure) {

@@ -33,15 +33,15 @@ export interface BuiltInTransport {
   /** The variant that supports interceptors. Omitted if the entry point has none. */
   readonly intercepted?: CreateTransport;
   /**
-   * A function that throws a `TypeError` for invalid dial options, or the reason why TLS and proxy settings are
-   * unsupported.
+   * A function that validates the dial options and throws a `TypeError` if they are invalid. If the transport does not
+   * support TLS and proxy settings, this is instead a string that explains why.
    */
   readonly dials: ((options: DialOptions) => void) | string;
 }
 
 /**
- * The transports of an entry point. A string explains why a transport is unavailable. The `exports` conditions in
- * package.json select the table, so there is no runtime detection.
+ * The transports of an entry point. The entry for an unavailable transport is a string that explains why it is
+ * unavailable. The `exports` conditions in package.json select the table, so no runtime detection is needed.
  */
 export type TransportTable = { readonly [name in TransportName]: BuiltInTransport | string } & {
   /** Adapts a custom transport. */

@@ -15,8 +15,8 @@ export interface TlsOptions {
 }
 
 /**
- * {@link TlsOptions} in which each value can also be a function that returns the value or a promise for it. Functions
- * are called for each new connection.
+ * Like {@link TlsOptions}, but each setting can also be a function that returns the value or a promise of the value.
+ * These functions are called for each new connection.
  */
 export type TlsSettings = {
   [name in keyof TlsOptions]:
@@ -41,7 +41,7 @@ export interface DialOptions {
   tls?: TlsSource | undefined;
   /** URL of the HTTP proxy for all connections. */
   proxy?: string | undefined;
-  /** Timeout for the proxy's response and for functions in `tls`, in milliseconds. Default: 5,000. */
+  /** Timeout in milliseconds for the proxy's response and for function-valued TLS settings. Default: 5,000. */
   patienceMs?: number | undefined;
   /** Called repeatedly while a broker with pending calls is unresponsive. */
   onDoubt?: (() => void) | undefined;

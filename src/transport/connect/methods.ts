@@ -21,8 +21,8 @@ const byPath: ReadonlyMap<string, DescMethod> = new Map(
 );
 
 /**
- * Schema of a message without fields, which preserves all data as unknown fields. Protobuf's `Empty` would pull in all
- * other well-known types.
+ * Schema of a message without fields, which preserves all data as unknown fields. Importing Protobuf's `Empty` instead
+ * would add all other well-known types to the bundle.
  */
 const anything = ListSubjectsRequestSchema;
 

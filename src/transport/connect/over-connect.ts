@@ -17,8 +17,9 @@ export interface ConnectTransport extends Transport {
 }
 
 /**
- * Milliseconds added to the timeout that is passed to Connect, whose timer would fire in a stalled process before
- * pending responses are read. Connect's timeout is only a fallback for transports that ignore the abort signal.
+ * Milliseconds added to the timeout that is passed to Connect. After the process stalls, Connect's timer would
+ * otherwise fire before pending responses are read. Connect's timeout is only a fallback for transports that ignore the
+ * abort signal.
  */
 const laterMs = 10_000;
 

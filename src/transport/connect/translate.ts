@@ -10,7 +10,7 @@ import { type ConnectTransport, overConnect } from "./over-connect.ts";
 
 /** The connection underneath a built-in Connect transport. */
 interface Connection {
-  /** Whether the broker has ever sent HTTP/2 data. Omitted if the transport cannot determine this. */
+  /** Whether the broker has ever sent HTTP/2 data. Omitted if the transport cannot detect HTTP/2 data. */
   spokeHttp2?(): boolean;
   connected?(): boolean;
   /** Ends all calls, including future ones. */
@@ -79,8 +79,8 @@ async function* messages<T>(source: AsyncIterable<T>, failure: (reason: unknown)
 const ownCodes: readonly Code[] = [Code.Canceled, Code.Unknown, Code.DeadlineExceeded, Code.Internal];
 
 /**
- * Adapts a custom Connect transport, which does not need to implement `close` or use {@link CallFailure}. Passes `tls`
- * to the factory unchanged, without calling any functions in it.
+ * Adapts a custom Connect transport, which does not need to implement `close` or use {@link CallFailure}. The `tls`
+ * option is passed to the factory unchanged, so function-valued settings are not resolved here.
  */
 export function adapted(create: TransportFactory): CreateStreamingTransport {
   return (url, options) => {

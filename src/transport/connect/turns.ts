@@ -2,12 +2,15 @@ import { expireAfter } from "../../lib/expiry.ts";
 import type { Cancelable, CreateStreamingTransport } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 
-/** Concurrent stream limit until the server advertises one. Matches node:http2. */
+/**
+ * The limit on concurrent streams that applies until the server advertises its own limit. Matches the default of
+ * node:http2.
+ */
 const atFirst = 100;
 
 /**
- * Queues unary calls until the server's concurrent stream limit allows them. Otherwise they would queue in the HTTP/2
- * layer underneath Connect, and the wait would count toward the response timeout.
+ * Queues unary calls while the server's limit on concurrent streams is reached. Without this queue, the calls would
+ * wait in the HTTP/2 layer underneath Connect, and the wait would count toward the response timeout.
  */
 export function inTurns(create: CreateStreamingTransport): CreateStreamingTransport {
   return (url, options) => {

@@ -4,7 +4,8 @@ import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube
 
 /**
  * Restores the field that protobuf-es drops when it decodes a CreateProducer request. The request sets two fields of
- * the version oneof so that 0.5 brokers cannot misread it (registry/registry-client.ts), and only the last is kept.
+ * the version oneof, so that Danube 0.5 brokers cannot misread it (see registry/registry-client.ts). protobuf-es keeps
+ * only the last of the two fields.
  */
 export function unmistakable<M extends Message>(message: M): M {
   const { schemaRef } = message as Partial<ProducerRequest>;

@@ -5,11 +5,11 @@ import type { DialOptions } from "../transport-options.ts";
 /** The writable side of a connection. No method throws. */
 export interface ByteStream {
   /**
-   * Writes bytes, even before the connection opens. They must not be modified until `isTaken()` is true. Returns
-   * `false` if the caller should wait for `onDrain`.
+   * Writes bytes. Can be called before the connection is open. The bytes must not be modified until `isTaken()` is
+   * true. Returns `false` if the caller should wait for `onDrain`.
    */
   write(bytes: Uint8Array): boolean;
-  /** Whether the runtime has finished reading all written buffers, because it has sent or discarded them. */
+  /** Whether the runtime has sent or discarded all written buffers, so that they can be reused. */
   isTaken(): boolean;
   /** Closes the writable side after pending writes are flushed. */
   end(): void;
@@ -19,7 +19,7 @@ export interface ByteStream {
   ref(on: boolean): void;
 }
 
-/** Receives the events of a {@link ByteStream}. Never called before the dialer returns. */
+/** Receives the events of a {@link ByteStream}. No method is called before the {@link Dial} function returns. */
 export interface ByteStreamListener {
   /** Called when the connection is open and the TLS handshake, if any, is complete. */
   onOpen(): void;
@@ -27,7 +27,10 @@ export interface ByteStreamListener {
   onBytes(chunk: Uint8Array): void;
   /** Called when writing can resume. */
   onDrain(): void;
-  /** Called exactly once, when the connection closes. `failure` is set if it could not be opened or was lost. */
+  /**
+   * Called exactly once, when the connection closes. `failure` is set if the connection could not be opened or was
+   * lost.
+   */
   onClose(failure: CallFailure | undefined): void;
 }
 

@@ -5,12 +5,13 @@ import { CallFailure } from "../call-failure.ts";
 import type { DialOptions, TlsOptions, TlsSettings } from "../transport-options.ts";
 import { checkTls, tlsNames } from "./check-tls.ts";
 
-/** Default timeout for the proxy and for functions in `tls`, in milliseconds. */
+/** Default timeout in milliseconds for the proxy's response and for function-valued TLS settings. */
 export const defaultPatienceMs = 5_000;
 
 /**
- * Resolves the TLS settings for one connection attempt. Rejects with a {@link CallFailure}: `"unreachable"` (retryable)
- * if a function throws or times out, and `"untrusted"` if the resulting settings are invalid.
+ * Resolves the TLS settings for one connection attempt. Rejects with a {@link CallFailure} of kind `"unreachable"`,
+ * which is retryable, if a function-valued setting throws or times out. The kind is `"untrusted"` if the resolved
+ * settings are invalid.
  */
 export async function currentTls(
   url: string,
@@ -43,7 +44,7 @@ export async function currentTls(
       return value;
     }
     const asked = (async () => value())().catch((cause) => {
-      // Omit the function's error message, which may contain secrets. It remains available in the cause.
+      // Omit the function's error message, which may contain secrets. The original error is available as the cause.
       const { code } = Object(cause) as { code?: unknown };
       const known = typeof code === "string" && /^E[A-Z_]+$/.test(code) ? ` (${code})` : "";
       throw new CallFailure("unreachable", `cannot connect to ${url}: the function "${name}" failed${known}`, {

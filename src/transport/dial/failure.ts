@@ -24,9 +24,12 @@ export function dialFailure(url: string, reason: unknown): CallFailure {
     return runtimeFailure(url, reason);
   }
   return url.startsWith("https:") && !isNetwork
-    ? withDetails(new CallFailure("untrusted", `TLS with ${url} failed: ${text}${tlsHint(text)}`, { cause: reason }), {
-        options: ["tls.ca"],
-      })
+    ? withDetails(
+        new CallFailure("untrusted", `TLS handshake with ${url} failed: ${text}${tlsHint(text)}`, { cause: reason }),
+        {
+          options: ["tls.ca"],
+        },
+      )
     : withDetails(new CallFailure("unreachable", `cannot connect to ${url}: ${text}`, { cause: reason }), {
         unreachableUrl: url,
       });
@@ -43,7 +46,7 @@ export function lostConnection(url: string, reason: unknown, hasReceived: boolea
 
 /**
  * Classifies an exception thrown by a socket API. Network errors normally arrive as events, so an unrecognized
- * exception is a runtime failure that a retry would only repeat.
+ * exception indicates a runtime defect and is not retryable.
  */
 export function thrownByRuntime(url: string, reason: unknown): CallFailure {
   const failure = dialFailure(url, reason);
@@ -54,7 +57,8 @@ export function thrownByRuntime(url: string, reason: unknown): CallFailure {
 /** Describes the missing permission if the runtime denied the connection to `authority` (`host:port`). */
 export function permissionDenial(reason: unknown, authority: string): string | undefined {
   const text = plainWords(reason);
-  // Deno checks a host name when it resolves it, and reports neither the permission nor the flag.
+  // Deno checks network permission when it resolves a host name, but the resulting error mentions neither the
+  // permission nor the `--allow-net` flag.
   if (runtimeVersion.Deno !== undefined && text.includes("getaddrinfo EPERM")) {
     return `Requires net access to "${authority}", run again with the --allow-net flag`;
   }

@@ -48,7 +48,7 @@ function parsed(text: string): URL | undefined {
   try {
     return new URL(text);
   } catch {
-    // Some runtimes include the URL, and so the password, in the error.
+    // Discard the error, because some runtimes include the URL and its password in the message.
     return undefined;
   }
 }

@@ -4,10 +4,11 @@ import { byHttpStatus, redirectTo } from "../grpc/status.ts";
 
 /**
  * Returns a failure if the first bytes received are an HTTP/1 response, which web servers and load balancers send when
- * they cannot parse the HTTP/2 preface. Its status is classified like any other HTTP status.
+ * they cannot parse the HTTP/2 preface. The status of that response is classified like any other HTTP status.
  */
 export function http1Failure(url: string, bytes: Uint8Array): CallFailure | undefined {
-  // "HT" of "HTTP". As a frame length, these bytes would exceed the maximum frame size.
+  // Check for the first two letters of "HTTP". No valid HTTP/2 frame starts with these bytes, because its length would
+  // exceed the maximum frame size.
   if (bytes[0] !== 0x48 || bytes[1] !== 0x54) {
     return undefined;
   }

@@ -10,7 +10,7 @@ import { readProxy } from "./http-proxy.ts";
 import { openTunnel } from "./node-tunnel.ts";
 import { readPems } from "./pem.ts";
 
-/** Throws a `TypeError` for invalid settings. Settings that are functions are validated later, when they are called. */
+/** Throws a `TypeError` for invalid settings. Function-valued settings are validated later, when they are called. */
 export function checkDialOptions({ tls, proxy }: DialOptions): void {
   if (proxy !== undefined) {
     readProxy(proxy);
@@ -36,7 +36,10 @@ export interface Opening {
   onread?: OnReadOpts;
   /** Aborts the connection attempt. */
   signal: AbortSignal;
-  /** Called for each new socket that keeps the process alive. TLS through a proxy uses two sockets. */
+  /**
+   * Called with each new socket, so that the caller can control whether it keeps the process alive. TLS through a proxy
+   * uses two sockets.
+   */
   onSocket?(socket: Socket): void;
   /** Called with the socket to the broker, before it emits any event. */
   take(socket: Socket): void;
@@ -51,7 +54,7 @@ export async function openSocket(url: string, options: DialOptions, opening: Ope
   const { onread, signal, take, onSocket = () => {} } = opening;
   const { proxy, patienceMs = defaultPatienceMs } = options;
   const tls = secure ? tlsOptions(url, host, await currentTls(url, options, signal)) : undefined;
-  // Loading node:tls noticeably slows the startup of a script that does not need it.
+  // Import node:tls lazily, because loading it noticeably slows the startup of scripts that do not use TLS.
   const nodeTls = tls && (await import("node:tls"));
   const tunnel =
     proxy === undefined ? undefined : await openTunnel(readProxy(proxy), authority, { patienceMs, signal, onSocket });
@@ -78,7 +81,7 @@ export async function openSocket(url: string, options: DialOptions, opening: Ope
 }
 
 function tlsOptions(url: string, host: string, tls: TlsOptions = {}): ConnectionOptions {
-  // An IP address is not a valid server name (RFC 6066), although certificates may contain one.
+  // RFC 6066 does not allow an IP address as the server name, although certificates may contain IP addresses.
   const servername = tls.serverName ?? (isIP(host) ? undefined : host);
   try {
     return {

@@ -12,8 +12,8 @@ export interface TunnelOptions {
 }
 
 /**
- * Connects through `proxy` to `target` (`host:port`). The socket is paused, and holds any bytes that the target has
- * already sent. Rejects with a {@link CallFailure}.
+ * Connects through `proxy` to `target` (`host:port`). The returned socket is paused, and buffers any bytes that the
+ * target has already sent. Rejects with a {@link CallFailure}.
  */
 export function openTunnel(
   proxy: HttpProxy,

@@ -10,7 +10,7 @@ import { deferFullReads } from "./old-bun.ts";
 const readBytes = 65_536;
 /** Maximum size of a chunk that is copied into a shared slab, in bytes. */
 const smallBytes = 1_024;
-/** Pool for small chunks. Buffers are never returned to it, because readers may retain them. */
+/** Pool for small chunks. Buffers are never returned to the pool, because readers may retain them. */
 const pool = createBufferPool(8_192, 0);
 
 /** Opens a connection with node:net and node:tls. Used in Node, Deno and Bun. */
@@ -28,8 +28,8 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
   let failure: CallFailure | undefined;
   let destroyed = false;
 
-  // Read into one reusable buffer and copy from it. A new buffer and an event per read would be a large part of the
-  // cost of a response.
+  // Read into one reusable buffer and copy from it. Allocating a buffer and emitting an event for each read would add
+  // significantly to the cost of handling a response.
   const onread: OnReadOpts = {
     buffer: new Uint8Array(readBytes),
     callback(length, buffer) {
@@ -141,7 +141,10 @@ export const dialNode: Dial = (url, options = {}, givenListener) => {
   };
 };
 
-/** Copies a chunk into the pool. A separate allocation would cost more than all other handling of a send response. */
+/**
+ * Copies a chunk into the pool. Allocating a separate buffer would cost more than all other processing of a SendMessage
+ * response.
+ */
 function beside(buffer: Uint8Array, length: number): Uint8Array {
   const copy = pool.place(length).bytes;
   copy.set(buffer.subarray(0, length));

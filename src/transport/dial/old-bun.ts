@@ -8,9 +8,9 @@ import type { ByteStreamListener } from "./byte-stream.ts";
 const readBufferBytes = 512 * 1024;
 
 /**
- * Wraps `listener` so that a full TLS read buffer, and all events after it, are delivered in the next turn of the event
- * loop. Bun delivers a full buffer before it has decrypted the rest of the input. A TLS write during that callback or
- * its microtasks discards the remaining input, which breaks the connection.
+ * Wraps `listener` to defer the delivery of a full TLS read buffer, and of all later events, to the next turn of the
+ * event loop. Bun delivers a full buffer before it has decrypted the rest of the input. A TLS write during that
+ * callback or its microtasks discards the remaining input, which breaks the connection.
  */
 export function deferFullReads(url: string, listener: ByteStreamListener): ByteStreamListener {
   if (!url.startsWith("https:") || !isRuntimeBefore("Bun", "1.4")) {

@@ -1,8 +1,8 @@
 // A workaround for Deno before 2.8. Delete this file when those versions are no longer supported.
 //
-// In those versions, node:net and node:tls throw for `onread`, send no client certificate, cannot abort a handshake,
-// and need network permission for the name server to resolve a host name. Deno's native sockets have none of these
-// problems.
+// In those versions, node:net and node:tls throw if the `onread` option is set, do not send client certificates, and
+// cannot abort a handshake. To resolve a host name, they also need network permission for the name server. Deno's
+// native sockets have none of these problems.
 
 import { nextMicrotask } from "../../lib/next-microtask.ts";
 import { onAbort } from "../../lib/on-abort.ts";
@@ -45,7 +45,10 @@ const { Deno } = globalThis as unknown as { Deno: DenoSockets };
 const readBytes = 65_536;
 /** Number of queued bytes above which `write` signals backpressure. */
 const maxQueuedBytes = 256 * 1024;
-/** Milliseconds after which a handshake that no call is waiting for is aborted. Handshakes cannot be unreferenced. */
+/**
+ * Milliseconds after which a handshake is aborted if no call is waiting for it. A pending handshake cannot be
+ * unreferenced, so it would keep the process alive.
+ */
 const abandonMs = 1_000;
 
 /** Opens a connection with Deno's native socket API. */

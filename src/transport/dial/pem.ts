@@ -12,8 +12,9 @@ export interface Pems {
 }
 
 /**
- * Whether `X509Certificate.checkPrivateKey` works. It throws in older Deno, and in older Bun it makes a later garbage
- * collection crash the process. Without it, a mismatch fails the handshake.
+ * Whether `X509Certificate.checkPrivateKey` is safe to call. It throws in older versions of Deno, and crashes the
+ * process during a later garbage collection in older versions of Bun. Without this check, a key that does not match its
+ * certificate causes the TLS handshake to fail.
  */
 const canMatchKeys = !isRuntimeBefore("Deno", "2.8") && !isRuntimeBefore("Bun", "1.2.23");
 
@@ -93,8 +94,8 @@ function privateKey(value: string | Uint8Array, passphrase: string | undefined):
 }
 
 /**
- * Runs `work` and converts its error to an option error for `tls.key`. `unknown` is the reason to report if the error
- * does not indicate a wrong passphrase.
+ * Runs `work`, and converts any error to an option error for `tls.key`. If the error does not indicate a wrong
+ * passphrase, the text in `unknown` is reported as the reason.
  */
 function readKey<T>(work: () => T, problem: string, unknown?: string): T {
   try {
@@ -120,7 +121,7 @@ function blocks(name: Name, value: string | Uint8Array, kind: RegExp, wanted: st
   return found.map(([block]) => `${block.replace(/^[ \t]+|[ \t\r]+$/gm, "")}\n`);
 }
 
-/** Explains why a string is not PEM, as the last clause of an error message. */
+/** Explains why a string is not valid PEM. The result is used as the last clause of an error message. */
 function whyNot(text: string): string {
   if (text.trim() === "") {
     return "is empty";

@@ -3,7 +3,10 @@ import { CallFailure } from "../call-failure.ts";
 import { chainText } from "../error-causes.ts";
 import { type ByteStream, type ByteStreamListener, type Dial, failedStream } from "./byte-stream.ts";
 
-/** Number of queued bytes at which `write` signals backpressure. Writing resumes at half this number. */
+/**
+ * Number of queued bytes at which `write` signals backpressure. Writing resumes when the queue has drained to half this
+ * size.
+ */
 const maxWaitingBytes = 256 * 1024;
 
 /** Opens a connection with cloudflare:sockets, which has no TLS settings. Used in Cloudflare Workers. */
@@ -11,7 +14,7 @@ export const dialWorkerd: Dial = (url, _tls, listener) => {
   try {
     return carry(openSocket(url), url, listener);
   } catch (reason) {
-    // Sockets are unavailable outside a request.
+    // Workers can open sockets only while they handle a request.
     return failedStream(listener, dialFailure(url, reason));
   }
 };
@@ -37,7 +40,8 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
   let waiting = 0;
   let full = false;
 
-  // Reads and writes report the same errors. An unhandled rejection would be reported as an error of the Worker.
+  // These rejections can be ignored, because reads and writes report the same errors. An unhandled rejection would be
+  // reported as a Worker error.
   for (const promise of [socket.closed, reader.closed, writer.closed]) {
     void quietly(() => promise);
   }
@@ -91,8 +95,8 @@ function carry(socket: Socket, url: string, listener: ByteStreamListener): ByteS
       return;
     }
     over = true;
-    // Without abort(), close() would wait for the peer to read pending writes. After a failed write nothing is pending,
-    // and abort() would reject a promise that we cannot handle (workerd 1.20260730).
+    // Without abort(), close() would wait for the peer to read pending writes. Skip abort() after a failed write:
+    // nothing is pending, and workerd 1.20260730 would reject a promise that this code cannot handle.
     if (!broken) {
       void quietly(() => writer.abort());
     }

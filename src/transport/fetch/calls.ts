@@ -13,8 +13,8 @@ interface WebRequest {
 interface WebAnswer {
   header: Headers;
   /**
-   * Yields complete frames as they arrive, trailers last, or throws a {@link CallFailure}. Ending the iteration early
-   * cancels the response.
+   * Yields complete frames as they arrive, ending with the trailer frame, or throws a {@link CallFailure}. Ending the
+   * iteration early cancels the response.
    */
   frames: AsyncGenerator<Uint8Array[], void>;
 }
@@ -22,7 +22,10 @@ interface WebAnswer {
 /** Sends a request. Rejects with a {@link CallFailure}, or with the abort reason of the signal. */
 export type PostWeb = (request: WebRequest) => Promise<WebAnswer>;
 
-/** Returns a function that sends requests with the runtime's `fetch`. It rejects messages larger than `maxBytes`. */
+/**
+ * Returns a function that sends requests with the runtime's `fetch`. Response messages larger than `maxBytes` are
+ * rejected.
+ */
 export function createPostWeb(url: string, maxBytes: number): PostWeb {
   const base = url.replace(/\/+$/, "");
   let answered = false;

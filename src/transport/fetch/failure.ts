@@ -4,9 +4,9 @@ import { isForbidden } from "../error-causes.ts";
 import { plainWords } from "../error-words.ts";
 import { byHttpStatus, redirectTo, unknownCoding } from "../grpc/status.ts";
 
-// Runtimes report fetch failures differently. Node and edge-runtime put a code in the chain of causes, Bun puts it on
-// the error, and Deno provides only a message. Browsers report nothing, so that pages cannot probe other origins.
-// workerd also reports nothing.
+// Runtimes report fetch failures differently. Node and edge-runtime put an error code in the chain of causes, Bun sets
+// the code on the error itself, and Deno provides only a message. Browsers provide no details, so that pages cannot
+// probe other origins. workerd provides no details either.
 
 const unreachable =
   /ECONNREFUSED|ENOTFOUND|EAI_[A-Z]+|EHOSTUNREACH|ENETUNREACH|connect ETIMEDOUT|CONNECT_TIMEOUT|Unable to connect|client error \(Connect\)|bad port|are blocked/;
@@ -36,7 +36,7 @@ function mayBe(url: string): string {
     : `this runtime does not report the cause; possible causes: ${list}`;
 }
 
-/** Classifies a rejection from `fetch`, other than an abort. `answered` is true if the URL has ever responded. */
+/** Classifies a rejection from `fetch`, other than an abort. `answered` is true if the server has ever responded. */
 export function fetchFailure(reason: unknown, url: string, answered: boolean): CallFailure {
   const told = plainWords(reason);
   const failure = (kind: CallFailure["kind"], words: string) => new CallFailure(kind, words, { cause: reason });
@@ -46,13 +46,13 @@ export function fetchFailure(reason: unknown, url: string, answered: boolean): C
     return failure("forbidden", `cannot connect to ${url}: ${told}`);
   }
   if (untrusted.test(plain)) {
-    return failure("untrusted", `TLS with ${url} failed: ${told}`);
+    return failure("untrusted", `TLS handshake with ${url} failed: ${told}`);
   }
   if (unreachable.test(plain)) {
     return failure("unreachable", `cannot connect to ${url}: ${told}`);
   }
   if (notHttp.test(plain)) {
-    return failure("garbled", `${url} does not speak HTTP/1.1 (${told}); ${wantsProxy}`);
+    return failure("garbled", `${url} did not respond with HTTP/1.1 (${told}); ${wantsProxy}`);
   }
   const { cause, code } = reason as { cause?: unknown; code?: unknown };
   const isTold = cause !== undefined || code !== undefined;
@@ -78,7 +78,7 @@ export function notGrpcWeb(url: string, response: Response, words: string): Call
     return unknownCoding(url, headers.get("grpc-encoding"));
   }
   const wanted = "gRPC-Web";
-  const hint = "check that it is an Envoy proxy with the grpc_web filter (see examples/edge/envoy.yaml)";
+  const hint = "check that the server is an Envoy proxy with the grpc_web filter (see examples/edge/envoy.yaml)";
   const isOpaque = response.type === "opaqueredirect";
   if (!response.ok && !isOpaque) {
     return byHttpStatus(url, status, { said: words || redirectTo(headers.get("location")), wanted, hint });

@@ -22,8 +22,8 @@ export function isTrailer(frame: Uint8Array): boolean {
 
 /**
  * Creates a parser for gRPC-Web frames, which consist of a flag byte, a four-byte length and the payload. Messages
- * larger than `maxBytes` are rejected. `hasStatus` is true if the headers contain a status, which applies unless a body
- * follows.
+ * larger than `maxBytes` are rejected. `hasStatus` is true if the response headers contain a gRPC status. That status
+ * is valid only if the response has no body.
  */
 export function createWebFrames(url: string, maxBytes: number, hasStatus: boolean): WebFrames {
   let trailers = false;

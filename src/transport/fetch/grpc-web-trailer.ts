@@ -2,7 +2,10 @@ import { prefixBytes } from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import { failureByStatus } from "../grpc/status.ts";
 
-/** Returns the failure, if any, from the trailer frame, or from the headers if there is no trailer. */
+/**
+ * Returns the failure that the trailer frame reports, or `undefined` on success. If there is no trailer, the status is
+ * read from the headers.
+ */
 export function failureOf(url: string, header: Headers, trailer: Uint8Array | undefined): CallFailure | undefined {
   if (!trailer) {
     return failureByStatus(url, header, header);
@@ -13,7 +16,9 @@ export function failureOf(url: string, header: Headers, trailer: Uint8Array | un
 
 const decoder = new TextDecoder();
 
-/** Matches the trailer that Envoy and other proxies send for a success without metadata. Used as a fast path. */
+/**
+ * Matches the trailer that Envoy and other proxies send for a successful call without metadata. Used as a fast path.
+ */
 const isOk = /^grpc-status: ?0\r\n$/;
 
 /** Parses a trailer, skipping lines that are not fields. Throws a {@link CallFailure} for invalid HTTP fields. */

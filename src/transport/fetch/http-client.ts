@@ -52,7 +52,7 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
         for await (const chunk of body ?? []) {
           chunks.push(chunk);
         }
-        // Browsers control this header, and those that allow setting it require CORS permission.
+        // Browsers control the `user-agent` header. Browsers that allow overriding it require CORS permission to do so.
         header.delete("user-agent");
         const answer = await post({ path: new URL(url).pathname, header, body: concat(chunks), signal: ended.signal });
         const answered = { status: 200, header: new Headers(answer.header), trailer: new Headers() };
@@ -60,8 +60,8 @@ export function createFetchHttpClient(post: PostWeb): FetchHttpClient {
         answered.header.delete("grpc-encoding");
         answered.header.set("content-type", "application/grpc-web+proto");
         const rest = pieces(answer.frames);
-        // If no body follows, a gRPC status in the headers applies regardless of the HTTP status, which proxies set to
-        // 503.
+        // If no body follows, a gRPC status in the headers applies regardless of the HTTP status. Proxies send such
+        // responses with HTTP 503.
         const first = answer.header.has("grpc-status") ? (await rest.next()).value : undefined;
         if (first) {
           answered.header.delete("grpc-status");

@@ -44,7 +44,7 @@ async function read(
   { signal, onOpen, onMessage }: StreamReading,
 ): Promise<void> {
   try {
-    // Copy the body, because workerd does not copy it and a proxy may respond before it has read all of it.
+    // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
     const answer = await post({ path: rpc.path, header: webRequestHeader(header, timeoutMs), body, signal });
     let isOpen = !answer.header.has("grpc-status");

@@ -33,7 +33,7 @@ export function createFetchUnary(post: PostWeb, url: string, maxBytes: number): 
 
   /** Sends the request and resolves to the response message. */
   async function ask({ rpc, request, header, timeoutMs }: UnaryRequest, signal: AbortSignal): Promise<Uint8Array> {
-    // Copy the body, because workerd does not copy it and a proxy may respond before it has read all of it.
+    // Copy the body, because workerd does not copy it, and a proxy may respond before the whole body has been sent.
     const body = request.slice();
     const answer = await post({ path: rpc.path, header: headerOf(header, timeoutMs), body, signal });
     const all: Uint8Array[] = [];

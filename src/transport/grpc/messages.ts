@@ -15,8 +15,8 @@ export interface MessageListener {
   /** Called at the start of a message, with its flag byte and its length excluding the prefix. */
   onPrefix?(flag: number, length: number): void;
   /**
-   * Called with a complete message, including its prefix. It may be a view of a pushed chunk. If omitted, messages are
-   * not buffered.
+   * Called with a complete message, including its prefix. The message may be a view into a pushed chunk. If this method
+   * is omitted, messages are not buffered.
    */
   onMessage?(message: Uint8Array): void;
 }

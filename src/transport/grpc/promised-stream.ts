@@ -20,7 +20,10 @@ export interface PromisedStream extends MessageStream {
   fail(failure: CallFailure): void;
 }
 
-/** Creates a stream from `read`, which resolves when the stream ends or rejects with a {@link CallFailure}. */
+/**
+ * Creates a stream that is driven by `read`. The promise that `read` returns must resolve when the stream ends, or
+ * reject with a {@link CallFailure}.
+ */
 export function promisedStream(
   url: string,
   timeoutMs: number | undefined,

@@ -12,7 +12,8 @@ export function callFields(url: string, path: string, metadata: Metadata, timeou
 }
 
 /**
- * Returns the headers of a gRPC-Web call. Browsers cannot set `user-agent`. An undefined `timeoutMs` means no timeout.
+ * Returns the headers of a gRPC-Web call. Uses `x-user-agent`, because browsers cannot set `user-agent`. If `timeoutMs`
+ * is `undefined`, the call has no timeout.
  */
 export function webRequestHeader(metadata: Metadata, timeoutMs: number | undefined): Headers {
   const header = new Headers([...metadata]);

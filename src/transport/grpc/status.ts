@@ -26,9 +26,9 @@ export function statusFailure(code: number, words: string, metadata?: Headers, c
 }
 
 /**
- * Returns the failure for the status in `last`, or `undefined` on success. `last` is the trailers, or the headers of a
- * trailers-only response. Ignores `grpc-status-details-bin`, which only elaborates on the status and which brokers do
- * not send.
+ * Returns the failure for the gRPC status of a response, or `undefined` on success. `last` holds the trailers, or the
+ * headers of a trailers-only response. Ignores `grpc-status-details-bin`, which only adds detail to the status and
+ * which brokers do not send.
  */
 export function failureByStatus(url: string, header: Headers, last: Headers, cause?: unknown): CallFailure | undefined {
   const status = last.get("grpc-status");
@@ -77,8 +77,8 @@ const byHttp: Readonly<Record<number, number>> = {
 };
 
 /**
- * Codes that a proxy returns if its broker is unavailable or access is denied. Any other code indicates that there is
- * no broker behind the URL.
+ * The gRPC codes of the HTTP errors that a proxy returns if its broker is unavailable or access is denied. Any other
+ * code indicates that there is no broker behind the URL.
  */
 const ofProxies: readonly number[] = [Code.Unauthenticated, Code.PermissionDenied, Code.Unavailable];
 
@@ -116,8 +116,8 @@ export function redirectTo(location: string | null | undefined): string | undefi
 }
 
 /**
- * Returns a failure for an unknown `grpc-encoding`. Known encodings are accepted, because they apply only to messages
- * that have the compression flag.
+ * Returns a failure for an unknown `grpc-encoding`. Known encodings are accepted, because an encoding applies only to
+ * messages that have the compression flag set.
  */
 export function unknownCoding(url: string, coding: string | null): CallFailure | undefined {
   return /^(identity|gzip|deflate|snappy|zstd|br|)$/i.test(coding ?? "")

@@ -14,14 +14,15 @@ import * as Setting from "./setting.ts";
 import { initialSettings } from "./settings.ts";
 import { type Http2StreamListener, ignored, newStream, type Stream } from "./stream.ts";
 
-/** The client side of an HTTP/2 connection (RFC 9113). Its owner performs the I/O. */
+/** The client side of an HTTP/2 connection (RFC 9113). The caller performs the I/O. */
 export interface Http2Connection<Head> {
   /**
-   * Starts a request. `head` is passed to the encoder. `body` is the whole body, unless `more` is true and `write`
-   * sends the rest. If the connection no longer accepts requests, the listener fails synchronously with "refused".
+   * Starts a request. `head` is passed to `encodeHead`. If `more` is true, the caller sends the rest of the body with
+   * `write()`. If the connection no longer accepts requests, the listener is notified synchronously with a failure of
+   * kind `"refused"`.
    */
   request(head: Head, body: Uint8Array | undefined, more: boolean, listener: Http2StreamListener): Stream<Head>;
-  /** Sends more of a request body. The listener's `onDrain` is called when all of it has been sent. */
+  /** Sends the next chunk of a request body. The listener's `onDrain` is called when all queued data has been sent. */
   write(stream: Stream<Head>, bytes: Uint8Array | undefined, end: boolean): void;
   /** Releases flow-control credit for bytes that the reader has consumed. */
   consume(stream: Stream<Head>, bytes: number): void;
@@ -42,7 +43,7 @@ export interface Http2Connection<Head> {
   /** Upper bound on the request bytes that the peer has not yet read. */
   untaken(): number;
 
-  // Called by the owner, which performs the I/O.
+  // The code that performs the I/O calls the following methods.
   /** Processes received bytes. */
   receive(chunk: Uint8Array): void;
   /** Resumes sending after `write` signaled backpressure. */
@@ -52,23 +53,28 @@ export interface Http2Connection<Head> {
 }
 
 export interface Http2ConnectionOptions<Head> {
-  /** Writes bytes, and may retain them until `isTaken()` is true. Returns `false` to pause until `drained()`. */
+  /**
+   * Writes bytes, and may retain them until `isTaken()` is true. Returns `false` to pause writing until `drained()` is
+   * called.
+   */
   write(bytes: Uint8Array): boolean;
-  /** Whether the owner has finished reading all written buffers, so that they can be reused. */
+  /** Whether the socket no longer needs any of the written buffers, so that they can be reused. */
   isTaken(): boolean;
   /** Closes the socket after pending writes. */
   end(): void;
   /** Schedules a function to run at the end of the current turn of the event loop, or shortly after. */
   schedule(work: () => void): void;
-  /** Runs a function after `ms` milliseconds without keeping the process alive. Returns a function that cancels it. */
+  /**
+   * Runs `work` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
+   */
   delay(work: () => void, ms: number): () => void;
-  /** Encodes the header block of a request. Called in sending order. */
+  /** Encodes the header block of a request. Called in the order in which requests are sent. */
   encodeHead(head: Head): Uint8Array;
   /** Called with the peer's size limit for the encoder's dynamic table. */
   onHeaderTableSize(bytes: number): void;
   /**
-   * Decodes the header block in `bytes` from `from` to `end`. Called for every block. Identical blocks may return the
-   * same array. Throws a {@link ConnectionError} or a StreamError.
+   * Decodes the header block in `bytes` between the offsets `from` and `end`. Called for every block. May return the
+   * same array for identical blocks. Throws a {@link ConnectionError} or a `StreamError`.
    */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
   /** Called for each SETTINGS frame from the peer, with its concurrent stream limit. */
@@ -149,7 +155,8 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
 
   writer.preface();
   writer.settings([
-    // §4.3.1: without a dynamic table, equal blocks have equal bytes, so the decoder can cache them.
+    // §4.3.1: without a dynamic table, identical bytes always decode to the same fields, so the decoder can cache
+    // blocks.
     [Setting.headerTableSize, 0],
     [Setting.enablePush, 0],
     [Setting.initialWindowSize, streamWindow],
@@ -196,7 +203,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     }
   }
 
-  /** Stops accepting requests, and fails the queued streams and those after `lastStreamId` (§6.8). */
+  /** Stops accepting requests, and fails all queued streams and all streams with an ID above `lastStreamId` (§6.8). */
   function drain(lastStreamId: number, code: number = ErrorCode.noError, words = ""): void {
     if (!draining) {
       draining = true;
@@ -267,7 +274,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       const stream = newStream(head, body && body.length > 0 ? [body] : [], listener);
       stream.credit = streamWindow;
       stream.ending = !more;
-      // Pending resets may be due by now, which frees stream slots.
+      // Send any pending resets that are now due, to free stream slots.
       resets.next();
       if (draining || over) {
         stream.done = true;

@@ -3,7 +3,7 @@
 /** Size of a frame header, which holds the length, type, flags and stream ID (§4.1). */
 export const frameHeaderBytes = 9;
 
-/** Initial size limit for a frame payload (§4.2, §6.5.2). We never raise it for incoming frames. */
+/** Initial size limit for a frame payload (§4.2, §6.5.2). The limit for incoming frames is never raised. */
 export const defaultMaxFrameSize = 16_384;
 
 /** Initial flow-control window of streams and connections (§6.9.2). */

@@ -12,7 +12,7 @@ export interface ControlOptions {
   guard(): void;
   /** Called with the maximum table size that the HPACK encoder may use (§6.5.2). */
   onHeaderTableSize(bytes: number): void;
-  /** Called after `onHeaderTableSize`, with the peer's concurrent stream limit (§6.5). */
+  /** Called for each SETTINGS frame, after `onHeaderTableSize`, with the peer's limit on concurrent streams (§6.5). */
   onSettings(maxStreams: number): void;
   /** Called when the peer has read our SETTINGS frame and all earlier frames (§6.5.3). */
   onSettingsAck(): void;
@@ -74,7 +74,10 @@ export function createControlFrames(options: ControlOptions, onWindowChange: (by
   };
 }
 
-/** Returns up to 4 KiB of GOAWAY debug data as printable text. A low limit could cut a token and defeat redaction. */
+/**
+ * Returns up to 4 KiB of GOAWAY debug data as printable text. A lower limit could truncate a token, which would then
+ * not be recognized and redacted.
+ */
 function debugText(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(0, 4_096)).replace(/[^ -~]/g, "?");
 }

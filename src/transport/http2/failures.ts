@@ -8,10 +8,10 @@ class RuleError extends Error {
   }
 }
 
-/** A connection error (§5.4.1), which is handled by sending GOAWAY with its code and closing the connection. */
+/** A connection error (§5.4.1). It is handled by sending GOAWAY with the error code and closing the connection. */
 export class ConnectionError extends RuleError {}
 
-/** A stream error (§5.4.2), which is handled by sending RST_STREAM with its code. */
+/** A stream error (§5.4.2). It is handled by sending RST_STREAM with the error code. */
 export class StreamError extends RuleError {}
 
 /** The category of a stream failure, as reported to the caller. */

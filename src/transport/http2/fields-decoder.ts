@@ -5,9 +5,12 @@ import { createDecoder } from "./hpack/decoder.ts";
 import { defaultTableSize } from "./hpack/dynamic-table.ts";
 import { HpackError } from "./hpack/hpack-error.ts";
 
-/** Creates the header block decoder of a connection. It throws a {@link ConnectionError} or a {@link StreamError}. */
+/**
+ * Creates the header block decoder of a connection. The decoder throws a {@link ConnectionError} or a
+ * {@link StreamError} for an invalid block.
+ */
 export function createFieldsDecoder(): (bytes: Uint8Array, from: number, end: number) => HeaderFields {
-  // We advertise a table size of 0, but some peers (Bun) ignore it and use the default size.
+  // We advertise a table size of 0, but some peers, such as Bun, ignore the setting and use the default size.
   const decoder = createDecoder({ maxTableSize: defaultTableSize, maxListSize: 1 << 16 });
   return (bytes, from, end) => {
     try {

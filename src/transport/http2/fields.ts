@@ -1,11 +1,12 @@
 import * as ErrorCode from "./error-code.ts";
 import { StreamError } from "./failures.ts";
 
-/** A flat list of alternating names and values. Each character is one octet as received (up to 0xff). */
+/** A flat list of alternating header names and values. Each character represents one octet (0 to 0xff). */
 export type HeaderFields = readonly string[];
 
 /**
- * Validates response headers (§8.2, §8.3.2) and returns the status. Throws a {@link StreamError} if they are malformed.
+ * Validates response headers (§8.2, §8.3.2) and returns the HTTP status. Throws a {@link StreamError} if the headers
+ * are malformed.
  */
 export function statusOf(fields: HeaderFields): number {
   const status = fields[0] === ":status" ? fields[1] : undefined;

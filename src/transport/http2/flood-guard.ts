@@ -1,11 +1,16 @@
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 
-/** Rate limit for incoming frames that carry no data: an initial burst, then a rate per second. */
+/**
+ * Rate limit for incoming frames that carry no data. After an initial burst, `perSecond` frames are allowed per second.
+ */
 const burst = 10_000;
 const perSecond = 330;
 
-/** Extra allowance per request frame, because servers may legitimately respond to each with control frames. */
+/**
+ * Number of additional incoming frames allowed for each request frame sent, because servers may legitimately respond to
+ * every request frame with control frames.
+ */
 const perRequestFrame = 3;
 
 /** A rate limiter for incoming frames that carry no data. */
@@ -13,8 +18,9 @@ export interface FloodGuard {
   /** Counts a frame that carries no data. Throws a {@link ConnectionError} if the limit is exceeded. */
   count(): void;
   /**
-   * Records a sent request frame. Some servers estimate bandwidth with a PING per DATA frame unless one is in flight
-   * (grpc-go), update the windows of closed streams, or reset streams after responding.
+   * Records a sent request frame, which raises the allowance for incoming frames. Some servers, such as grpc-go,
+   * respond to DATA frames with PINGs to estimate bandwidth. Others update the windows of closed streams, or reset
+   * streams after responding.
    */
   sent(): void;
 }

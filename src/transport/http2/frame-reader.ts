@@ -3,7 +3,10 @@ import { defaultMaxFrameSize, frameHeaderBytes } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 
-/** Receives a frame without copying. The payload starts at `start` in `bytes` and is valid only until the next call. */
+/**
+ * Receives a frame. The payload is not copied: it starts at offset `start` in `bytes` and is valid only until the next
+ * call.
+ */
 export type OnFrame = (
   type: number,
   flags: number,
@@ -46,7 +49,8 @@ export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void
   function append(chunk: Uint8Array, from: number): void {
     const needed = held + chunk.length - from;
     if (rest.length < needed) {
-      // Allocate for the largest frame, so that a frame that arrives byte by byte is not copied repeatedly.
+      // Allocate enough space for the largest frame, so that a frame that arrives byte by byte is not copied
+      // repeatedly.
       const larger = new Uint8Array(Math.max(needed, frameHeaderBytes + defaultMaxFrameSize));
       larger.set(rest.subarray(0, held));
       rest = larger;

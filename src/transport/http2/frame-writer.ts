@@ -26,7 +26,10 @@ export interface FrameWriter {
   flush(): void;
 }
 
-/** Size of the write buffer. Exceeds what a typical event loop turn writes: 64 messages of 1 KiB, plus framing. */
+/**
+ * Size of the write buffer. It is larger than the typical output of one event loop turn, which is 64 messages of 1 KiB
+ * plus framing.
+ */
 const arenaBytes = 131_072;
 
 export interface FrameWriterOptions {
@@ -53,9 +56,9 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     }
   }
 
-  /** Reserves space for `bytes` more and schedules a flush. */
+  /** Reserves the given number of bytes in the write buffer and schedules a flush. */
   function reserve(bytes: number): void {
-    // Reuse the arena once it is free, to reduce garbage collection. An oversized arena is not reused.
+    // Reuse the write buffer once it is free, to reduce garbage collection. An oversized buffer is not reused.
     if (from === at && at > 0 && arena.length === arenaBytes && isTaken()) {
       from = 0;
       at = 0;
@@ -90,7 +93,10 @@ export function createFrameWriter({ send, isTaken, schedule }: FrameWriterOption
     uint32(streamId);
   }
 
-  /** Appends bytes to the buffer. Avoids `subarray` for whole chunks, because a view costs more than a small copy. */
+  /**
+   * Appends bytes to the buffer. Avoids `subarray` for whole chunks, because creating a view costs more than copying a
+   * small chunk.
+   */
   function copy(bytes: Uint8Array, start: number, length: number): void {
     arena.set(start === 0 && length === bytes.length ? bytes : bytes.subarray(start, start + length), at);
     at += length;

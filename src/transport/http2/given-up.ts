@@ -4,7 +4,7 @@ import type { Stream } from "./stream.ts";
 export type Late =
   /** The frame could have been in flight when the stream was reset. */
   | "expected"
-  /** The frame exceeds what could have been in flight. */
+  /** The peer has sent more frames or data than could have been in flight when the stream was reset. */
   | "surplus"
   /** The stream was not reset, but ended normally. */
   | "never";
@@ -21,7 +21,7 @@ export interface GivenUp {
   size(): number;
 }
 
-/** Creates a tracker for at most `most` reset streams. The oldest streams are evicted first. */
+/** Creates a tracker for reset streams. If the number of streams exceeds `most`, the oldest stream is evicted. */
 export function createGivenUp(most = 10_000): GivenUp {
   // Each stream may have a whole response in flight, up to the size of its window.
   const streams = new Map<number, { credit: number; gotHeaders: boolean }>();

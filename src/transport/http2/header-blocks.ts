@@ -3,7 +3,10 @@ import * as ErrorCode from "./error-code.ts";
 import { ConnectionError } from "./failures.ts";
 import * as Flag from "./flag.ts";
 
-/** Receives a complete header block: `bytes` from `from` to `end`, valid only during the call. */
+/**
+ * Receives a complete header block, which lies between the offsets `from` and `end` in `bytes`. The bytes are valid
+ * only during the call.
+ */
 export type OnBlock = (streamId: number, endStream: boolean, bytes: Uint8Array, from: number, end: number) => void;
 
 /** Assembles header blocks (§4.3) from HEADERS and CONTINUATION frames. */

@@ -14,8 +14,8 @@ import type { Stream } from "./stream.ts";
 export interface IncomingOptions<Head> extends ControlOptions {
   outgoing: Outgoing<Head>;
   /**
-   * Decodes a header block. HPACK requires every block, in arrival order. Throws a {@link ConnectionError} or a
-   * {@link StreamError}.
+   * Decodes a header block. HPACK requires that every block is decoded, in order of arrival. Throws a
+   * {@link ConnectionError} or a {@link StreamError}.
    */
   decodeFields(bytes: Uint8Array, from: number, end: number): HeaderFields;
   maxHeaderBytes: number;
@@ -31,7 +31,10 @@ export interface IncomingOptions<Head> extends ControlOptions {
   onFailure(stream: Stream<Head>, failure: StreamFailure, code?: number): void;
 }
 
-/** Creates the handler for the incoming frames of a connection (§6). The handler throws a {@link ConnectionError}. */
+/**
+ * Creates the handler for the incoming frames of a connection (§6). The handler throws a {@link ConnectionError} on a
+ * connection-level protocol violation.
+ */
 export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
   const { writer, outgoing, guard, givenUp, connectionWindow } = options;
   const control = createControlFrames(options, outgoing.adjust);
@@ -69,8 +72,9 @@ export function createIncoming<Head>(options: IncomingOptions<Head>): OnFrame {
     const from = contentStart(flags, bytes, start, length);
     const to = contentEnd(flags, bytes, start, length);
     refuseIdle(streamId);
-    // §6.9.1: closed streams count too. Connection credit is always released: the stream window already bounds unread
-    // data, and a slow reader must not block other streams.
+    // §6.9.1: DATA on closed streams also counts against the connection window. Connection credit is released without
+    // waiting for the reader, so that a slow reader cannot block other streams. The stream window already limits the
+    // amount of unread data.
     received += length;
     if (received >= connectionWindow >> 1) {
       writer.windowUpdate(0, received);

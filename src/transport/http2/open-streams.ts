@@ -13,9 +13,9 @@ export interface OpenStreams<S> {
  * Creates a stream table backed by an array. Stream IDs are sequential and most streams are short-lived, so the low
  * bits of an ID select the slot.
  *
- * A Map with high turnover keeps replacing its backing table, and each old table references the next. Once the garbage
- * collector promotes one table, it retains the entries of all later ones. In V8, that costs a third to a half of the
- * time per message.
+ * A `Map` would be slower. With frequent insertions and deletions, it keeps replacing its backing table, and each old
+ * table references the next. Once the garbage collector promotes one table to the old generation, the entries of all
+ * later tables are retained too. In V8, this overhead is a third to a half of the processing time per message.
  */
 export function createOpenStreams<S extends { readonly id: number }>(): OpenStreams<S> {
   let slots = emptySlots<S>(64);

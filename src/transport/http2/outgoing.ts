@@ -11,11 +11,11 @@ export interface Outgoing<Head> {
   readonly open: OpenStreams<Stream<Head>>;
   /** Streams that are queued because of the peer's concurrency limit (§5.1.2). */
   readonly waiting: Set<Stream<Head>>;
-  /** Starts a stream, or queues it until the peer allows it. */
+  /** Starts a stream, or queues it if the peer's limit on concurrent streams has been reached. */
   begin(stream: Stream<Head>): void;
-  /** Sends the pending data of a stream, as far as the windows allow. */
+  /** Sends as much of a stream's pending data as flow control allows. */
   pump(stream: Stream<Head>): void;
-  /** Discards the pending data of a stream, which stays open. */
+  /** Discards the pending data of a stream without closing the stream. */
   drop(stream: Stream<Head>): void;
   /** Removes a closed stream, so that a queued one can start. */
   leave(stream: Stream<Head>): void;
@@ -27,7 +27,7 @@ export interface Outgoing<Head> {
   hold(on: boolean): void;
   /** Removes and returns all streams when the connection ends. */
   clear(): { waiting: Stream<Head>[]; open: Stream<Head>[] };
-  /** Returns an upper bound on the sent bytes that the peer has not yet read (§6.9). */
+  /** Returns an upper bound on the number of sent bytes that the peer has not yet read (§6.9). */
   untaken(): number;
   /** The ID of the next stream. All lower IDs have been used. */
   nextId(): number;
@@ -36,7 +36,7 @@ export interface Outgoing<Head> {
 export interface OutgoingOptions<Head> {
   writer: FrameWriter;
   settings: PeerSettings;
-  /** Encodes the header block of a request. Called in sending order, as HPACK requires. */
+  /** Encodes the header block of a request. Called in the order in which requests are sent, as HPACK requires. */
   encodeHead(head: Head): Uint8Array;
   /** Called for each request frame that is sent. */
   onSent(): void;
@@ -50,8 +50,8 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   const { writer, settings, encodeHead, onSent, onExhausted } = options;
   const open = createOpenStreams<Stream<Head>>();
   const waiting = new Set<Stream<Head>>();
-  // Streams blocked only by the connection. Streams with an exhausted window of their own are excluded, or a peer could
-  // force a scan of all streams with each one-byte update of the connection window.
+  // Streams that are blocked only by the connection. Streams whose own window is exhausted are excluded. Otherwise, a
+  // peer could force a scan of all streams with each one-byte update of the connection window.
   const blocked = new Set<Stream<Head>>();
   let window = defaultWindow;
   let widest = window;

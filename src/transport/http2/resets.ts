@@ -1,22 +1,25 @@
 // Servers defend against rapid reset attacks (CVE-2023-44487) by closing the connection, which fails every call on it.
-// h2, which brokers use, tolerates 20 reset streams that it has not yet accepted; a brief broker pause easily exceeds
-// that. nghttp2 tolerates a burst of 1,000 and then 33 per second. Envoy tolerates less than half of the first 500
-// streams.
+// The h2 library, which brokers use, allows 20 resets of streams that it has not yet accepted. A brief pause of the
+// broker is enough to exceed that limit. nghttp2 allows a burst of 1,000 resets and then 33 per second. Envoy allows
+// fewer than half of the first 500 streams to be reset.
 
 /** Maximum number of reset streams that the peer may not have accepted yet. */
 const mostUntaken = 16;
-/** Rate limit for resets: an initial burst, then a rate per second. */
+/** Rate limit for resets. After an initial burst, `perSecond` resets are allowed per second. */
 const burst = 200;
 const perSecond = 30;
 /** Maximum number of pending resets. A larger backlog means that the peer is unresponsive, so pacing is pointless. */
 const mostWaiting = 10_000;
 /**
- * Milliseconds after which the peer is assumed to have accepted streams that it has read. Also the retry interval for
- * pending resets.
+ * Milliseconds after which a stream that the peer has read is assumed to be accepted. This is also the retry interval
+ * for pending resets.
  */
 const settleMs = 1_000;
 
-/** Paces RST_STREAM frames for canceled streams. A stream whose response arrives first needs no reset. */
+/**
+ * Rate-limits the RST_STREAM frames of canceled streams. If a stream's response completes while its reset is pending,
+ * no reset is sent.
+ */
 export interface Resets<S> {
   /** Resets a stream as soon as the limits allow. */
   add(stream: S): void;
@@ -40,7 +43,9 @@ export interface ResetsOptions<S> {
   ask(): void;
   /** Returns the time in milliseconds since an arbitrary origin. */
   now(): number;
-  /** Runs a function after `ms` milliseconds without keeping the process alive. Returns a function that cancels it. */
+  /**
+   * Runs `work` after `ms` milliseconds without keeping the process alive. Returns a function that cancels the timer.
+   */
   delay(work: () => void, ms: number): () => void;
 }
 
@@ -52,7 +57,8 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
   let lastAnswered = 0;
   // Reset streams that the peer may not have accepted yet.
   let untaken: number[] = [];
-  // Streams covered by the pending SETTINGS probe, streams that the peer has read, and when that was confirmed.
+  // `asked` holds the streams that were reset before the pending SETTINGS probe was sent. `read` holds the streams that
+  // the last probe confirmed as read, and `readAt` is the time of that confirmation.
   let asked: number[] | undefined;
   let read: number[] = [];
   let readAt = 0;
@@ -76,7 +82,8 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
       return true;
     }
     if (!asked && untaken.some((id) => !read.includes(id))) {
-      // Avoid PING: some servers (grpc-go) close the connection after a few pings.
+      // Probe with SETTINGS instead of PING, because some servers, such as grpc-go, close the connection after a few
+      // pings.
       asked = [...untaken];
       ask();
     }
@@ -101,7 +108,7 @@ export function createResets<S extends { readonly id: number }>(options: ResetsO
     }
   }
 
-  /** Schedules a retry of the pending resets, because no further frame may arrive to trigger one. */
+  /** Schedules a retry of the pending resets. Incoming frames also trigger a retry, but none may arrive. */
   function lookAgain(): void {
     stopLooking ??= delay(() => {
       stopLooking = undefined;

@@ -16,7 +16,8 @@ export interface PeerSettings {
 /** Returns the settings that apply until the peer's first SETTINGS frame arrives. */
 export function initialSettings(): PeerSettings {
   return {
-    // §6.5.2: initially unlimited. A client may send requests before it receives the server's settings (§3.4).
+    // §6.5.2: the number of streams is initially unlimited. A client may send requests before it receives the server's
+    // settings (§3.4).
     maxConcurrentStreams: Number.POSITIVE_INFINITY,
     initialWindowSize: defaultWindow,
     maxFrameSize: defaultMaxFrameSize,
@@ -27,8 +28,8 @@ export function initialSettings(): PeerSettings {
 const largestFrame = 65_536;
 
 /**
- * Applies the values of a SETTINGS frame in order. Every HEADER_TABLE_SIZE is passed to the encoder, because the
- * smallest one also matters (RFC 7541 §4.2). Throws a {@link ConnectionError} for invalid values.
+ * Applies the values of a SETTINGS frame in order. Every HEADER_TABLE_SIZE value is passed to the encoder, which must
+ * signal both the smallest and the final size (RFC 7541 §4.2). Throws a {@link ConnectionError} for invalid values.
  */
 export function applySettings(
   settings: PeerSettings,
@@ -44,7 +45,7 @@ export function applySettings(
         onHeaderTableSize(value);
         break;
       case Setting.enablePush:
-        // Only a client may send 1.
+        // Only a client may set ENABLE_PUSH to 1.
         refuse(value > (settings.isClient ? 1 : 0), ErrorCode.protocolError, `invalid ENABLE_PUSH setting ${value}`);
         break;
       case Setting.maxConcurrentStreams:

@@ -23,7 +23,10 @@ export interface Stream<Head> {
   id: number;
   readonly head: Head;
   listener: Http2StreamListener;
-  /** Pending chunks, and the number of bytes of the first chunk that have been sent. */
+  /**
+   * The chunks that are waiting to be sent. `sent` is the number of bytes of the first chunk that have already been
+   * sent.
+   */
   readonly outgoing: Uint8Array[];
   sent: number;
   /** Whether the request body is complete, so that nothing more is added to `outgoing`. */
@@ -34,7 +37,9 @@ export interface Stream<Head> {
   gotHeaders: boolean;
   /** The send window, which can be negative (§6.9.1). */
   window: number;
-  /** The remaining receive window, and the bytes consumed since the last WINDOW_UPDATE. */
+  /**
+   * The remaining receive window, in bytes. `consumed` is the number of bytes consumed since the last WINDOW_UPDATE.
+   */
   credit: number;
   consumed: number;
   /** Whether the stream has completed, failed or been canceled. */

@@ -3,7 +3,7 @@ import { delay } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
 import { createResets } from "../http2/resets.ts";
 
-/** Number of unsent bytes above which a canceled stream is reset immediately, to release their memory. */
+/** Number of unsent bytes above which a canceled stream is reset immediately, to free the buffered data. */
 const mostUnsentBytes = 16_384;
 
 interface ResetBudget {
@@ -12,8 +12,9 @@ interface ResetBudget {
 }
 
 /**
- * Paces the resets of canceled calls, because brokers close a connection that resets too many streams in a burst. Call
- * the returned function for each new stream to get a function that schedules the reset of that stream.
+ * Rate-limits the resets of canceled calls, because brokers close the connection if a client resets too many streams in
+ * a burst. Pass each new stream to the returned function, which returns a callback that schedules the reset of that
+ * stream.
  */
 export function spaceResets(session: ClientHttp2Session): (stream: ClientHttp2Stream) => (reset: () => void) => void {
   const resets = createResets<ResetBudget>({

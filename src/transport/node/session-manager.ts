@@ -9,8 +9,8 @@ type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
  * Adapts a session to connect-node's session manager interface for one call. The default manager crashes the process on
  * `close()` after an invalid frame, and does not report whether a failed call was sent.
  *
- * Pass the returned `signal` to connect-node instead of the caller's signal. connect-node resets the stream on abort,
- * and resets must be paced.
+ * Pass the returned `signal` to connect-node instead of the caller's signal, because connect-node resets the stream as
+ * soon as its signal aborts, and resets must be rate-limited.
  */
 export function createSessionManager(
   session: NodeSession,
@@ -49,7 +49,10 @@ export function createSessionManager(
   };
 }
 
-/** Fails a stream that closes without a response. Without an error code, connect-node would wait for its timeout. */
+/**
+ * Fails a stream that closes without a response. If the stream closes without an error code, connect-node would
+ * otherwise wait until the call times out.
+ */
 function failIfUnanswered(stream: NodeRequest["stream"]): void {
   let hasResponse = false;
   stream.once("response", () => {

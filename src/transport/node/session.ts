@@ -12,11 +12,17 @@ import { spaceResets } from "./resets.ts";
 /** A request that was sent or is queued. */
 export interface NodeRequest {
   readonly stream: ClientHttp2Stream;
-  /** Stops keeping the process alive, and calls `reset` as soon as the stream may be reset. */
+  /**
+   * Cancels the request, so that it no longer keeps the process alive. Calls `reset` as soon as the rate limit allows
+   * the stream to be reset.
+   */
   cancel(reset: () => void): void;
 }
 
-/** The node:http2 connection to one broker. Opened by the first request, and reopened after a disconnect or GOAWAY. */
+/**
+ * The node:http2 connection to one broker. It is opened by the first request, and reopened after a disconnect or
+ * GOAWAY.
+ */
 export interface NodeSession {
   /** Starts a POST request. Rejects with a {@link CallFailure} if the request was not sent. */
   request(path: string, header: OutgoingHttpHeaders, signal?: AbortSignal): Promise<NodeRequest>;
@@ -34,7 +40,10 @@ interface Dialled {
   session: ClientHttp2Session | undefined;
   /** Whether the connection is draining or has failed. Calls in flight continue. */
   leaving: boolean;
-  /** Keeps the process alive until the returned function is called. Idle connections and handshakes do not. */
+  /**
+   * Keeps the process alive until the returned function is called. By itself, an idle or connecting socket does not
+   * keep the process alive.
+   */
   retain(): () => void;
   /** Closes the connection immediately. */
   destroy(): void;
@@ -177,7 +186,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
           return track(connected.session.request({ ...header, ...own }), connected, release);
         } catch (reason) {
           release();
-          // The session ended between two turns of the event loop; nothing was sent on it.
+          // The session ended between two turns of the event loop, so the request was not sent.
           if (usable(dialled) || attempt === 3) {
             const kind = spoke ? "refused" : "silent";
             throw new CallFailure(kind, `${url} closed the connection (${plainWords(reason)}); ${notHttp2Hint(url)}`, {

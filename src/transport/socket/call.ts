@@ -33,21 +33,27 @@ export function requestHeads(
 export interface Peer {
   readonly connection: Http2Connection<RequestHead>;
   readonly socket: ByteStream;
-  /** Number of open response streams. They may stay idle indefinitely, so they do not count as awaiting a response. */
+  /**
+   * Number of open response streams. These streams may stay idle indefinitely, so they do not count as waiting for a
+   * response.
+   */
   resting: number;
-  /** Keeps the process alive only while the connection has calls. Call it whenever the number of calls changes. */
+  /**
+   * Updates whether the connection keeps the process alive, which it does only while it has calls. Must be invoked
+   * whenever the number of calls changes.
+   */
   updateRef(): void;
-  /** Milliseconds that calls have waited since data last arrived on this connection. */
+  /** Returns how many milliseconds pending calls have waited since data last arrived on this connection. */
   silentMs(): number;
   /** Converts a stream failure to the {@link CallFailure} that is reported to the caller. */
   told(failure: StreamFailure): CallFailure;
 }
 
-/** The connection to one broker. Opened by the first call, and reopened after a disconnect or GOAWAY. */
+/** The connection to one broker. It is opened by the first call, and reopened after a disconnect or GOAWAY. */
 export interface SocketSession {
   /** Returns a connection that accepts calls, or a failure if the session is closed. */
   take(): Peer | CallFailure;
-  /** Milliseconds that calls have waited since data last arrived on the current connection. */
+  /** Returns how many milliseconds pending calls have waited since data last arrived on the current connection. */
   silentMs(): number;
   /** Closes the connection and fails all calls on it. */
   close(): void;
@@ -56,15 +62,17 @@ export interface SocketSession {
 /** Maximum number of attempts for a call that the broker refuses without processing it. */
 const maxAttempts = 4;
 
-/** Base class for a request and its response. Each kind of call is a subclass, so that a call is a single object. */
+/**
+ * Base class for a request and its response. Each kind of call is a subclass, so that a call allocates only one object.
+ */
 export abstract class SocketCall implements Http2StreamListener {
   protected peer: Peer | undefined;
   protected stream: Stream<RequestHead> | undefined;
   readonly #session: SocketSession;
   readonly #head: RequestHead;
   /**
-   * The request body, retained while the call can be retried. A streamed body cannot be retried, because part of it may
-   * have been sent.
+   * The request body, which is retained as long as the call can be retried. A call with a streamed body cannot be
+   * retried, because part of the body may have been sent.
    */
   #body: Uint8Array | undefined;
   #attempts = 0;
@@ -97,7 +105,7 @@ export abstract class SocketCall implements Http2StreamListener {
     this.#body = undefined;
     this.#isOver = end;
     this.gotHeaders(fields, end);
-    // Update after notifying the listener, which may start the next call.
+    // Update the ref state after notifying the listener, because the listener may start the next call.
     if (end) {
       this.peer?.updateRef();
     }

@@ -36,8 +36,8 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
           throw failure.reason;
         } else if (ended) {
           if (!messages.isWhole()) {
-            // The broker's status takes precedence. Connect would report INVALID_ARGUMENT, which wrongly blames the
-            // caller.
+            // An error status from the broker takes precedence over the truncation error. Connect would report a
+            // truncated message as INVALID_ARGUMENT, which wrongly blames the caller.
             validateTrailer(trailer, header);
             throw toConnectError(new CallFailure("garbled", `the response from ${url} has a truncated message`));
           }
@@ -58,7 +58,8 @@ export function createIncomingAnswer(url: string, cancel: () => void): IncomingA
   return {
     trailer,
     begin(status, header, onTaken) {
-      // Connect is stricter about `grpc-encoding` than gRPC requires. It still rejects compressed messages.
+      // Remove a known `grpc-encoding`, because Connect is stricter about this header than gRPC requires. Connect still
+      // rejects compressed messages.
       if (!unknownCoding(url, header.get("grpc-encoding"))) {
         header.delete("grpc-encoding");
       }

@@ -9,7 +9,10 @@ import type { BrokerTransportOptions } from "../transport-options.ts";
 import { createHttpClient } from "./http-client.ts";
 import { socketSessions } from "./transport.ts";
 
-/** Returns a factory for Connect gRPC transports over our HTTP/2 implementation. Each connects on its first call. */
+/**
+ * Returns a factory for Connect gRPC transports that use our HTTP/2 implementation. Each transport connects on its
+ * first call.
+ */
 export function socketConnect(dial: Dial): (url: string, options: BrokerTransportOptions) => ConnectTransport {
   const sessions = socketSessions(dial);
   return (url, options) => {

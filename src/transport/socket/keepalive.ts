@@ -5,13 +5,21 @@ import type { Http2Connection } from "../http2/connection.ts";
 /** Interval between keepalive checks (ticks), in milliseconds. */
 const tickMs = 500;
 
-/** Milliseconds that calls wait without any data before a PING (RFC 9113 §6.7) is sent, to the nearest tick. */
+/**
+ * Milliseconds that a call waits without incoming data before a PING (RFC 9113 §6.7) is sent. Rounded to whole ticks.
+ */
 const doubtMs = 1_000;
 
-/** Default ping interval, used for idle streams and for a slow peer that responded to a ping but to no call since. */
+/**
+ * Default ping interval in milliseconds. It applies if only idle streams are open, or if the peer has responded to a
+ * ping but calls are still waiting.
+ */
 const quietMs = 20_000;
 
-/** Maximum ping interval. Exceeds the five minutes that the strictest servers (grpc-go) require by default. */
+/**
+ * Maximum ping interval. It exceeds the five-minute minimum that the strictest servers, such as grpc-go, enforce by
+ * default.
+ */
 const longestMs = 320_000;
 
 /** The ping interval of a broker, which persists across connections. */
@@ -32,22 +40,25 @@ export function createQuiets(): (url: string) => Quiet {
 export const tooManyPings = "too_many_pings";
 
 /**
- * Assumed throughput of a slow link, in bytes per tick. Unacknowledged data written since the peer last sent anything
- * may be queued ahead of the PING, and brokers read 1 MiB before they acknowledge any of it.
+ * Assumed throughput of a slow link, in bytes per tick. Used to estimate how long a PING may be queued behind request
+ * data that the peer has not acknowledged. Brokers read 1 MiB of data before they acknowledge any of it.
  */
 const bytesATick = 65_536;
 
 /**
- * Milliseconds without a response, in addition to the ping interval, after which the connection is closed. Like all
- * durations here, it is counted in ticks: if the process was busy or suspended, a tick is late, but pending data is
- * read before the next one.
+ * Milliseconds to wait for data, in addition to the ping interval, before the connection is closed. Like all durations
+ * in this module, it is counted in ticks instead of wall-clock time. A busy or suspended process therefore does not
+ * cause a false timeout: pending data is read before the next tick.
  */
 const patienceMs = 10_000;
 
 export interface Watch {
   /** Resumes monitoring when the connection has calls again. */
   begin(): void;
-  /** Milliseconds that calls have waited since data last arrived from the peer, to the nearest tick. */
+  /**
+   * Returns how many milliseconds pending calls have waited since data last arrived from the peer, rounded to whole
+   * ticks.
+   */
   silentMs(): number;
   stop(): void;
 }
@@ -67,10 +78,12 @@ export interface Watched extends Pick<Http2Connection<never>, "load" | "ping" | 
 export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
   let timer: ReturnType<typeof setInterval> | undefined;
   let heard = peer.received();
-  // Bytes sent as of the last tick, and as of the tick before data last arrived.
+  // `sent` is the total number of bytes sent as of the last tick. `sentBefore` is the total as of the tick before data
+  // last arrived.
   let sent = 0;
   let sentBefore = 0;
-  // Ticks with calls in flight, and ticks with a call waiting. They accumulate across calls that are canceled early.
+  // Number of ticks since data last arrived during which any stream was open (`silentTicks`) or a call was waiting for
+  // a response (`waitedTicks`). Canceling a call does not reset these counters.
   let silentTicks = 0;
   let waitedTicks = 0;
   let askedAt: number | undefined;

@@ -33,7 +33,10 @@ export class SocketRequest extends SocketCall {
     }
   }
 
-  /** Marks the call as open but not waiting for a response (1), or as waiting again (-1). */
+  /**
+   * Adjusts the number of streams that are open but not waiting for a response. Pass 1 when this call stops waiting,
+   * and -1 when it waits again.
+   */
   rest(by: number): void {
     (this.peer as Peer).resting += by;
   }

@@ -34,8 +34,8 @@ function drop({ connection, socket }: Peer, why = new Error("the connection was 
 const lingerMs = 1_000;
 
 /**
- * Milliseconds that a probe connection waits after SETTINGS before it pings. A peer that recovers from a stall serves
- * its connections in any order.
+ * Milliseconds that a probe connection waits after receiving SETTINGS before it sends a ping. The delay gives the
+ * original connection time to respond, because a peer that recovers from a stall serves its connections in any order.
  */
 const settleMs = 100;
 
@@ -46,11 +46,14 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
   let closed = false;
   let spoke = false;
 
-  /** Opens a connection. If `onAlive` is set, the connection is a probe, and a response to its ping calls `onAlive`. */
+  /**
+   * Opens a connection. If `onAlive` is set, the connection is a probe, and `onAlive` is called when the peer responds
+   * to its ping.
+   */
   function open(onAlive?: () => void): Peer {
     const encoder = createEncoder();
     let opened = false;
-    // A probe that checks whether the peer responds on a new connection while this one is silent.
+    // A probe connection, which checks whether the peer is still reachable while this connection is unresponsive.
     let trial: Peer | undefined;
     let why: CallFailure | undefined;
     let stopLingering: (() => void) | undefined;
@@ -131,7 +134,7 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
           if (heard > 0 && !(trial && peers.has(trial))) {
             const decide = () => {
               if (connection.received() === heard) {
-                drop(peer, new Error("the peer responds only on a new connection"));
+                drop(peer, new Error("the peer stopped responding on this connection, but responds on a new one"));
               }
             };
             // Use a timer, so that pending data on both connections is read first.
@@ -152,7 +155,8 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
       told(failure) {
         // A queued call was never sent, regardless of how the connection was lost.
         const unsent = failure.kind === "refused" && why?.kind === "lost";
-        // Before any HTTP/2 data arrives, a reset is equivalent to a close: timing decides which one is observed.
+        // Before any HTTP/2 data arrives, a TCP reset is treated like a normal close, because timing determines which
+        // of the two the client observes.
         const silent = why?.kind === "lost" && !spoke;
         return unsent || silent ? understood(failure, opened) : (why ?? understood(failure, opened));
       },
@@ -175,7 +179,7 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
     }
     if (!spoke) {
       const how = failure.cause instanceof ConnectionError || kind === "malformed" ? "garbled" : "silent";
-      const hint = `${url} does not speak HTTP/2 (${named}); ${notHttp2Hint(url)}`;
+      const hint = `${url} did not respond with HTTP/2 (${named}); ${notHttp2Hint(url)}`;
       return new CallFailure(how, hint, { cause: failure });
     }
     return kind === "reset"

@@ -61,7 +61,8 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   #stopWaiting: (() => void) | undefined;
   #isResting = false;
   #isOver = false;
-  // Byte totals: received, delivered as complete messages, consumed by the reader, and released as flow-control credit.
+  // Total number of bytes received, delivered as complete messages, consumed by the reader, and released as
+  // flow-control credit.
   #received = 0;
   #delivered = 0;
   #taken = 0;
@@ -149,8 +150,8 @@ class SocketStream extends SocketCall implements MessageStream, MessageListener 
   }
 
   /**
-   * Releases credit for the bytes that the reader has consumed. If the reader has caught up, also releases the bytes of
-   * a partial message, which may be larger than the window.
+   * Releases flow-control credit for the bytes that the reader has consumed. If the reader has caught up, also releases
+   * credit for a partially received message, because that message may be larger than the window.
    */
   #widen(): void {
     const free = this.#taken === this.#delivered ? this.#received : this.#taken;

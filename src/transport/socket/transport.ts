@@ -7,7 +7,7 @@ import { createSocketUnary } from "./unary.ts";
 
 /** Returns a factory for sessions that connect with `dial`. Each session connects on its first call. */
 export function socketSessions(dial: Dial): (url: string, options: BrokerTransportOptions) => SocketSession {
-  // Shared, so that a new transport to the same broker inherits the ping interval.
+  // The ping intervals are shared, so that a new transport to the same broker inherits that broker's interval.
   const quiets = createQuiets();
   return (url, options) => createSocketSession({ url, options, dial, quiet: quiets(url) });
 }

@@ -43,10 +43,11 @@ export function failureOf(
       );
 }
 
-/** Returns the failure for the status in `last`, or `undefined` on success. */
+/** Returns the failure for the gRPC status in the final header block (`last`), or `undefined` on success. */
 export function failureByFields(url: string, header: HeaderFields, last: HeaderFields): CallFailure | undefined {
   const status = fieldOf(last, "grpc-status");
-  // Avoid `Headers`: error statuses occur during every startup, and its first use makes Node load all of `fetch`.
+  // Avoid the `Headers` class, whose first use makes Node load the entire `fetch` implementation. Every client receives
+  // error statuses during startup.
   if (status !== null && status !== "0" && !hasCustomMetadata(header) && !hasCustomMetadata(last)) {
     return parseStatus(status, fieldOf(last, "grpc-message"));
   }
@@ -71,7 +72,7 @@ export function notGrpc(url: string, header: HeaderFields): CallFailure | undefi
   const type = fieldOf(header, "content-type");
   return contentType.test(type ?? "")
     ? unknownCoding(url, fieldOf(header, "grpc-encoding"))
-    : new CallFailure("garbled", `${url} does not speak gRPC: unsupported content type ${type}`);
+    : new CallFailure("garbled", `${url} is not a gRPC server: unsupported content type ${type}`);
 }
 
 /** Matches the content types of gRPC over HTTP/2 with Protobuf messages. */
@@ -92,8 +93,8 @@ function fieldOf(fields: HeaderFields, name: string): string | null {
 export type AnswerCheck = (header: HeaderFields, trailer: HeaderFields) => boolean;
 
 /**
- * Creates a cached check for one connection. Identical header blocks decode to the same array, and most responses
- * repeat the previous headers and trailers.
+ * Creates an {@link AnswerCheck} that caches its last successful result. Identical header blocks decode to the same
+ * array, and most responses repeat the previous headers and trailers.
  */
 export function createAnswerCheck(url: string): AnswerCheck {
   let lastHeader: HeaderFields | undefined;

@@ -9,8 +9,8 @@ import { type RequestHead, requestHeads, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
 import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.ts";
 
-// Unary calls that bypass Connect, because every message needs a call and Connect's overhead exceeds the cost of the
-// call itself. Interceptors and compression are not supported.
+// Unary calls that bypass Connect. Every message requires a call, and Connect's overhead exceeds the cost of the call
+// itself. Interceptors and compression are not supported.
 
 /** Creates a transport for unary calls on one session. Responses larger than `maxBytes` are rejected. */
 export function createSocketUnary(session: SocketSession, url: string, maxBytes: number): BrokerTransport {
@@ -42,7 +42,10 @@ interface CallsInCommon {
   readonly isGood: AnswerCheck;
 }
 
-/** A unary call. Implemented as a class, so that the instances created for each message share one set of methods. */
+/**
+ * A unary call. Implemented as a class, because an instance is created for every message and instances share their
+ * methods.
+ */
 class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   deadline = 0;
   older: UnaryCall | undefined;

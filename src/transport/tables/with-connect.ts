@@ -7,8 +7,8 @@ import { lazily } from "../lazy-transport.ts";
 import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
 import { streamingSocketTransport } from "../socket/stream.ts";
 
-// Transports of the full entry points. Connect is loaded by the first call that needs it, because it and protobuf-es
-// take longer to load than the rest of the library.
+// Transports of the full entry points. Connect is loaded by the first call that needs it, because Connect and
+// protobuf-es take longer to load than the rest of the library.
 
 /** The `"fetch"` transport, with streaming and interceptors. */
 export const fetchWithConnect: BuiltInTransport = {
@@ -26,7 +26,10 @@ export function socketWithConnect({ dials }: Pick<BuiltInTransport, "dials">, di
   };
 }
 
-/** Lazily creates a custom transport with the current TLS settings. The transport is recreated after a failure. */
+/**
+ * Creates a custom transport on its first call, with the current TLS settings. The transport is recreated after a
+ * failure.
+ */
 export const adaptLazily: TransportTable["adapt"] = (create, { tls }) => {
   if (tls && typeof tls !== "function") {
     checkTls(tls);

@@ -14,6 +14,6 @@ export const workerdTransports: TransportTable = {
   node: 'node:http2 cannot connect in Cloudflare Workers; omit the option or use "socket"',
   socket: workerdSocket,
   fetch:
-    "it is not in this entry point; import from @danube-messaging/client/web or @danube-messaging/client/edge/full",
+    "it is not included in this entry point; import from @danube-messaging/client/web or @danube-messaging/client/edge/full",
   adapt: "it requires Connect; import from @danube-messaging/client/edge/full",
 };

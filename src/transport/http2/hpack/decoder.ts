@@ -9,8 +9,8 @@ import { readString } from "./strings.ts";
 /** Decodes the field blocks of one connection, in arrival order (RFC 7541 §3). */
 export interface Decoder {
   /**
-   * Returns the fields of the block in `bytes` from `start` to `end`, in order. Identical blocks may return the same
-   * array, which must not be modified. Throws only {@link HpackError}.
+   * Decodes the block between the offsets `start` and `end` in `bytes`, and returns its fields in order. May return the
+   * same array for identical blocks, so the result must not be modified. Throws only {@link HpackError}.
    */
   decode(bytes: Uint8Array, start?: number, end?: number): FieldList;
   readonly table: DynamicTableView;
@@ -19,7 +19,7 @@ export interface Decoder {
 export interface DecoderOptions {
   /** The SETTINGS_HEADER_TABLE_SIZE that was advertised to the peer. */
   maxTableSize: number;
-  /** Maximum size of a field list, counting the octets of each field plus 32 (RFC 9113 §6.5.2). */
+  /** Maximum size of a field list. Each field counts as its length plus 32 octets (RFC 9113 §6.5.2). */
   maxListSize: number;
 }
 
@@ -29,9 +29,9 @@ const incrementalIndexing = 0x40;
 const sizeUpdate = 0x20;
 
 export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): Decoder {
-  // §4.2: until the peer sends a size update, the table has the default size or our lower limit, since a server
-  // receives our SETTINGS before our first request. A peer that never uses its table does not have to send an update
-  // (RFC 9113 §4.3.1 requires one only for a non-empty table), so none is required here.
+  // §4.2: until the peer sends a size update, the table size is the smaller of the default size and our limit. Our
+  // limit applies from the start, because a server receives our SETTINGS before our first request. The peer does not
+  // have to send a size update, because RFC 9113 §4.3.1 requires one only if the table is not empty.
   const table = createDynamicTable(Math.min(maxTableSize, defaultTableSize));
   const recent = createRecentBlocks();
   let failure: HpackError | undefined;
@@ -118,8 +118,8 @@ export function createDecoder({ maxTableSize, maxListSize }: DecoderOptions): De
         }
         return fields;
       } catch (error) {
-        // The insertions from the rest of the block are missing, so later references to older entries would be misread.
-        // If the table was empty, such references fail instead.
+        // The rest of the block was not decoded, so its table insertions are missing and later indexes would resolve to
+        // the wrong entries. The decoder stays usable if the table was empty, because such indexes then fail instead.
         const empty = table.length === 0 && (error as HpackError).code === "LIST_TOO_LARGE";
         if (table.maxSize > 0 && !empty) {
           failure = error as HpackError;

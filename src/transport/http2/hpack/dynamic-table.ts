@@ -8,7 +8,10 @@ export interface DynamicTable {
   readonly length: number;
   /** Returns an entry. Index 0 is the newest. */
   get(index: number): HeaderField | undefined;
-  /** Inserts a field, evicting old entries (§4.4). A field larger than the table empties it, which is not an error. */
+  /**
+   * Inserts a field, evicting old entries (§4.4). Inserting a field that is larger than the table empties the table,
+   * and is not an error.
+   */
   insert(field: HeaderField): void;
   /** Sets the maximum size, evicting entries that no longer fit (§4.3). */
   resize(maxSize: number): void;
@@ -21,7 +24,7 @@ export type DynamicTableView = Readonly<Pick<DynamicTable, "size" | "maxSize" | 
 export const defaultTableSize = 4_096;
 
 export function createDynamicTable(maxSize: number): DynamicTable {
-  // Oldest first, so that an insertion moves no entries.
+  // Entries are stored oldest first, so that an insertion does not move existing entries.
   const entries: HeaderField[] = [];
   let size = 0;
   let limit = maxSize;

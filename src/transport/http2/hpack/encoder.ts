@@ -5,13 +5,16 @@ import { createPeerTable, type TableState } from "./peer-table.ts";
 import { maxStringLength, writeString } from "./strings.ts";
 
 /**
- * Encodes the field blocks of one connection. Blocks update the peer's table, so every block must be sent, in encoding
- * order. Returned arrays must not be modified.
+ * Encodes the field blocks of one connection. Blocks update the peer's table, so every block must be sent, in the order
+ * in which it was encoded. Returned arrays must not be modified.
  */
 export interface Encoder {
   /** Encodes `fields` in order. Throws a `TypeError` for invalid fields, without changing any state. */
   encode(fields: FieldList): Uint8Array;
-  /** Encodes `prepared` followed by `rest`. Reuses the cached encoding of `prepared` while it is valid. */
+  /**
+   * Encodes the prepared fields, followed by the fields in `rest`. Reuses the cached encoding of the prepared fields if
+   * it is still valid.
+   */
   encodePrepared(prepared: PreparedFields, rest?: FieldList): Uint8Array;
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. Later blocks must be sent after the SETTINGS acknowledgement. */
   setMaxTableSize(size: number): void;
@@ -22,8 +25,8 @@ export interface EncoderOptions {
   /** Maximum table size to use, even if the peer allows more. */
   maxTableSize?: number;
   /**
-   * Names of fields whose values repeat, and which are added to the peer's table. Prepared fields are added even if
-   * they are not listed.
+   * Names of the fields to add to the peer's table, because their values repeat. Prepared fields are added even if they
+   * are not listed.
    */
   indexed?: ReadonlySet<string>;
   /** Names of sensitive fields, which intermediaries must not index either (RFC 7541 §7.1.3). */
@@ -34,8 +37,8 @@ const repeating: ReadonlySet<string> = new Set([":path", ":authority", "content-
 const secret: ReadonlySet<string> = new Set(["authorization", "proxy-authorization", "cookie"]);
 
 /**
- * Leading fields that many blocks have in common, such as those of one RPC method. They can be shared between
- * connections, but are re-encoded whenever the connection changes.
+ * Leading fields that many blocks have in common, such as the headers of an RPC method. Several connections can share
+ * the same fields, but the cached encoding is valid only for the connection that produced it.
  */
 export interface PreparedFields {
   readonly fields: FieldList;
@@ -116,7 +119,8 @@ export function createEncoder(options: EncoderOptions = {}): Encoder {
       writeSizeUpdates();
       const start = at;
       writeFields(fields, true);
-      // An encoding that inserts a field is valid only once. The next block references the field and can be cached.
+      // An encoding that inserts a field into the table cannot be reused. The next block references the field by index,
+      // and that encoding can be cached.
       if (table.state() === state) {
         prepared.encoded = { octets: out.slice(start, at), state };
       }

@@ -1,8 +1,8 @@
 /**
  * Why a block could not be decoded:
  *
- * - `"COMPRESSION_ERROR"`: the block is not valid HPACK. The two tables may now differ, so the connection must close
- *   (RFC 9113 §4.3).
+ * - `"COMPRESSION_ERROR"`: the block is not valid HPACK. The encoder's and decoder's tables may now differ, so the
+ *   connection must be closed (RFC 9113 §4.3).
  * - `"LIST_TOO_LARGE"`: the field list exceeds our limit (RFC 9113 §6.5.2). With a dynamic table of size 0, the rest
  *   of the block cannot change any state, so only the stream fails.
  */

@@ -1,7 +1,10 @@
 /** The EOS symbol. A prefix of its code pads strings, and the full code must never appear (RFC 7541 §5.2). */
 export const endOfString = 256;
 
-/** Code length of each symbol from 0 to 256 (RFC 7541 Appendix B), 32 per line. `a` is one bit, `b` two, and so on. */
+/**
+ * The code length of each symbol from 0 to 256 (RFC 7541 Appendix B), with 32 symbols per line. Each length is written
+ * as a character: `a` is 1 bit, `b` is 2 bits, and so on.
+ */
 const bits: string =
   "mw|||||||x~||~||||||||~|||||||||" +
   "fjjlmfhkjjhkhfffeeefffffffghoflj" +
@@ -22,7 +25,10 @@ export interface HuffmanCode {
   readonly lengths: Uint8Array;
   /** The symbols in the order of their codes. */
   readonly symbols: readonly number[];
-  /** Indexed by code length: the value after the last code, and the number of codes of that length or shorter. */
+  /**
+   * For each code length, `ends` holds the value after the last code of that length, and `counts` holds the number of
+   * codes of that length or shorter.
+   */
   readonly ends: readonly number[];
   readonly counts: readonly number[];
 }

@@ -70,7 +70,7 @@ export function huffmanDecode(bytes: Uint8Array, start: number, end: number, max
         continue;
       }
       const left = (ends[bits] as number) - begun;
-      // Codes of this length are below the end value. Prefixes of longer codes are not.
+      // A value below `ends[bits]` is a complete code. Any other value is a prefix of a longer code.
       if (left > 0) {
         const symbol = symbols[(counts[bits] as number) - left] as number;
         if (symbol === endOfString) {

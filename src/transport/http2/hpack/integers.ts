@@ -7,8 +7,9 @@ export interface Cursor {
   readonly end: number;
 }
 
-// RFC 7541 §5.1 leaves the limit to the implementation. Four continuation octets carry 28 bits, which exceeds any
-// length, index or table size that we use, and keeps the arithmetic within the 31 bits that engines optimize.
+// RFC 7541 §5.1 lets implementations limit the size of integers. Four continuation octets carry 28 bits, which is
+// enough for any length, index or table size that we use. It also keeps the arithmetic within the 31 bits that
+// JavaScript engines optimize.
 const maxContinuation = 4;
 
 /** The largest integer that the continuation octets can hold. */

@@ -1,4 +1,7 @@
-/** Decodes `bytes` from `start` to `end` as characters 0 to 0xff. TextDecoder's "latin1" is really windows-1252. */
+/**
+ * Decodes the bytes between `start` and `end` as ISO 8859-1. `TextDecoder` is not used, because its "latin1" encoding
+ * is actually windows-1252.
+ */
 export function latin1(bytes: Uint8Array, start: number, end: number): string {
   let text = "";
   // Decode in chunks, because engines limit the number of function arguments.

@@ -8,18 +8,18 @@ export interface PeerTable {
   /** Returns a token that changes whenever an insertion or eviction may have shifted the indexes. */
   state(): TableState;
   /**
-   * Returns the indexes of a full match and of a name match, or 0 for none. Searches the dynamic table only if
-   * `repeats` is true.
+   * Looks up a field. `index` is the entry that matches both the name and the value, and `nameIndex` is an entry that
+   * matches the name. An index is 0 if there is no match. The dynamic table is searched only if `repeats` is true.
    */
   find(name: string, value: string, repeats: boolean): { index: number; nameIndex: number };
-  /** Inserts a field if it fits, and returns whether it did. */
+  /** Inserts a field if it fits in the table. Returns whether the field was inserted. */
   insert(name: string, value: string): boolean;
   setMaxSize(size: number): void;
   /** Returns and clears the size updates that must start the next block (RFC 7541 §4.2). */
   sizeUpdates(): number[];
 }
 
-/** A token that is unique across all states of all tables. */
+/** An opaque token that uniquely identifies one state of one table. */
 export type TableState = object;
 
 /** Creates a model of the peer's table. `maxSize` is the maximum size to use, even if the peer allows more. */
@@ -57,8 +57,8 @@ export function createPeerTable(maxSize: number): PeerTable {
       return { index: 0, nameIndex };
     },
     insert(name, value) {
-      // Never evict. An eviction would invalidate the cached blocks of all methods, and would do so on every call if
-      // the fields in use exceed the table size.
+      // Never evict entries, because an eviction invalidates the cached blocks of all methods. That would happen on
+      // every call if the fields in use exceeded the table size.
       if (table.size + fieldSize(name, value) > table.maxSize) {
         return false;
       }

@@ -20,8 +20,8 @@ const mostBlocks = 4;
 const mostBytes = 512;
 
 export function createRecentBlocks(): RecentBlocks {
-  // A new block enters at the end and moves up one position per hit, until it is among the first two. One-off blocks
-  // therefore evict only each other.
+  // A new block is added at the end, and moves up one position on each cache hit until it is among the first two.
+  // Blocks that occur only once therefore evict only each other.
   const blocks: Block[] = [];
 
   return {
