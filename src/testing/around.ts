@@ -26,11 +26,11 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
     const before = deaths();
     return faults.around(rpc, index, exchange, () => {
       if (deaths() > before) {
-        // Abort calls that were in flight when the broker was killed, so that it does not load a topic that is being
-        // reassigned.
+        // Abort calls that were in flight when the broker was killed. Otherwise, the killed broker could load a topic
+        // that is being reassigned.
         throw new ConnectError("the broker was killed", Code.Aborted);
       }
-      // Clients call Authenticate to obtain a token, so it cannot require one.
+      // Clients call Authenticate to obtain a token, so that RPC cannot require a token.
       if (rpc !== "Authenticate") {
         credentials.check(headerOf(exchange, "authorization"));
       }
@@ -40,8 +40,8 @@ export function createAround({ index, faults, credentials, deaths }: AroundOptio
 }
 
 /**
- * Runs an RPC handler. If it throws an emulated panic, resets the stream and leaves the connection open, as real
- * brokers do.
+ * Runs an RPC handler. If the handler throws an emulated panic, the stream is reset and the connection stays open, as
+ * on real brokers.
  */
 async function answered<T>(exchange: Exchange, work: () => T | Promise<T>): Promise<T> {
   try {

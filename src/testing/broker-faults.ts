@@ -3,7 +3,10 @@ import { optionError } from "../lib/error-details.ts";
 import { isWithin, type Range, type Version } from "../protocol/features.ts";
 import type { BrokerFault, BrokerOptions } from "./types.ts";
 
-/** The versions affected by each bug. Where that is unknown, the range assumes the worse case for clients. */
+/**
+ * The Danube versions affected by each bug. If it is not known whether a version is affected, the range includes that
+ * version.
+ */
 export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
   "unread-stream-blocks-topic": { to: "0.15" },
   "unread-stream-blocks-subscription": { from: "0.16" },
@@ -33,8 +36,8 @@ const ofGeneration: readonly BrokerFault[] = [
   "subscribe-counts-as-connected",
 ];
 /**
- * Bugs that are not enabled by passing a version as `faults`, because users' tests rely on their absence or because
- * they depend on the storage backend.
+ * Bugs that must be enabled by name. Passing a version as the `faults` option does not enable them, because users'
+ * tests rely on their absence or because they depend on the storage backend.
  */
 const byNameOnly: readonly BrokerFault[] = [
   ...ofGeneration,

@@ -11,7 +11,10 @@ import { randomId } from "./random-id.ts";
 import type { Shared } from "./shared.ts";
 import { type KnownProducer, loadTopic, type Topic } from "./topic.ts";
 
-/** One broker and its loaded topics. Responses match the real broker's, verbatim where clients inspect them. */
+/**
+ * A broker and its loaded topics. Its responses match those of a real broker, including the exact text of the error
+ * messages that clients inspect.
+ */
 export interface Broker {
   readonly index: number;
   readonly loaded: Map<string, Topic>;
@@ -47,14 +50,14 @@ export function createBroker(index: number, shared: Shared): Broker {
     return topic;
   }
 
-  /** Returns the topic if this broker serves it or believes that it is the owner. */
+  /** Returns the topic if this broker serves it or considers itself the topic's owner. */
   function localTopic(name: string): Topic | undefined {
     const here = loaded.get(name);
     const record = metadata.topics.get(name);
     return here ?? (record && !standalone && metadata.findBroker(name) === index ? load(record) : undefined);
   }
 
-  /** Returns a topic that this broker serves. A missing topic is created only for a producer request (`wanted`). */
+  /** Returns a topic that this broker serves. A missing topic is created only if `wanted` holds a producer request. */
   function topicFor(name: string, wanted: RequestedProducer | undefined): Topic {
     const topic = localTopic(name);
     if (topic) {
@@ -79,7 +82,10 @@ export function createBroker(index: number, shared: Shared): Broker {
     );
   }
 
-  /** Checks a producer's schema subject against the topic's, or assigns it if the topic has none yet. */
+  /**
+   * Checks that a producer's schema subject matches the topic's subject. If the topic has no subject yet, the
+   * producer's subject is assigned to it.
+   */
   function agreeOnSchema({ record: { name }, schema }: Topic, subject: string): void {
     if (schema.subject === subject) {
       return;

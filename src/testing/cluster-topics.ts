@@ -19,7 +19,9 @@ export interface ClusterTopics {
   served(name: string): Promise<ServedTopic>;
 }
 
-/** Maximum time to wait for a broker to serve a topic. Long enough for a failover, unless `failoverMs` is raised. */
+/**
+ * Maximum time to wait for a broker to serve a topic. This is long enough for a failover with the default `failoverMs`.
+ */
 const longestWaitMs = 10_000;
 
 export function createClusterTopics(

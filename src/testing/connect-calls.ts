@@ -7,7 +7,7 @@ import { type Exchange, headerOf, mostBodyBytes, type RequestHandler } from "./h
 /** Handles RPCs with Connect. `missing` is called with the name of any RPC that has no handler. */
 export function connectCalls(routes: (router: ConnectRouter) => void, missing: (call: string) => void): RequestHandler {
   const router = createConnectRouter({
-    // Set above the broker's limit, so that an oversized message gets the broker's error instead of Connect's.
+    // This limit exceeds the broker's, so that an oversized message is rejected by the broker instead of by Connect.
     readMaxBytes: mostBodyBytes,
     // Real brokers support only uncompressed gRPC.
     acceptCompression: [],
@@ -27,7 +27,7 @@ export function connectCalls(routes: (router: ConnectRouter) => void, missing: (
       return;
     }
     const gone = new AbortController();
-    exchange.onGone = () => gone.abort(new ConnectError("the client has gone", Code.Aborted));
+    exchange.onGone = () => gone.abort(new ConnectError("the client disconnected", Code.Aborted));
     const request = {
       httpVersion: "2.0",
       method: headerOf(exchange, ":method") as string,

@@ -57,7 +57,7 @@ export function addTopic(shared: Shared, topic: string, reliable: boolean, inten
     topic,
     exclusive: false,
     dispatch: { reliable },
-    // Brokers that store a schema with each topic require one.
+    // Brokers that store a schema with each topic require a schema for a new topic.
     schema: has(shared.version, "inlineSchema")
       ? { name: "", type: Type.Bytes, definition: new Uint8Array() }
       : undefined,

@@ -4,9 +4,9 @@ import type { Failures } from "./failures.ts";
 import type { BrokerOptions } from "./types.ts";
 
 /**
- * Authentication for all brokers of a cluster. Danube 0.10 and earlier treat the whole header as the token, and so
- * reject the `Bearer` prefix that their own clients send. Real brokers that implement the API key exchange have no
- * valid keys; the embedded broker accepts those in the `apiKeys` option.
+ * Authenticates clients for all brokers of a cluster. Danube 0.10 and earlier treat the whole header as the token, so
+ * they reject the `Bearer` prefix that their own clients send. Real brokers that implement the API key exchange reject
+ * every key, but the embedded broker accepts the keys in the `apiKeys` option.
  */
 export interface AcceptedCredentials {
   /** Throws unless the `authorization` header is valid. */

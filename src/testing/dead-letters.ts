@@ -11,8 +11,8 @@ import type { TopicRecord } from "./metadata.ts";
 import type { Shared } from "./shared.ts";
 
 /**
- * Dead-letters a message that has exhausted its deliveries, creating the dead-letter topic if necessary. Returns
- * `false` if that topic cannot be created or is non-reliable. As with real brokers, dead letters have no key.
+ * Dead-letters a message that has exhausted its delivery attempts, creating the dead-letter topic if necessary. Returns
+ * `false` if that topic cannot be created or is non-reliable. As on real brokers, the routing key is not preserved.
  */
 export function publishDeadLetter(
   shared: Shared,

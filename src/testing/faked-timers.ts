@@ -6,7 +6,7 @@ let told = false;
 
 /**
  * Warns if `setImmediate` is faked. The client and the brokers always use the real timers, but connections on Deno and
- * Bun depend on the global `setImmediate` and stall without it. Returns a function that stops watching.
+ * Bun stall if the global `setImmediate` is faked. Returns a function that stops the periodic check.
  */
 export function watchTimers(): () => void {
   const runtime = ["Deno", "Bun"].find((name) => name in globalThis);

@@ -7,7 +7,10 @@ import { type Exchange, headerOf, type RequestHandler } from "./http2/exchange.t
 export const grpcHead: HeaderFields = [":status", "200", "content-type", "application/grpc"];
 export const grpcOk: HeaderFields = ["grpc-status", "0"];
 
-/** Passes only gRPC requests to the handler. Others, such as gRPC-Web, get HTTP 415, as they do from Connect. */
+/**
+ * Passes only gRPC requests to the handler. Other requests, such as gRPC-Web, are rejected with HTTP 415, which matches
+ * Connect's behavior.
+ */
 export function ofGrpc(handler: RequestHandler): RequestHandler {
   return (exchange) => {
     const type = headerOf(exchange, "content-type");

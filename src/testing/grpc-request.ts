@@ -3,7 +3,7 @@ import { readUint32 } from "../lib/uint32.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { type Exchange, headerOf } from "./http2/exchange.ts";
 
-/** tonic's default limit on a message, which Danube does not raise. */
+/** The default message size limit of tonic, which Danube does not raise. */
 const maxMessageBytes = 4_194_304;
 
 /** Decodes the single message of a request. Throws tonic's error if the message is missing or invalid. */

@@ -2,7 +2,7 @@ import { Schema_TypeSchema as Type } from "../../gen/danube_0_4/danube_api_pb.ts
 import { panic } from "./panic.ts";
 import type { TopicState } from "./types.ts";
 
-/** A schema as stored by brokers without a registry. */
+/** A topic schema, as stored by brokers that have no schema registry. */
 export interface TopicInlineSchema {
   readonly name: string;
   readonly type: Type;

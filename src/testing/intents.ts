@@ -8,9 +8,11 @@ export interface IntentSettings {
   readonly reliable: boolean;
   /** Maximum number of redeliveries of a failed message. */
   readonly redeliveries: number;
-  /** Delay before the first redelivery. Each further delay doubles. */
+  /** Delay before the first redelivery. The delay doubles with each further redelivery. */
   readonly firstDelayMs: number;
-  /** Whether a message that exhausts its redeliveries is dead-lettered. Otherwise it stalls the subscription. */
+  /**
+   * Whether a message that exhausts its redeliveries is dead-lettered. If `false`, the message stalls the subscription.
+   */
   readonly hasDeadLetters: boolean;
 }
 

@@ -17,7 +17,8 @@ export function registerLegacyServices(
 
   router.rpc(Discovery.method.getSchema, ({ requestId, topic }, context) =>
     around("GetSchema", context, () => {
-      // Brokers assume that all partitions share a schema, and that any topic with this prefix is a partition.
+      // Real brokers assume that all partitions share a schema, and that any topic whose name starts with the requested
+      // name is a partition.
       const [first] = metadata.partitionsOf(topicNames(topic));
       if (first === undefined) {
         const message = `Unable to find the requested topic: ${topic}`;

@@ -21,8 +21,8 @@ export interface MessageCallsOptions {
 }
 
 /**
- * Creates the handlers for the per-message RPCs, keyed by path. They bypass Connect, whose overhead would dominate the
- * cost of a message.
+ * Creates the handlers for the per-message RPCs, keyed by path. These handlers bypass Connect, whose overhead would
+ * dominate the cost of processing a message.
  */
 export function messageCalls({ broker, shared, around }: MessageCallsOptions): ReadonlyMap<string, RequestHandler> {
   const readMessage = messageReader(shared.version);

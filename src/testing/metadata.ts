@@ -17,7 +17,7 @@ export interface Log {
 export interface TopicRecord {
   readonly name: string;
   readonly reliable: boolean;
-  /** The schema that the topic was created with. Set only on brokers that store one per topic. */
+  /** The schema that the topic was created with. Set only for Danube versions that store a schema with each topic. */
   readonly schema: TopicInlineSchema | undefined;
   readonly retention: TopicRetention | undefined;
   readonly intent: IntentSettings | undefined;
@@ -26,13 +26,20 @@ export interface TopicRecord {
   /** The topic's log. Set only while no broker has the topic loaded. */
   log: Log | undefined;
   readonly accepted: AcceptedMessage[];
-  /** Failure policies by subscription: those set explicitly, and the defaults of subscriptions that had a consumer. */
+  /**
+   * Failure policies by subscription name. Includes explicit policies, and the default policy of each other
+   * subscription that has had a consumer.
+   */
   readonly policies: Map<string, KnownPolicy>;
   /**
-   * The cursors persisted in the cluster metadata. They lag behind the log's cursors but survive the loss of the log.
+   * The subscription cursors that are persisted in the cluster metadata. They lag behind the cursors in the log, but
+   * survive if the log is lost.
    */
   readonly storedCursors: Map<string, bigint>;
-  /** The subscriptions whose checkpoints were stored at an unload. They stay listed after their deletion. */
+  /**
+   * The subscriptions whose checkpoints were stored when the topic was unloaded. These subscriptions are still listed
+   * after they are deleted.
+   */
   readonly storedCheckpoints: Set<string>;
   /** The existing subscriptions that have had a consumer or a cursor at some point. */
   readonly consumed: Set<string>;
@@ -45,11 +52,17 @@ export interface ClusterMetadata {
   readonly forgotten: Set<TopicRecord>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
-  /** Looks up the index of a topic's broker as real brokers do, which can return the broker of another topic. */
+  /**
+   * Returns the index of the broker that owns a topic. Like the real lookup, this can wrongly return the owner of
+   * another topic.
+   */
   findBroker(topic: string): number | undefined;
   /** Returns the sorted names of all topics that start with `topic`. */
   namesFrom(topic: string): string[];
-  /** Returns the partitions that brokers report: `topic` itself if it exists, or else all topics with that prefix. */
+  /**
+   * Returns the partition names that real brokers report: `topic` itself if it exists, or otherwise all topics whose
+   * names start with `topic`.
+   */
   partitionsOf(topic: string): string[];
 }
 

@@ -2,7 +2,7 @@ import type { ConnectRouter } from "@connectrpc/connect";
 import { type Feature, has, type Version } from "../protocol/features.ts";
 import type { BrokerFault } from "./types.ts";
 
-/** Path prefixes of the RPCs that exist only on brokers with the feature. */
+/** Path prefixes of RPCs, each paired with the feature that a broker needs in order to serve those RPCs. */
 const calls: readonly (readonly [feature: Feature, path: string])[] = [
   ["inlineSchema", "/danube.Discovery/GetSchema"],
   ["apiKeys", "/danube.AuthService/"],
@@ -18,7 +18,7 @@ const calls: readonly (readonly [feature: Feature, path: string])[] = [
   ["adminWithClients", "/danube_admin."],
 ];
 
-/** Removes the RPCs that brokers of `version` do not have from the router. */
+/** Removes from the router the RPCs that the given Danube version does not implement. */
 export function removeMissing({ handlers }: ConnectRouter, version: Version, faults: ReadonlySet<BrokerFault>): void {
   const missing = calls.filter(
     ([feature]) => !has(version, feature) || (feature === "leases" && faults.has("ack-timeout-is-fixed")),

@@ -60,7 +60,7 @@ function refuseClash(name: string, metadata: ClusterMetadata): void {
     }
     return;
   }
-  // Any topic with this name as a prefix counts as a partition.
+  // Any topic whose name starts with `name` counts as a partition.
   const partitions = metadata.namesFrom(name);
   if (partitions.length > 0) {
     throw new ConnectError(

@@ -24,13 +24,13 @@ export interface ClusterOptions {
   readonly count: number;
   readonly standalone: boolean;
   readonly port: number;
-  /** `undefined` if the admin API is served only on the client port. */
+  /** Port of the admin API, or `undefined` if the admin API is served only on the client port. */
   readonly adminPort: number | undefined;
   /** The address to listen on. */
   readonly host: string;
-  /** The host for URLs that reach the brokers from this machine. */
+  /** The host to use in the URLs that local clients connect to. */
   readonly urlHost: string;
-  /** The advertised host, in URL form. */
+  /** The advertised host, formatted for use in a URL. */
   readonly advertisedHost: string;
   readonly connectUrl: string | undefined;
   readonly web: WebOptions | undefined;
@@ -79,7 +79,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     host: host.replace(/^\[(.*)\]$/, "$1"),
     urlHost,
     advertisedHost: advertisedHost === undefined ? urlHost : inUrls("advertisedHost", advertisedHost),
-    // Real brokers add this scheme too, even if the proxy uses TLS.
+    // Real brokers also prepend `http://`, even if the proxy uses TLS.
     connectUrl: connectUrl && !connectUrl.includes("://") ? `http://${connectUrl}` : connectUrl,
     web: resolveWebOptions(options.web),
     failoverMs,

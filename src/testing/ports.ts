@@ -7,8 +7,8 @@ const tries = 20;
 
 /**
  * The range from which free ports are selected. It lies below the ephemeral ports, which start at 32,768 on Linux and
- * 49,152 elsewhere. Each process claims a part of the range by listening on that part's first port. This keeps other
- * processes off the port of a stopped server, so that the server can restart on it.
+ * 49,152 elsewhere. Each process claims a part of the range by listening on that part's first port. This prevents other
+ * processes from taking the port of a stopped server, so the server can restart on the same port.
  */
 const range = { first: 20_000, parts: 60, partSize: 200 };
 
@@ -21,15 +21,15 @@ interface Claim {
 let claim: Promise<Claim> | undefined;
 let holders = 0;
 
-/** Returns the next port in this process's part of the range. It may be in use. */
+/** Returns the next port in this process's part of the range. The port may already be in use. */
 export async function nextPort(): Promise<number> {
   claim ??= claimPart();
   return (await claim).next();
 }
 
 /**
- * Keeps this process's ports claimed until the returned function is called. The claim ends with its last holder,
- * because Deno's test sanitizers report its listener as a leak.
+ * Keeps this process's ports claimed until the returned function is called. The claim is released when the last caller
+ * is done, because Deno's test sanitizers would report its listening socket as a leak.
  */
 export function retainPorts(): () => Promise<void> {
   let isHeld = true;
@@ -54,7 +54,7 @@ async function claimPart(): Promise<Claim> {
     const start = first + partSize * ((any + i) % parts);
     const marker = await listenAsMarker(start);
     if (marker) {
-      // A random start avoids the ports that clients of the part's previous owner may still dial.
+      // Start at a random port, because clients of the process that last claimed this part may still be reconnecting.
       let count = randomBelow(partSize);
       return {
         next: () => start + 1 + (count++ % (partSize - 1)),
@@ -93,7 +93,7 @@ export async function listenAnywhere<T>(listen: (port: number) => Promise<T>): P
   return listen(0);
 }
 
-/** Listens on a previously released port. Retries for up to 10 s if another process has taken it. */
+/** Listens on a previously released port. Retries for up to 10 s if another process is using the port. */
 export async function listenAgain<T>(listen: () => Promise<T>): Promise<T> {
   const until = now() + patienceMs;
   for (;;) {

@@ -25,7 +25,10 @@ interface WantedDispatch {
   readonly retention?: TopicRetention | undefined;
 }
 
-/** Decodes CreateProducer requests as brokers of `version` do, including their decoding errors. */
+/**
+ * Returns a function that decodes CreateProducer requests like a broker of the given version, with the same decoding
+ * errors.
+ */
 export function producerRequestReader(version: Version): (bytes: Uint8Array) => RequestedProducer {
   if (has(version, "reliableOptions")) {
     return withReliableOptions;
@@ -51,7 +54,8 @@ function withInlineSchema(bytes: Uint8Array): RequestedProducer {
   return {
     ...common(request),
     dispatch: byNumber(dispatchStrategy),
-    // These brokers check the type immediately, to log it. Earlier ones check it only when they create a topic.
+    // These brokers validate the schema type immediately, in order to log it. Earlier versions validate it only when
+    // they create a topic.
     schema: schema && known({ name: schema.name, type: schema.typeSchema, definition }),
     subject: undefined,
   };
@@ -89,7 +93,7 @@ function toDispatch({ strategy, reliableOptions }: v04.TopicDispatchStrategy): W
   if (byNumber(strategy) === "missing") {
     return "unknown";
   }
-  // A reliable strategy without options silently becomes non-reliable.
+  // If the reliable strategy is requested without options, the broker silently uses non-reliable dispatch.
   if (strategy !== v04.DispatchStrategy.Reliable || !reliableOptions) {
     return { reliable: false };
   }

@@ -2,8 +2,8 @@ import { type DescField, type DescMessage, fromBinary, type MessageShape, Scalar
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
 
-// Brokers decode with prost, which rejects a field with the wrong wire type and skips unknown fields. protobuf-es does
-// not check wire types, so they are checked here first.
+// Real brokers decode messages with prost, which rejects a field with the wrong wire type and skips unknown fields.
+// protobuf-es does not check wire types, so this module checks them before decoding.
 
 interface DecodeFault {
   /** The path to the invalid field, innermost first. */
@@ -11,7 +11,7 @@ interface DecodeFault {
   what: string;
 }
 
-/** Decodes a message as brokers do, including their decoding errors. */
+/** Decodes a message like a real broker, and throws the same error if the message is invalid. */
 export function decode<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> {
   const fault = firstFault(schema, bytes);
   if (fault) {
@@ -26,7 +26,7 @@ function firstFault(schema: DescMessage, bytes: Uint8Array): DecodeFault | undef
     const [number, actual] = reader.tag();
     const field = schema.fields.find((candidate) => candidate.number === number);
     const expected = field ? wireTypeOf(field) : actual;
-    // prost reports the name of a oneof instead of the name of its field.
+    // For a field in a oneof, prost reports the name of the oneof instead of the field name.
     const path = `${schema.name}.${field?.oneof?.name ?? field?.name}: `;
     if (actual !== expected) {
       return { path, what: `invalid wire type: ${nameOf(actual)} (expected ${nameOf(expected)})` };

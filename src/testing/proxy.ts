@@ -2,7 +2,7 @@ import { grpcHead } from "./grpc-answer.ts";
 import { headerOf, type RequestHandler } from "./http2/exchange.ts";
 import { createHttp2Server, type Server } from "./server.ts";
 
-/** Envoy's message for a broker that it cannot reach, so that clients see the same error as in production. */
+/** The error message that Envoy returns if it cannot reach a broker. Clients see the same error as in production. */
 export const brokerUnreachable = "upstream connect error or disconnect/reset before headers";
 
 export interface ProxyOptions {
@@ -12,7 +12,7 @@ export interface ProxyOptions {
   route(brokerUrl: string | undefined): RequestHandler | undefined;
 }
 
-/** Emulates Danube's Envoy proxy: one address for the cluster, with a header that selects the broker. */
+/** Emulates Danube's Envoy proxy, which serves the whole cluster on one address and routes each request by a header. */
 export function createProxy({ host, tls, route }: ProxyOptions): { server: Server } {
   const handler: RequestHandler = (exchange) => {
     const broker = route(headerOf(exchange, "x-danube-broker-url"));

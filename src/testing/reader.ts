@@ -11,7 +11,7 @@ import { selectTransport, type TransportTable } from "../transport/select-transp
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { messageInJson } from "./message-in-json.ts";
 
-/** Time limit for flushing acknowledgements, and again for ending the stream, when a reader closes. */
+/** Timeout for each step of closing a reader: flushing the acknowledgements and ending the stream. */
 const closeMs = 1_000;
 
 /** A message received by a {@link Reader}. */

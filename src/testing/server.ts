@@ -24,7 +24,10 @@ export interface ServerOptions {
   handler: RequestHandler;
 }
 
-/** How long to wait for a client to close its side of an ended connection before destroying the socket. */
+/**
+ * Time to wait for the client to close its side of a connection that the server has ended. The socket is then
+ * destroyed.
+ */
 const lingerMs = 1_000;
 
 export function createHttp2Server({ host, port, tls, handler }: ServerOptions): Server {

@@ -43,7 +43,7 @@ export function registerServices(
   function address(index: number, here: boolean): { connectUrl: string; brokerUrl?: string; proxy?: boolean } {
     const { connectUrl, brokerUrl, listening } = advertised(index);
     if (has(version, "bareAddress")) {
-      // For its own topics, a broker returns its listen address instead of the advertised one.
+      // If the broker serves the topic itself, it returns its listen address instead of its advertised address.
       return { connectUrl: here ? listening : brokerUrl };
     }
     return { connectUrl, brokerUrl, proxy };
@@ -72,7 +72,8 @@ export function registerServices(
   });
 
   const { createProducer } = ProducerService.method;
-  // An empty message preserves the raw bytes as unknown fields, so that each version can decode them differently.
+  // An `Empty` message preserves the raw bytes as unknown fields, so that each emulated version can use its own
+  // decoder.
   router.rpc({ ...createProducer, input: EmptySchema }, (request, context) =>
     around("CreateProducer", context, () => {
       const wanted = readProducerRequest(toBinary(EmptySchema, request));

@@ -53,8 +53,8 @@ interface Node {
 
 /**
  * Starts the embedded broker, an in-memory gRPC server that implements the Danube protocol over HTTP/2. By default it
- * emulates Danube 0.15.1, with shorter delays and without the known bugs that {@link BrokerOptions.faults} enables. Use
- * {@link BrokerOptions.generation} to emulate other versions.
+ * emulates Danube 0.15.1, but with shorter delays and without most of its known bugs. Use {@link BrokerOptions.faults}
+ * to enable those bugs, and {@link BrokerOptions.generation} to emulate other versions.
  *
  * Rejects with a `TypeError` if an option is invalid, or with the system error if a requested port is in use.
  *
@@ -145,7 +145,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
     });
   }
 
-  /** Finds a running broker that has the topic loaded. Prefers the owner to brokers that wrongly assume ownership. */
+  /** Finds a running broker that has the topic loaded. If several brokers have it loaded, prefers the topic's owner. */
   function servedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
     const holders = nodes.filter(({ broker, server }) => server.listening() && broker.loaded.has(name));
     const { broker } = holders.find((node) => node.broker.index === owner) ?? holders[0] ?? {};
@@ -167,7 +167,8 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Embedded
       (broker.loaded.get(record.name) as { draining: boolean }).draining = true;
     }
     await sleep(drainMs);
-    // Include brokers that started during the drain. Otherwise the next owner would not get the log.
+    // Also unload the topic from brokers that started while it was draining. Otherwise, the next owner would not
+    // receive the log.
     for (const { broker } of nodes) {
       broker.unload(record.name);
     }

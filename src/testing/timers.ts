@@ -1,10 +1,14 @@
 import { delay } from "../lib/sleep.ts";
 
 /**
- * The timers of an embedded cluster. All are cancelled when it closes, because test runners would report them as leaks.
+ * The timers of an embedded cluster. They are cancelled when the cluster closes, because test runners would otherwise
+ * report them as leaks.
  */
 export interface Timers {
-  /** Runs `work` after `ms` milliseconds, unless the cluster is closed by then. Returns a function that cancels it. */
+  /**
+   * Runs `work` after `ms` milliseconds, unless the cluster is closed by then. Returns a function that cancels the
+   * timer.
+   */
   after(ms: number, work: () => void): () => void;
   close(): void;
 }

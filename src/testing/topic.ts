@@ -12,7 +12,7 @@ import type { Log, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
 import type { Shared } from "./shared.ts";
 
-/** A registered producer. The topic keeps it until it is unloaded. */
+/** A registered producer. It stays registered until the topic is unloaded. */
 export interface KnownProducer {
   readonly id: bigint;
   readonly name: string;
@@ -29,7 +29,7 @@ export interface Topic {
   draining: boolean;
   /**
    * Publishes a message, and resolves when every subscription has accepted it. A consumer that does not read its stream
-   * can delay this.
+   * can block the publish.
    */
   publish(message: StreamMessage, broker: number): Promise<unknown> | undefined;
   /** Creates a subscription. */
@@ -40,26 +40,28 @@ export interface Topic {
   readonly log: readonly Stored[];
   /** Sets a subscription's cursor and removes its consumers. */
   seek(name: string, offset: bigint): void;
-  /** Blocks Subscribe until `call` has settled. This emulates the real broker's lock on a topic's subscriptions. */
+  /**
+   * Blocks Subscribe RPCs until `call` has settled. This emulates the real broker's lock on a topic's subscriptions.
+   */
   holdSubscriptions<T>(call: Promise<T>): Promise<T>;
   /** Resolves when all calls currently held by `holdSubscriptions()` have settled. */
   subscriptionsReleased(): Promise<unknown>;
   /** Cancels a task in all subscriptions. Returns the number of in-flight messages that were evicted. */
   cancelTask(id: string): Promise<number>;
-  /** Returns a subscription's unacknowledged messages, even if it has had no consumer since the topic was loaded. */
+  /** Returns a subscription's unacknowledged messages, even if no consumer has joined it since the topic was loaded. */
   missing(subscription: string): Stored[] | undefined;
   findConsumer(id: bigint): KnownConsumer | undefined;
   /** Closes the subscriptions and saves the log in the topic's record. A killed broker does not persist its cursors. */
   unload(how?: "killed"): void;
 }
 
-/** Maximum number of messages that `messages()` returns per topic. Up to twice as many are kept. */
+/** Maximum number of messages that `messages()` returns per topic. Up to twice as many messages are kept in memory. */
 export const maxAccepted = 100_000;
 const decoder = new TextDecoder();
 
 export function loadTopic(record: TopicRecord, shared: Shared): Topic {
   const { metadata, dispatch } = shared;
-  // A second instance of a topic (see ClusterMetadata.findBroker) has a separate log.
+  // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
   const log: Log = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
   if (dispatch.faults.has("cursor-is-stored-late")) {
@@ -138,7 +140,8 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
     subscriptionsReleased: () => Promise.allSettled(holding),
     async cancelTask(id) {
       skipped?.cancel(id);
-      // Subscriptions are processed sequentially, so one that is stalled until the next publish delays the rest.
+      // Subscriptions are processed sequentially, so a subscription that is stalled until the next publish delays the
+      // others.
       let count = 0;
       for (const subscription of [...subscriptions.values()]) {
         count += await subscription.skip();
@@ -194,7 +197,8 @@ function note(record: TopicRecord, message: StreamMessage, broker: number): void
     schemaVersion,
     broker,
   });
-  // Trim in bulk: removing one element from the front costs as much as removing half of the array.
+  // Trim in bulk, because removing one element from the front of the array costs as much as removing half of its
+  // elements.
   if (record.accepted.length >= 2 * maxAccepted) {
     record.accepted.splice(0, maxAccepted);
   }

@@ -6,9 +6,9 @@ import type { BrokerGeneration } from "./generations.ts";
 export interface BrokerOptions {
   /**
    * Danube version to emulate: `"0.4"` (0.4.0), `"0.5"` (0.5.2), `"0.6"` (0.6.0), `"0.7"` (0.7.2), `"0.15"` (0.15.1,
-   * the default), `"0.17"` or `"0.19"`. Request formats, available RPCs and error messages match that version. For
-   * versions before 0.15, all other behavior matches 0.15.1. The retention settings of 0.4 are reported by `topics()`
-   * but have no effect.
+   * the default), `"0.17"` or `"0.19"`. Request formats, available RPCs and error messages match the selected version.
+   * When a version before 0.15 is selected, all other behavior matches 0.15.1. The retention settings of Danube 0.4 are
+   * reported by `topics()` but have no effect.
    */
   generation?: BrokerGeneration | undefined;
   /**
@@ -17,17 +17,17 @@ export interface BrokerOptions {
    */
   brokers?: number | undefined;
   /**
-   * Deployment mode. With `"standalone"`, new topics are served immediately, but versions before 0.18 do not serve them
-   * after a restart. With `"cluster"`, each new topic is assigned to a broker, and the topics of a dead broker are
-   * reassigned. Defaults to `"standalone"` for one broker and `"cluster"` for more. Versions before 0.14 support only
-   * `"cluster"`.
+   * Deployment mode. With `"standalone"`, new topics are served immediately, but Danube versions before 0.18 stop
+   * serving them after a restart. With `"cluster"`, each new topic is assigned to a broker, and the topics of a failed
+   * broker are reassigned. Defaults to `"standalone"` for a single broker and to `"cluster"` for multiple brokers.
+   * Danube versions before 0.14 support only `"cluster"`.
    */
   mode?: "standalone" | "cluster" | undefined;
   /** Port of the first broker. Additional brokers use consecutive ports. Default 0, which selects free ports. */
   port?: number | undefined;
   /**
    * Admin API port of the first broker. Additional brokers use consecutive ports. Default 0, which selects free ports.
-   * Danube 0.17 or later serves the admin API on the client port, so a separate port is opened only if this is set.
+   * Danube 0.17 or later serves the admin API on the client port, and opens a separate port only if this option is set.
    */
   adminPort?: number | undefined;
   /**
@@ -65,8 +65,8 @@ export interface BrokerOptions {
   /** Maximum number of producers per topic. Default 0 (unlimited). */
   maxProducersPerTopic?: number | undefined;
   /**
-   * Maximum number of subscriptions per topic. Default 0 (unlimited). At the limit, existing subscriptions also reject
-   * new consumers.
+   * Maximum number of subscriptions per topic. Default 0 (unlimited). Once the limit is reached, the broker also
+   * rejects new consumers of existing subscriptions.
    */
   maxSubscriptionsPerTopic?: number | undefined;
   /** Maximum number of consumers per topic, including disconnected ones. Default 0 (unlimited). */
@@ -85,10 +85,13 @@ export interface BrokerOptions {
   redeliveryMs?: number | undefined;
   /**
    * Known broker bugs to emulate: a list of {@link BrokerFault} names, or a Danube version to enable the bugs of that
-   * version. By default, messages are delivered as Danube's documentation specifies.
+   * version. By default, messages are delivered as described in the Danube documentation.
    */
   faults?: "0.15.1" | "0.17" | "0.19" | readonly BrokerFault[] | undefined;
-  /** Maximum payload size in bytes (a namespace policy). Default 0, which leaves only the gRPC limit of 4,194,304. */
+  /**
+   * Maximum payload size in bytes, enforced as a namespace policy. Default 0, which disables the policy. The gRPC
+   * message size limit of 4,194,304 bytes always applies.
+   */
   maxMessageSize?: number | undefined;
   /** Enables TLS with a PEM-encoded certificate and key. If `ca` is set, clients must present a certificate (mTLS). */
   tls?: { cert: string; key: string; ca?: string | undefined } | undefined;
@@ -100,11 +103,11 @@ export interface BrokerOptions {
   /** API keys that the Authenticate RPC accepts. Supported only when emulating Danube 0.10 and earlier. */
   apiKeys?: readonly string[] | undefined;
   /**
-   * Delay in milliseconds before the topics of a dead broker are reassigned. Default 1,000. Real clusters take 32,000
-   * to 40,000.
+   * Delay in milliseconds before the topics of a failed broker are reassigned. Default 1,000. Real clusters take 32 to
+   * 40 seconds.
    */
   failoverMs?: number | undefined;
-  /** Time in milliseconds that a broker takes to load an assigned topic. Default 50. Real brokers take up to 500. */
+  /** Time in milliseconds that a broker takes to load an assigned topic. Default 50. Real brokers take up to 500 ms. */
   loadMs?: number | undefined;
 }
 
@@ -120,17 +123,18 @@ export interface WebOptions {
 }
 
 /**
- * A known Danube bug that loses, delays or stalls messages. The known affected versions are in parentheses. A bug
- * without versions affects all of them.
+ * A known Danube bug that loses, delays or stalls messages. The versions known to be affected are shown in parentheses.
+ * If no versions are shown, the bug affects all versions.
  *
  * - `"unread-stream-blocks-topic"` (0.15 and earlier): a consumer that subscribes to a reliable topic but does not open
- *   or read its stream blocks the topic. After 37 messages (key-shared: 133), producers receive no more responses.
+ *   or read its stream blocks the topic. Producers stop receiving responses after 37 messages, or after 133 messages if
+ *   the subscription is key-shared.
  * - `"unread-stream-blocks-subscription"` (0.16 or later): a consumer that does not read its stream blocks delivery to
- *   the subscription's other consumers, and eventually their RPCs.
- * - `"sixth-delivery-stops-subscription"`: if the sixth delivery of a message is nacked or times out, neither that
- *   message nor any other message of the subscription (key-shared: of the key) is delivered.
+ *   the subscription's other consumers, and eventually also blocks their RPCs.
+ * - `"sixth-delivery-stops-subscription"`: if the sixth delivery of a message is nacked or times out, the subscription
+ *   stops delivering messages. A key-shared subscription stops delivering only the messages with the same key.
  * - `"lag-is-lost"` (0.16 and earlier): a subscription that lags by more than 256 messages receives only the newest
- *   256. It receives the rest when the topic is moved, as on brokers with shared storage.
+ *   256. The skipped messages are delivered after the topic is moved, as on brokers with shared storage.
  * - `"lag-stops-subscription"` (0.17): a subscription that lags by more than 256 messages receives the next 256, then
  *   stalls until the topic is moved.
  * - `"redelivery-waits-for-publish"`: if the newest message is acknowledged before an older one, deliveries stop and
@@ -143,14 +147,15 @@ export interface WebOptions {
  * - `"standby-never-takes-over"` (0.18 and earlier): when the active consumer of a failover subscription dies, the
  *   standby consumers receive no messages.
  * - `"cursor-is-stored-late"` (0.17 and earlier): a cursor is persisted only when it advances, and at most every 10 s.
- *   After a kill, the subscription resumes at the persisted cursor, or at the next message if there is none. With
- *   `"killed-broker-loses-log"`, it receives nothing until the new log reaches that cursor. With
- *   `"unread-stream-blocks-topic"`, it also blocks the topic during that time.
+ *   After the broker is killed, the subscription resumes at the persisted cursor, or at the next message if no cursor
+ *   was persisted. If `"killed-broker-loses-log"` is also enabled, the subscription receives nothing until the new log
+ *   reaches that cursor. If `"unread-stream-blocks-topic"` is enabled as well, the topic is blocked during that time.
  * - `"new-subscription-waits-for-publish"` (0.17 and earlier): a subscription that starts at the end of a non-empty
  *   topic processes no consumer RPCs until the next message is published. A blocked RPC also delays Subscribe.
  * - `"replay-drops-key-and-schema"` (0.17 or later): replayed dead letters lose their key and schema ID.
  *
- * These bugs are always enabled for generation 0.15 and earlier. For later generations, list them explicitly:
+ * The following bugs are always enabled when emulating Danube 0.15 and earlier. For later versions, list them
+ * explicitly:
  *
  * - `"ack-timeout-is-fixed"` (0.16 and earlier): a consumer cannot extend the acknowledgement timeout of a message.
  * - `"replay-goes-to-first-stream"` (0.16 and earlier): unacknowledged messages are redelivered only on the first
@@ -158,15 +163,15 @@ export interface WebOptions {
  * - `"subscribe-counts-as-connected"` (0.16 and earlier): a subscribed consumer counts as connected even if it never
  *   opens its stream.
  *
- * These bugs are enabled only if listed explicitly:
+ * The following bugs are enabled only if they are listed explicitly:
  *
  * - `"key-shared-name-expires"` (0.17 and earlier): a key-shared consumer that was disconnected for 3 s receives no
  *   more messages under the same name.
  * - `"key-shared-loses-messages"` (0.18 and earlier): the unacknowledged messages of a disconnected key-shared consumer
  *   are not redelivered to other consumers.
- * - `"cold-reads-give-up"` (0.17 or later): the first admin read at any offset except the newest returns nothing, as
- *   with slow object storage. A peek is empty, a time range is incomplete, and a seek by time moves to the end of the
- *   topic.
+ * - `"cold-reads-give-up"` (0.17 or later): the first admin API read at any offset except the newest returns nothing,
+ *   as happens with slow object storage. As a result, a peek returns no messages, a time range is incomplete, and a
+ *   seek by time moves to the end of the topic.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -189,7 +194,10 @@ export type BrokerFault =
   | "replay-drops-key-and-schema"
   | "cold-reads-give-up";
 
-/** Name of a broker RPC. `"GetSchema"` refers to the schema registry RPC or, before 0.6, the topic schema RPC. */
+/**
+ * Name of a broker RPC. `"GetSchema"` refers to the schema registry RPC or, before Danube 0.6, to the RPC that returns
+ * a topic's schema.
+ */
 export type Rpc =
   | "TopicLookup"
   | "TopicPartitions"
@@ -280,13 +288,18 @@ export interface TopicState {
   topic: string;
   /** Dispatch strategy, fixed when the topic is created. */
   dispatch: "reliable" | "non-reliable";
-  /** The schema that the topic was created with. Set only for versions before 0.6, which store one per topic. */
+  /**
+   * The schema that the topic was created with. Set only for Danube versions before 0.6, which store a schema with each
+   * topic.
+   */
   schema?: { name: string; type: "bytes" | "string" | "int64" | "json"; definition: string } | undefined;
   /** Retention settings requested by the producer that created the topic. Set only for Danube 0.4. */
   retention?: TopicRetention | undefined;
   /** Index of the broker that the topic is assigned to, or `undefined` if it is unassigned. */
   owner: number | undefined;
-  /** Indexes of the brokers that serve the topic. Can include brokers that wrongly assume ownership. */
+  /**
+   * Indexes of the brokers that serve the topic. May include a broker that wrongly considers itself the topic's owner.
+   */
   servedBy: number[];
   /** The topic's registered producers, each with the index of its broker. */
   producers: { name: string; access: "shared" | "exclusive"; broker: number }[];
@@ -324,12 +337,19 @@ export interface PublishOptions {
 export interface EmbeddedBroker {
   /** URLs for clients to connect to: one per broker, or only the proxy's URL if the `proxy` option is set. */
   readonly urls: string[];
-  /** URL of the first broker's admin API, for `connectAdmin`. In 0.17 or later, it defaults to the broker's URL. */
+  /**
+   * URL of the first broker's admin API, for use with `connectAdmin()`. For Danube 0.17 or later, this is the broker's
+   * client URL unless the `adminPort` option is set.
+   */
   readonly adminUrl: string;
-  /** gRPC-Web URL for browsers, edge runtimes and `transport: "fetch"`. `undefined` without the `web` option. */
+  /**
+   * gRPC-Web URL for browsers, edge runtimes and clients that use `transport: "fetch"`. `undefined` unless the `web`
+   * option is set.
+   */
   readonly webUrl: string | undefined;
   /**
-   * Returns the messages accepted for a topic or partition, oldest first. Limited to the newest 100,000.
+   * Returns the messages accepted for a topic or partition, oldest first. Only the newest 100,000 messages are
+   * returned.
    *
    * @example
    * ```ts
@@ -360,7 +380,8 @@ export interface EmbeddedBroker {
    */
   publish(topic: string, payload: string | BinaryData, options?: PublishOptions): Promise<void>;
   /**
-   * Resolves when a subscription has acknowledged every message published since it was created, in all partitions.
+   * Resolves when a subscription has acknowledged, on all partitions, every message published since the subscription
+   * was created.
    *
    * Rejects with `TIMEOUT` after `timeoutMs` (default 10,000), listing the unacknowledged messages. Rejects with a
    * `RangeError` if the topic does not exist or is non-reliable.

@@ -6,7 +6,9 @@ import {
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
-/** Roles and bindings. They are stored but not enforced: an authenticated client has every permission. */
+/**
+ * The roles and bindings of a cluster. They are stored but not enforced: an authenticated client has every permission.
+ */
 export interface AccessRecords {
   readonly roles: Map<string, RoleDefinition>;
   readonly bindings: Map<string, BindingDefinition>;

@@ -96,7 +96,7 @@ export function registerNamespaceAdmin(router: ConnectRouter, { shared, around }
       }),
     deleteNamespace: ({ name }, context) =>
       around("DeleteNamespace", context, () => {
-        // Topics in other namespaces whose names start with this name also prevent the deletion.
+        // As on real brokers, topics in any namespace whose name starts with `name` also prevent the deletion.
         const isUsed = metadata.namesFrom(`/${name}`).length > 0;
         if (isUsed || !namespaces.delete(name)) {
           const why = isUsed ? `Can't delete and non empty namespace: ${name}` : `Namespace ${name} does not exists.`;

@@ -7,7 +7,7 @@ import type { Shared } from "../shared.ts";
 export interface AdminCluster {
   /** Lists the running brokers. */
   brokers(): { index: number; url: string; adminUrl: string }[];
-  /** Indexes of the drained brokers. No topics are assigned to them. */
+  /** Indexes of the drained brokers, which are not assigned any topics. */
   readonly drained: Set<number>;
   /** Moves a topic to another broker. */
   unload(record: TopicRecord): Promise<void>;

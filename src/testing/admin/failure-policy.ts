@@ -14,7 +14,10 @@ export interface KnownPolicy {
   readonly redelivery: Redelivery;
 }
 
-/** Returns the failure policy that a subscription without an explicit policy gets when its first consumer joins. */
+/**
+ * Returns the default failure policy, which applies to a subscription that has no explicit policy when its first
+ * consumer joins.
+ */
 export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
   const { ackTimeoutMs, maxDeliveries, delayMs } = redelivery;
   const policy = create(SubscriptionFailurePolicySchema, {
@@ -28,7 +31,9 @@ export function defaultPolicy(redelivery: Redelivery): KnownPolicy {
   return { policy, redelivery };
 }
 
-/** Applies an explicit policy on top of `usual`, the default redelivery behavior. */
+/**
+ * Derives the redelivery behavior from an explicit policy. Settings that the policy does not cover come from `usual`.
+ */
 export function knownPolicy(
   policy: SubscriptionFailurePolicy,
   usual: Redelivery,

@@ -4,7 +4,10 @@ import { registerBrokerAdmin, registerNamespaceAdmin } from "./brokers.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { registerTopicAdmin } from "./topics.ts";
 
-/** Registers a broker's admin API, with the error messages of 0.15.1. `access` is shared by all brokers. */
+/**
+ * Registers a broker's admin API, which uses the error messages of Danube 0.15.1. The roles and bindings in `access`
+ * are shared by all brokers.
+ */
 export function registerAdminServices(
   router: ConnectRouter,
   options: AdminServiceOptions,

@@ -8,12 +8,16 @@ const ofDeadLetter =
 
 const seekPageSize = 1_000;
 
-/** Registers the 0.17 RPCs that read a topic's log. A broker that does not serve the topic sees an empty log. */
+/**
+ * Registers the RPCs of Danube 0.17 that read a topic's log. A broker that does not serve the topic sees an empty log.
+ */
 export function registerStoredMessages(router: ConnectRouter, { broker, shared, around }: AdminServiceOptions): void {
   const { method } = TopicAdmin;
   const logOf = (topic: string) => broker.loaded.get(topic)?.log ?? [];
   const { faults } = shared.dispatch;
-  /** The first message of each earlier read. Later reads that start at one of them are not cold reads. */
+  /**
+   * The messages at which a cold read has already failed. A later read that starts at one of these messages succeeds.
+   */
   const cached = new WeakSet<Stored>();
 
   function read(topic: string, from: bigint | number, count: number): Stored[] {

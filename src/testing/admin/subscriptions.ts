@@ -12,8 +12,8 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
   const listsOnce = has(shared.version, "adminWithClients");
 
   /**
-   * Lists a topic's subscription names as real brokers do: truncated at the first slash and, before 0.17, repeated for
-   * each metadata record of the subscription.
+   * Lists a topic's subscription names as real brokers do. Each name is truncated at its first slash. Before Danube
+   * 0.17, a name is also repeated for each metadata record of the subscription.
    */
   function listed(name: string): string[] {
     const record = metadata.topics.get(name);
@@ -34,7 +34,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
   /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
   function explained(name: string, subscription: string) {
     if (!listed(name).includes(subscription)) {
-      return { status: "subscription_not_found", diagnosis: "The topic has no subscription of this name." };
+      return { status: "subscription_not_found", diagnosis: "The topic has no subscription with this name." };
     }
     const topic = broker.loaded.get(name);
     const consumers = topic?.subscriptions.get(subscription)?.consumers ?? [];
@@ -50,7 +50,7 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
       backlog: BigInt(backlog),
       inFlightCount: BigInt(inFlight),
       ackTimeoutPending: inFlight > 0,
-      diagnosis: `${backlog} messages are not acknowledged, and ${consumerCount} consumers are connected.`,
+      diagnosis: `Unacknowledged messages: ${backlog}. Connected consumers: ${consumerCount}.`,
     };
   }
 

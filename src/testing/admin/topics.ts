@@ -46,7 +46,10 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     return { success: true };
   }
 
-  /** Deletes a topic's metadata. The topic is unloaded only if broker `found` is its actual owner. */
+  /**
+   * Deletes a topic's metadata. `found` is the index of the broker that the lookup returned. The topic is unloaded only
+   * if that broker owns it.
+   */
   function remove(name: string, found = metadata.topics.get(name)?.owner): void {
     const record = metadata.topics.get(name);
     metadata.topics.delete(name);
@@ -63,7 +66,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         `Cannot delete individual partition '${name}'. Delete the base topic instead (e.g., if partition is '/default/mytopic-part-0', delete '/default/mytopic').`,
       );
     }
-    // The prefix match also finds the partitions of other topics whose names start with this name.
+    // The prefix match also finds the partitions of other topics whose names start with `name`.
     const partitions = metadata.namesFrom(name).filter((one) => one !== name && one.includes("-part-"));
     if (partitions.length === 0 && metadata.findBroker(name) === undefined) {
       throw new Error(`Unable to find topic: ${name}`);
@@ -80,7 +83,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   const { method } = TopicAdmin;
   router.rpc(method.listNamespaceTopics, ({ name }, context) =>
     around("ListNamespaceTopics", context, () => {
-      // The prefix match also finds topics in other namespaces whose names start with this name.
+      // The prefix match also finds topics in other namespaces whose names start with `name`.
       const records = metadata.namesFrom(`/${name}`).map((topic) => metadata.topics.get(topic) as TopicRecord);
       return { topics: records.map((record) => infoOf(record)) };
     }),

@@ -36,8 +36,8 @@ function oneAtATime(): Assign {
 }
 
 /**
- * Assigns messages round-robin. With `attachedFirst`, consumers without an open stream receive messages only if no
- * consumer has one.
+ * Assigns messages round-robin. If `attachedFirst` is set, consumers without an open stream are skipped as long as any
+ * consumer has an open stream.
  */
 function inTurn(attachedFirst: boolean): Assign {
   let turn = 0;
@@ -58,7 +58,7 @@ function byKey(keepKeysMs: number, namesExpire: boolean): Assign {
     if (willing.length === 0) {
       return present.length > 0 ? "nobody" : undefined;
     }
-    // Rendezvous hashing: when a consumer joins or leaves, only its keys are reassigned.
+    // Uses rendezvous hashing, so that only a consumer's own keys are reassigned when it joins or leaves.
     const weight = ({ id }: Consumer) => hashModulo(`${key} ${id}`, 2 ** 32);
     const owner = willing.reduce((best, consumer) => (weight(consumer) > weight(best) ? consumer : best));
     return owner.isActive() ? owner : undefined;

@@ -1,15 +1,15 @@
 import { now } from "../../lib/time.ts";
 import type { Stored } from "./stored.ts";
 
-/** A consumer and its delivery queue. The subscription remembers it by name until the topic is unloaded. */
+/** A consumer and its delivery queue. The subscription remembers the consumer by name until the topic is unloaded. */
 export interface Consumer {
   readonly id: bigint;
   readonly name: string;
   /** Key patterns of a KeyShared consumer. An empty list matches all keys. */
   readonly keyFilters: readonly string[];
   /**
-   * Whether the consumer counts as connected: from Subscribe (in 0.17 or later, from the opening of its stream) until
-   * the client closes the stream.
+   * Whether the consumer counts as connected. A consumer is connected from its Subscribe call until the client closes
+   * the stream. In Danube 0.17 or later, it is not connected until the stream opens.
    */
   isActive(): boolean;
   /** Whether the consumer has an open ReceiveMessages stream. */
@@ -30,7 +30,7 @@ export interface Consumer {
   readCount(): number;
   /** Truncates the queue of unread messages, keeping the first `oldest` entries. */
   keep(oldest: number): void;
-  /** Handles a repeated Subscribe, which ends any open stream. */
+  /** Handles a repeated Subscribe call for this consumer, and ends the consumer's open stream, if any. */
   resume(): void;
   /** Opens a stream and ends the previous one. */
   attach(): Attachment;
@@ -42,11 +42,11 @@ export interface Consumer {
 export interface Attachment {
   /** Resolves to the next message, or to `undefined` when the stream has ended. */
   next(): Promise<Stored | undefined>;
-  /** Handles a client disconnect. Returns whether this was still the consumer's current stream. */
+  /** Handles a client disconnect. Returns `false` if this stream had already ended or been replaced. */
   detach(): boolean;
 }
 
-/** Creates a consumer. With `presentByStream`, the consumer is inactive until its stream is open. */
+/** Creates a consumer. If `presentByStream` is set, the consumer is inactive until its stream is open. */
 export function createConsumer(
   id: bigint,
   name: string,

@@ -16,8 +16,8 @@ export function deliveries(broker: Broker, version: Version, around: Around): Re
   const rightsOfKnown = has(version, "rightsOfKnown");
 
   /**
-   * Selects the error for a failed call. Versions with `rightsOfKnown` look up the consumer before they check
-   * permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
+   * Selects the error for a failed call. Danube versions with the `rightsOfKnown` feature look up the consumer before
+   * they check permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
    */
   function failureOf(exchange: Exchange, reason: unknown): unknown {
     if (rightsOfKnown && ConnectError.from(reason).code === Code.PermissionDenied) {
@@ -51,8 +51,8 @@ function findConsumer(broker: Broker, exchange: Exchange): KnownConsumer {
 function openStream(broker: Broker, exchange: Exchange): Attachment {
   if (exchange.isOver()) {
     // Discard the request, as Subscribe does. The client would not read this stream, and attaching it would end any
-    // newer one.
-    throw new ConnectError("the client has gone", Code.Aborted);
+    // newer stream of the consumer.
+    throw new ConnectError("the client disconnected", Code.Aborted);
   }
   const { consumer, subscription } = findConsumer(broker, exchange);
   const stream = consumer.attach();

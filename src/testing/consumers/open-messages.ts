@@ -10,7 +10,7 @@ export interface OpenMessage {
   deliveries: number;
   /** Delivery state. A message is `"dead"` once it has exhausted its delivery attempts. */
   state: "unsent" | "sent" | "dead";
-  /** The earliest time to send an unsent message, or the ack deadline of a sent one. */
+  /** For an unsent message, the earliest time at which it may be sent. For a sent message, its ack deadline. */
   dueAt: number;
   consumer: Consumer | undefined;
   /** The reason for the last failure. */
@@ -33,7 +33,7 @@ export interface OpenMessages {
   failed(message: OpenMessage, wantedDelayMs: number, reason: string | undefined): void;
   /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */
   extend(offset: bigint, extensionMs: number): boolean;
-  /** Requeues a consumer's messages, or all messages, for immediate redelivery. */
+  /** Requeues a consumer's messages for immediate redelivery. If `consumer` is `undefined`, requeues all messages. */
   release(consumer: Consumer | undefined): void;
 }
 
@@ -76,7 +76,7 @@ export function createOpenMessages(redelivery: Redelivery, maxDeliveries: number
     get: (offset) => messages.get(offset),
     all: () => messages.values(),
     due() {
-      // Avoid scanning many messages in the common case that none is unsent.
+      // Avoid scanning the messages in the common case that all of them have been sent.
       if (counts.unsent === 0) {
         return [];
       }

@@ -2,9 +2,9 @@ import type { Timers } from "../timers.ts";
 import type { Consumer } from "./consumer.ts";
 
 /**
- * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 4 before the stream opens and
- * 8 while it is open, so even slightly slow clients lose messages. The embedded broker applies the limit of 8 only to
- * clients that have stopped reading.
+ * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 4 messages before the stream
+ * opens and 8 while it is open, so even slightly slow clients lose messages. The embedded broker applies the limit of 8
+ * only to clients that have stopped reading.
  */
 const capacity = { detached: 4, stopped: 8, reading: 1_000 };
 
@@ -15,7 +15,10 @@ const capacity = { detached: 4, stopped: 8, reading: 1_000 };
 const checks = 5;
 const checkMs = 20;
 
-/** Watches whether a consumer is reading. Returns a function that returns its current queue capacity. */
+/**
+ * Monitors whether a consumer is reading its stream. The returned function reports the consumer's current queue
+ * capacity.
+ */
 export function watchReading(consumer: Consumer, timers: Timers): () => number {
   let stoppedAt: number | undefined;
   let checking = false;

@@ -9,7 +9,7 @@ export interface Redelivery {
   readonly keepKeysMs: number;
   /** Returns the backoff before the next delivery. `wantedMs` is the delay that the consumer requested. */
   delayMs(deliveries: number, wantedMs: number): number;
-  /** Number of failed deliveries after which a message is dropped, is dead-lettered or blocks the subscription. */
+  /** Number of failed deliveries after which the poison policy (drop, dead-letter or block) applies to a message. */
   readonly maxDeliveries: number;
   /**
    * Whether a message that exhausts its deliveries blocks the subscription even if the
@@ -23,7 +23,8 @@ export interface Redelivery {
 const longestDelayMs = 60_000;
 
 /**
- * Returns a real broker's redelivery settings, with the timings scaled by `ackTimeoutMs` relative to its 30 s default.
+ * Returns the redelivery settings of a real broker. The timings are scaled by the ratio of `ackTimeoutMs` to the
+ * default ack timeout of 30 s.
  */
 export function createRedelivery(ackTimeoutMs: number): Redelivery {
   const firstDelayMs = ackTimeoutMs / 30;

@@ -12,14 +12,15 @@ import { type Stored, withCheckpoint } from "./stored.ts";
 import type { Dispatch, Subscription } from "./subscription.ts";
 import { createWorkQueue } from "./work-queue.ts";
 
-// The emulated bugs are described at BrokerFault in ../types.ts.
+// The emulated bugs are documented on the BrokerFault type in ../types.ts.
 
 /** Number of messages that real brokers buffer for a consumer's stream. */
 const maxUnread = 4;
 
 /**
  * Maximum number of queued work items per subscription. Real brokers process a subscription's work sequentially,
- * including that of SendMessage and Ack, so those RPCs block once a consumer that does not read has filled the queue.
+ * including SendMessage and Ack calls. These calls block when the queue is full, which happens if a consumer stops
+ * reading.
  */
 const maxWaiting = 32;
 const maxWaitingKeyShared = 128;
@@ -48,7 +49,8 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
   const { checkpoints, skipped, timers, storeCursor } = options;
   const keyShared = type === SubscriptionType.KeyShared;
-  // With several consumers, a connect or disconnect redelivers only that consumer's messages.
+  // If several consumers can receive messages, only the messages of the consumer that connects or disconnects are
+  // redelivered.
   const several =
     keyShared ||
     type === SubscriptionType.Shared ||
@@ -155,8 +157,8 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   }
 
   /**
-   * Checks whether a real broker would wrongly consider the subscription to be behind. It measures lag from the newest
-   * unacknowledged message, and then waits for a message that does not exist.
+   * Checks whether a real broker would wrongly conclude that the subscription is lagging. A real broker measures lag
+   * from the newest unacknowledged message, and then waits for a message that does not exist.
    */
   function isTakenForBehind(): boolean {
     const hasCapacity = open.count() > 0 && open.count() < maxUnacked && !open.hasDead();
@@ -189,7 +191,9 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     return false;
   }
 
-  /** Checks whether an earlier message with the same key is unacknowledged. Only one per key may be in flight. */
+  /**
+   * Checks whether an earlier message with the same key is unacknowledged. Only one message per key may be in flight.
+   */
   function isBehindItsKey({ stored, key }: OpenMessage): boolean {
     for (const other of open.all()) {
       if (other.key === key) {
@@ -249,7 +253,8 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       publishing++;
       await (unreadBlocksTopic ? work.add(dispatch) : wake());
       if (mayStop) {
-        // Keep this publish pending briefly, so that messages that the application sends concurrently overlap with it.
+        // Keep this publish pending briefly, so that it overlaps with any messages that the application sends
+        // concurrently.
         await sleep(1);
       }
       publishing--;

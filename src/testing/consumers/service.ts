@@ -86,7 +86,10 @@ export function registerConsumerService(
   );
 }
 
-/** Produces the broker's error for a request that is still queued when the topic is unloaded. */
+/**
+ * Returns a rejection handler that throws the real broker's error for a request that was still queued when the topic
+ * was unloaded.
+ */
 function failed(doing: string): (reason: Error) => never {
   return ({ message }) => {
     throw new ConnectError(`Error ${doing}: ${message}`, Code.Internal);
@@ -96,8 +99,9 @@ function failed(doing: string): (reason: Error) => never {
 const keyFilters = ConsumerRequestSchema.field.keyFilters.number;
 
 /**
- * Decodes Subscribe requests as brokers of `version` do, including their decoding errors. The request arrives as an
- * empty message that preserves the raw bytes. Older brokers do not know the key filters field and skip it.
+ * Returns a function that decodes Subscribe requests like a broker of the given version, with the same decoding errors.
+ * The request is passed as an `Empty` message, which preserves the raw bytes. Older brokers do not recognize the key
+ * filters field and skip it.
  */
 function subscribeReader(version: Version): (request: Empty) => ConsumerRequest {
   if (has(version, "keyShared")) {

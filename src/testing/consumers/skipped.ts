@@ -7,9 +7,9 @@ const taskMs = 3_600_000;
 
 /** Tracks which messages are withheld from consumers. The state lasts until the topic is unloaded. */
 export interface Skipped {
-  /** Cancels a task, identified by the ID in its messages' attributes or by the offset of its first message. */
+  /** Cancels a task. `id` is the task ID in the message attributes, or the offset of the task's first message. */
   cancel(id: string): void;
-  /** Whether the message belongs to a cancelled task or its deadline has passed. */
+  /** Whether the message belongs to a cancelled task or is past its deadline. */
   includes(stored: Stored): boolean;
 }
 

@@ -19,7 +19,10 @@ export function withCheckpoint({ offset, message }: Stored, checkpoint: string):
   return { offset, message: { ...message, attributes } };
 }
 
-/** Returns the key by which KeyShared subscriptions distribute messages: the routing key, or else the producer name. */
+/**
+ * Returns the key that KeyShared subscriptions use to distribute a message: its routing key or, if it has none, the
+ * producer name.
+ */
 export function keyOf({ message: { routingKey, producerName } }: Stored): string {
   return routingKey ?? producerName;
 }

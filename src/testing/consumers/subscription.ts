@@ -21,7 +21,10 @@ export interface KnownConsumer {
   readonly subscription: Subscription;
 }
 
-/** A subscription of a loaded topic. Each promise resolves when a real broker would respond to the matching RPC. */
+/**
+ * A subscription of a loaded topic. The promises that its methods return resolve at the point at which a real broker
+ * would respond to the corresponding RPC.
+ */
 export interface Subscription {
   readonly name: string;
   /** The subscription type, which is determined by the first consumer. */

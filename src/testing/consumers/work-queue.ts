@@ -1,11 +1,14 @@
 /** A queue that runs its work items sequentially. */
 export interface WorkQueue {
-  /** Queues work. Resolves once it is queued, which is immediately unless `limit` items are already waiting. */
+  /**
+   * Queues a work item, and resolves once the item is queued. If `limit` items are already queued, waits for capacity
+   * first.
+   */
   add(work: () => void | Promise<void>): Promise<void>;
   /** Queues work and resolves to its result. Rejects if the queue ends first. */
   ask<T>(work: () => T): Promise<T>;
   isIdle(): boolean;
-  /** Stops running work. Pending and later `add()` calls resolve immediately. */
+  /** Stops processing the queue. Pending and later `add()` calls resolve immediately. */
   end(): void;
 }
 

@@ -26,7 +26,10 @@ export interface ServerConnection {
 }
 
 export interface ServerConnectionOptions {
-  /** Writes bytes, and may retain them until `isTaken()`. Returns `false` to pause writing until `drained()`. */
+  /**
+   * Writes bytes, and may retain them until `isTaken()` is true. Returns `false` to pause writing until `drained()` is
+   * called.
+   */
   write(bytes: Uint8Array): boolean;
   /** Whether all written bytes have been flushed. */
   isTaken(): boolean;
@@ -131,7 +134,7 @@ export function createServerConnection(options: ServerConnectionOptions): Server
 
   function lose(stream: ServerStream): void {
     forget(stream);
-    stream.listener.onFailure(new StreamFailure("lost", "the client has gone"));
+    stream.listener.onFailure(new StreamFailure("lost", "the client disconnected"));
   }
 
   /**

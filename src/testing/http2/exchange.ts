@@ -13,7 +13,7 @@ export interface Exchange {
   onGone: () => void;
   /** Called when all written data has been sent. */
   onSent: () => void;
-  /** Sends the response headers. With `end`, they are the entire response. */
+  /** Sends the response headers. If `end` is set, the response has no body or trailers. */
   respond(fields: HeaderFields, end?: boolean): void;
   /** Sends a body chunk. Returns `false` on backpressure, in which case `onSent` signals when to continue. */
   write(bytes: Uint8Array): boolean;

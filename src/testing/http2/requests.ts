@@ -32,7 +32,10 @@ export interface RequestsOptions extends ControlOptions {
   connectionWindow: number;
   /** Called when a request has been fully received. */
   onRequest(stream: ServerStream, body: Uint8Array): void;
-  /** Called when the client resets a stream or causes a stream error. For an error, `code` is the code to send. */
+  /**
+   * Called when the client resets a stream or causes a stream error. For a stream error, `code` is the error code to
+   * send in RST_STREAM.
+   */
   onReset(stream: ServerStream, code?: number): void;
 }
 

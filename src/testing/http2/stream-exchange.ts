@@ -12,7 +12,10 @@ export interface ExchangeConnection {
   cut(): void;
 }
 
-/** An exchange on an HTTP/2 stream. It uses a class instead of closures, because one is allocated per message. */
+/**
+ * An exchange on an HTTP/2 stream. Implemented as a class instead of closures, because an exchange is allocated for
+ * every message.
+ */
 export class StreamExchange implements Exchange, Http2StreamListener {
   readonly path: string;
   readonly fields: HeaderFields;

@@ -9,8 +9,8 @@ const promotions = ["int long", "float double", "long double", "int double", "by
 const parts: Record<string, string> = { array: "items", map: "values" };
 
 /**
- * Whether real brokers consider `reader` able to read data written with `writer`. They treat a union as compatible with
- * anything. For records they check only added fields, and do not compare field types.
+ * Whether real brokers consider data written with the `writer` schema to be readable with the `reader` schema. Brokers
+ * treat a union as compatible with any type. For records, they check only added fields and do not compare field types.
  */
 export function reads(reader: Json, writer: Json): boolean {
   const kind = kindOf(reader);
@@ -33,13 +33,17 @@ export function reads(reader: Json, writer: Json): boolean {
   return part !== undefined && reads(reader[part] as Json, writer[part] as Json);
 }
 
-/** Checks whether a record field is optional: a union if it includes null, and any other type if it has a default. */
+/**
+ * Checks whether a record field is optional. A union field is optional if it includes null. Any other field is optional
+ * if it has a default.
+ */
 function isOptional({ type, default: fallback }: JsonObject): boolean {
   return Array.isArray(type) ? type.some((variant) => kindOf(variant) === "null") : fallback !== undefined;
 }
 
 /**
- * Returns a key for comparing schemas. As in real brokers, it includes a record's field types but not the field names.
+ * Returns a key for comparing schemas. As on real brokers, the key includes a record's field types but not its field
+ * names.
  */
 function shape(schema: Json): string {
   if (Array.isArray(schema)) {

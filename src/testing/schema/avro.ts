@@ -18,7 +18,8 @@ export async function loadAvroLibrary(): Promise<AvroLibrary> {
 
 /** Creates a schema parser. */
 function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
-  // avsc's default long rejects values that a JavaScript number cannot represent exactly. Precision is irrelevant here.
+  // By default, avsc rejects `long` values that a JavaScript number cannot represent exactly. Validation does not need
+  // exact values.
   const long = library.types.LongType.__with({
     fromBuffer: (bytes: Buffer) => Number(bytes.readBigInt64LE()),
     isValid: Number.isInteger,
@@ -42,9 +43,9 @@ function reading(library: AvroLibrary): (schema: Json) => avsc.Type {
 }
 
 /**
- * Parses an Avro schema and returns a validator that throws for payloads that real brokers reject. They accept only
- * object container files, and decode the first record with the file's schema. The value must be valid against this
- * schema, ignoring record names.
+ * Parses an Avro schema and returns a validator that throws for payloads that real brokers reject. Brokers accept only
+ * object container files, and decode the first record with the file's own schema. The decoded value must be valid
+ * against `schema`, ignoring record names.
  */
 export function avroCheck(library: AvroLibrary, schema: Json): (payload: Uint8Array) => void {
   const typeOf = reading(library);

@@ -18,7 +18,10 @@ export function modeOf(word: string): CompatibilityMode | undefined {
 
 export const modeName = (mode: CompatibilityMode): string => modes[mode];
 
-/** Returns the real broker's error messages for evolving `old` to `next`. Empty if the schemas are compatible. */
+/**
+ * Returns the errors that a real broker reports for a schema change from `old` to `next`. The list is empty if the
+ * schemas are compatible.
+ */
 export function incompatibilities(old: ParsedSchema, next: ParsedSchema, mode: CompatibilityMode): string[] {
   if (mode === "none") {
     return [];

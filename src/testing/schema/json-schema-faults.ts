@@ -2,7 +2,8 @@ import { readable } from "../../schema/json/patterns.ts";
 import type { JsonSchemaLibrary } from "../../schema/json/validator.ts";
 import { canonical, isObject, type Json, type JsonObject } from "./json.ts";
 
-// The validator library does not check that a schema is itself valid, so this implements a subset of the meta-schemas.
+// The validator library does not check that a schema is itself valid, so this module implements a subset of the JSON
+// Schema meta-schemas.
 
 const types: readonly Json[] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 

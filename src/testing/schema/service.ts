@@ -13,7 +13,10 @@ interface SchemaServiceOptions {
   around: Around;
 }
 
-/** Registers a broker's schema registry. Any broker serves schemas, but only a topic's owner serves its settings. */
+/**
+ * Registers a broker's schema registry RPCs. Any broker serves schemas, but only the broker that owns a topic serves
+ * that topic's schema settings.
+ */
 export function registerSchemaService(router: ConnectRouter, { broker, shared, around }: SchemaServiceOptions): void {
   const { schemas } = shared.metadata;
 
@@ -185,12 +188,13 @@ function onOff(on: boolean): string {
   return on ? "enabled" : "disabled";
 }
 
-/** Runs `work`, and converts an error to the given status, prefixed with `what`. */
+/** Runs `work`, and rethrows any error with the given status code and with `what` as a message prefix. */
 async function or<T>(what: string, code: Code, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    // A ConnectError reports a missing package. It is not a broker error, so it is not wrapped.
+    // A ConnectError here means that an optional package is missing. It does not emulate a broker error, so it is not
+    // wrapped.
     throw error instanceof ConnectError ? error : new ConnectError(`${what}: ${(error as Error).message}`, code);
   }
 }

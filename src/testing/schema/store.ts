@@ -11,7 +11,10 @@ export interface StoredVersion {
   readonly tags: string[];
 }
 
-/** A subject's record. It holds a second copy of every version, which deleting a version does not affect. */
+/**
+ * The stored record of a subject. It holds a second copy of every version, and that copy remains when the version is
+ * deleted.
+ */
 export interface Subject {
   readonly id: bigint;
   readonly name: string;
@@ -31,7 +34,7 @@ interface StoredTopicConfig {
   readonly checksPayload: boolean;
 }
 
-/** The schemas of a cluster. Failed operations throw the real broker's error messages. */
+/** The schemas of a cluster. Failed operations throw errors with the same messages as a real broker. */
 export interface SchemaStore {
   register(name: string, schema: ParsedSchema, notes: SchemaNotes): { id: bigint; version: number; isNew: boolean };
   subject(name: string): Subject;
@@ -43,7 +46,10 @@ export interface SchemaStore {
   deleteVersion(name: string, version: number): void;
   setMode(name: string, mode: CompatibilityMode): void;
   subjects(): Subject[];
-  /** Schema settings by topic name. They survive a topic's deletion and apply to the next topic with that name. */
+  /**
+   * Schema settings by topic name. The settings remain after a topic is deleted, and apply to the next topic with that
+   * name.
+   */
   readonly topicConfigs: Map<string, StoredTopicConfig>;
   /**
    * Checks whether a subject can be assigned to a topic. Real brokers use a separate lookup for this, which does not
@@ -53,7 +59,8 @@ export interface SchemaStore {
 }
 
 export function createSchemaStore(): SchemaStore {
-  // Keyed by the real broker's paths: some names share a path, and versions are found by path prefix.
+  // These maps are keyed by the real broker's storage paths. As a result, some subject names share a key, and versions
+  // are looked up by path prefix.
   const subjects = new Map<string, Subject>();
   const versions = new Map<string, StoredVersion>();
   const names = new Map<bigint, string>();

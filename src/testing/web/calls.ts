@@ -91,7 +91,7 @@ function registerMethods(router: ConnectRouter, route: Route): void {
   }
 
   for (const method of methods) {
-    // An empty message keeps all fields as unknown fields, so the bytes pass through unchanged.
+    // An `Empty` message keeps all fields as unknown fields, so the bytes pass through unchanged.
     const opaque = { ...method, input: EmptySchema, output: EmptySchema };
     if (method.methodKind === "unary") {
       router.rpc(opaque as DescMethodUnary<typeof EmptySchema, typeof EmptySchema>, unary);
@@ -102,8 +102,8 @@ function registerMethods(router: ConnectRouter, route: Route): void {
 }
 
 /**
- * Rewrites a lookup response to advertise the gateway, like `--connect-url`. Clients that do not use the gateway still
- * connect directly.
+ * Rewrites a lookup response to advertise the gateway's URL, as the broker's `--connect-url` flag does. Clients that do
+ * not use the gateway still connect to the brokers directly.
  */
 function advertiseGateway(lookupResponse: Uint8Array, gatewayUrl: string): Uint8Array {
   const found = fromBinary(TopicLookupResponseSchema, lookupResponse);

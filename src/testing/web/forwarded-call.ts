@@ -101,8 +101,8 @@ class ForwardedExchange implements Exchange {
   }
 
   /**
-   * Buffers a body chunk. Always returns `false`, so that the broker waits for `onSent` and a slow client applies
-   * backpressure.
+   * Buffers a body chunk. Always returns `false`, which makes the broker wait for `onSent`. This propagates
+   * backpressure from a slow client.
    */
   write(bytes: Uint8Array): boolean {
     if (!this.isOver()) {

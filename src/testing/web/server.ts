@@ -33,7 +33,7 @@ export async function startWebServer({ host, port = 0, origins, tls, route }: We
 
   function listen(at: number): Promise<Server> {
     const server = tls ? createTlsServer({ ...tls, requestCert: Boolean(tls.ca) }, serve) : createServer(serve);
-    // Disable the idle timeout, because a call would fail if a client reused a connection just as it timed out.
+    // Disable the idle timeout, because a call would fail if a client reused a connection just as the server closed it.
     server.keepAliveTimeout = 0;
     return new Promise((resolve, reject) => {
       server.once("error", reject);
