@@ -25,7 +25,7 @@ export type DanubeErrorCode =
   | "SCHEMA_REJECTED"
   /** The topic has an exclusive producer, or exclusive access was requested while it has other producers. */
   | "EXCLUSIVE_PRODUCER"
-  /** Another consumer has exclusive access to the subscription, or a subscription to be deleted has consumers. */
+  /** Another consumer has exclusive access to the subscription, or the operation requires that it has no consumers. */
   | "EXCLUSIVE_CONSUMER"
   /** The namespace's limit on producers per topic was reached. */
   | "PRODUCER_LIMIT"
@@ -34,8 +34,8 @@ export type DanubeErrorCode =
   /** The encoded message exceeds `maxMessageBytes` or the broker's size limit. */
   | "MESSAGE_TOO_LARGE"
   /**
-   * Too many messages of a subscription failed, in which case `cause` is the last handler error, or the handler of a
-   * request failed.
+   * A message handler failed. Reported when too many messages of a subscription have failed, in which case `cause` is
+   * the last handler error. Also reported to a requester when the handler that received its request has failed.
    */
   | "HANDLER_FAILED"
   /** Credentials are missing, or the broker rejected them. */
@@ -47,8 +47,8 @@ export type DanubeErrorCode =
   /** No broker was reachable, or the broker could not serve the request. */
   | "UNAVAILABLE"
   /**
-   * The caller's `AbortSignal` aborted, the task of a request was canceled, or a checkpoint was written for a message
-   * that this consumer no longer holds.
+   * The caller's `AbortSignal` was aborted, or the task that a request belongs to was canceled. Also reported when a
+   * consumer writes a checkpoint for a message that it no longer holds.
    */
   | "CANCELED"
   /** The producer or client was closed. */
@@ -57,7 +57,7 @@ export type DanubeErrorCode =
   | "QUEUE_FULL"
   /** The broker version or the imported entry point does not support the operation. */
   | "UNSUPPORTED"
-  /** The server does not speak the Danube protocol, or does not support it over this transport. */
+  /** The server does not implement the Danube protocol, or does not support it over this transport. */
   | "PROTOCOL";
 
 /**
@@ -88,8 +88,8 @@ const retryableCodes: ReadonlySet<DanubeErrorCode> = new Set(["TIMEOUT", "UNAVAI
 /**
  * The error type for failed operations. Invalid arguments cause a `TypeError` instead.
  *
- * `JSON.stringify` includes the message, and the name and code of the cause. It includes the cause's message only if
- * the cause is a `DanubeError` or a {@link CallFailure}.
+ * The output of `JSON.stringify` includes the error message, as well as the name and code of the cause. The message of
+ * the cause is included only if the cause is a `DanubeError` or a {@link CallFailure}.
  *
  * @example
  * ```ts
@@ -122,7 +122,7 @@ export class DanubeError extends Error {
   }
 
   static {
-    // Omitted from the type, so that applications can mock these errors and subclasses can define any toJSON.
+    // Keep toJSON out of the class type, so that applications can mock errors and subclasses can define their own.
     Object.defineProperty(DanubeError.prototype, "toJSON", { value: inJson, writable: true, configurable: true });
   }
 
@@ -144,7 +144,7 @@ function inJson(this: DanubeError): object {
   return Object.assign({ name, code, message }, this, cause !== undefined && { cause: inShort(cause) });
 }
 
-/** Summarizes a cause for JSON. Omits third-party messages, because one from a token function may contain secrets. */
+/** Summarizes a cause for JSON. Omits third-party error messages, which may contain secrets from a token function. */
 function inShort(cause: unknown): object {
   try {
     const { name, code, message } = Object(cause) as Record<string, unknown>;

@@ -31,7 +31,7 @@ export interface Stall {
  * exceptions:
  *
  * - Outages and stalls are reported each time they begin.
- * - The dead-letter count is reported once a minute while it grows.
+ * - The number of dead-lettered messages is reported once a minute for as long as it keeps increasing.
  * - Warnings about a single job or task are reported each time.
  */
 export interface WarningEvent {
@@ -150,7 +150,7 @@ export interface RecoveredEvent {
   tookMs: number;
 }
 
-/** Emitted when the client switches to a different protocol version. It starts with the newest version. */
+/** Emitted when the client detects that the brokers use a different protocol version. The default is the newest. */
 export interface ProtocolFoundEvent {
   /** Event type. */
   type: "protocol-found";
@@ -172,7 +172,10 @@ export interface AttachedEvent {
   url: string;
 }
 
-/** Emitted when another consumer with the same name is active. This consumer takes over when the other disconnects. */
+/**
+ * Emitted when a consumer goes on standby because another consumer with the same name is active. The standby consumer
+ * takes over when the active consumer disconnects.
+ */
 export interface StandbyEvent {
   /** Event type. */
   type: "standby";
@@ -209,8 +212,8 @@ export interface DeadLetteredEvent {
 }
 
 /**
- * Emitted when the client repairs a subscription that stopped receiving messages or skipped some. Repairs require the
- * `admin` option of `subscribe`.
+ * Emitted when the client repairs a subscription that has stopped receiving messages or has skipped messages. Repairs
+ * require the `admin` option of `subscribe`.
  */
 export interface SubscriptionRepairedEvent {
   /** Event type. */
@@ -226,7 +229,7 @@ export interface SubscriptionRepairedEvent {
    * - `"moved"`: the topic was moved to another broker, which delivers the messages that the previous one skipped.
    */
   how: "renewed" | "moved";
-  /** Number of messages that the repair recovered, which were published before the subscription was recreated. */
+  /** Number of messages that were published before the subscription was recreated and that the repair recovered. */
   late: number;
 }
 
@@ -267,7 +270,7 @@ export interface EventLog {
 
 const kept = 100;
 
-/** Warnings that are not deduplicated. The log keeps the latest for each code. */
+/** Codes of the warnings that are emitted every time they occur. The log keeps only the latest warning per code. */
 const recurring: ReadonlySet<WarningEvent["code"]> = new Set([
   "NO_BROKER_ANSWERS",
   "DEAD_LETTERED",

@@ -74,8 +74,8 @@ export interface AdminTopics {
    * Deletes a topic with its messages and subscriptions. For a partitioned topic, also deletes the dead-letter topics
    * that brokers created (`{topic}-part-0-dlq` and so on). Resolves with `false` if the topic does not exist.
    *
-   * Clusters match topic names by prefix when deleting. Rejects with `TOPIC_CONFLICT` if that would affect another
-   * topic.
+   * When deleting, a cluster matches topic names by prefix. Rejects with `TOPIC_CONFLICT` if the deletion would
+   * therefore affect another topic.
    *
    * @example
    * ```ts
@@ -87,16 +87,16 @@ export interface AdminTopics {
    * Moves a reliable topic to another broker. Producers and consumers reconnect automatically. Requires a cluster with
    * at least two brokers.
    *
-   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `UNSUPPORTED` in standalone mode and for
-   * non-reliable topics, which brokers would leave without an owner.
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `UNSUPPORTED` in standalone mode. Also
+   * rejects with `UNSUPPORTED` for a non-reliable topic, because the move would leave that topic without an owner.
    */
   unload(topic: string): Promise<void>;
   /**
    * Reads stored messages from a reliable topic without a subscription. Returns up to `limit` messages (default 10) per
    * partition, starting at offset `from` (default: the oldest message). Requires Danube 0.17 or later.
    *
-   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist, with `DISPATCH_MISMATCH` if it is non-reliable, and
-   * with `TOPIC_CONFLICT` if `from` is set for a topic with several partitions.
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist, with `DISPATCH_MISMATCH` if the topic is non-reliable,
+   * and with `TOPIC_CONFLICT` if the `from` option is set for a topic with several partitions.
    *
    * @example
    * ```ts
@@ -184,14 +184,17 @@ export interface AdminSubscriptions {
   /** Lists the names of a topic's subscriptions, including those for which only a failure policy has been set. */
   list(topic: string): Promise<string[]>;
   /**
-   * Checks whether a subscription exists on every partition of a topic, so that messages are retained for it. A
-   * subscription exists once it has been created or has had a consumer. With Danube 0.17 or later, a subscription that
-   * has only a failure policy also counts. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
+   * Checks whether a subscription exists on every partition of a topic, which means that brokers retain messages for
+   * it. A subscription exists once it has been created or has had a consumer. With Danube 0.17 or later, setting a
+   * failure policy is also enough for this method to report the subscription as existing.
+   *
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
    */
   exists(topic: string, subscription: string): Promise<boolean>;
   /**
    * Deletes a subscription and its cursor. A new subscription with the same name starts at the next published message.
-   * Resolves with `false` if the subscription does not exist. Rejects with `EXCLUSIVE_CONSUMER` while it has consumers.
+   * Resolves with `false` if the subscription does not exist. Rejects with `EXCLUSIVE_CONSUMER` if the subscription has
+   * active consumers.
    *
    * @example
    * ```ts
@@ -200,8 +203,8 @@ export interface AdminSubscriptions {
    */
   unsubscribe(topic: string, subscription: string): Promise<boolean>;
   /**
-   * Returns the failure policy of a subscription, or `undefined` if none was set and the subscription has never had a
-   * consumer.
+   * Returns the failure policy of a subscription. Returns `undefined` if no policy has been set and the subscription
+   * has never had a consumer.
    */
   failurePolicy(topic: string, subscription: string): Promise<FailurePolicy | undefined>;
   /**
@@ -226,8 +229,8 @@ export interface AdminSubscriptions {
    * Moves a subscription's cursor, creating the subscription if necessary. Resolves with the next offset to be
    * delivered in each partition. Requires Danube 0.17 or later.
    *
-   * Rejects with `EXCLUSIVE_CONSUMER` if the subscription has consumers or might have some: brokers cannot report the
-   * consumers of a subscription whose name contains a slash.
+   * Rejects with `EXCLUSIVE_CONSUMER` if the subscription has consumers, or if the broker cannot rule that out. Brokers
+   * cannot report the consumers of a subscription whose name contains a slash.
    *
    * @example
    * ```ts
@@ -238,8 +241,10 @@ export interface AdminSubscriptions {
   seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
   /**
    * Republishes the messages in a subscription's dead-letter topic to `topic`, with their keys and schemas. Every
-   * subscription of `topic` receives them. The messages also remain in the dead-letter topic, so pass the returned
-   * `next` as `from` in a later call to avoid duplicates. Requires Danube 0.17 or later.
+   * subscription of `topic` receives the republished messages. Requires Danube 0.17 or later.
+   *
+   * The messages also remain in the dead-letter topic. To avoid replaying them twice, pass the returned `next` offset
+   * as the `from` option of the next call.
    *
    * @example
    * ```ts
@@ -255,9 +260,9 @@ export interface AdminSubscriptions {
 export interface ReplayOptions {
   /** The topic to read dead letters from. Default: the dead-letter topic of the subscription's failure policy. */
   deadLetterTopic?: string | undefined;
-  /** Offset of the first dead letter to replay. Default: the oldest. */
+  /** Offset of the first dead letter to replay. Defaults to the oldest dead letter. */
   from?: number | undefined;
-  /** Maximum number of messages to replay per partition. Default: all that exist when the call starts. */
+  /** Maximum number of messages to replay per partition. Defaults to all messages that exist when the call starts. */
   limit?: number | undefined;
 }
 
@@ -343,8 +348,8 @@ export interface AdminBrokers {
   /** Lists the brokers that are registered in the cluster. */
   list(): Promise<BrokerSummary[]>;
   /**
-   * Drains a broker before shutdown by moving its reliable topics to other brokers. The broker is assigned no new
-   * topics until it is reactivated. It keeps serving its non-reliable topics, which are reassigned when it stops.
+   * Drains a broker before shutdown by moving its reliable topics to other brokers. The drained broker is not assigned
+   * new topics until it is reactivated. It keeps serving its non-reliable topics, which are reassigned after shutdown.
    *
    * Resolves once the move has started. Rejects with `UNAVAILABLE` if there is no other active broker.
    *
@@ -381,13 +386,13 @@ export interface BrokerSummary {
 export interface UnloadBrokerOptions {
   /** Moves only the topics in these namespaces. Default: all namespaces. */
   namespaces?: readonly string[] | undefined;
-  /** Counts the topics without moving them. Default `false`. */
+  /** If `true`, only counts the topics and does not move them. Default `false`. */
   dryRun?: boolean | undefined;
 }
 
 /** The result of {@link AdminBrokers.unload}. */
 export interface UnloadResult {
-  /** Number of topics that the broker served. */
+  /** Number of topics that the broker served when the call was made. */
   topics: number;
   /** The topics that could not be moved, each with the reason. */
   failed: string[];

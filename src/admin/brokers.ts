@@ -10,13 +10,13 @@ import { namespaceOf, summaryOf } from "./find-topics.ts";
 const { activateBroker, listBrokers, unloadBroker } = BrokerAdmin.method;
 const { listBrokerTopics, unloadTopic } = TopicAdmin.method;
 
-/** An invalid namespace name, so it matches no topics. */
+/** A deliberately invalid namespace name, used as a filter that matches no topics. */
 const noNamespace = "/";
 
 export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
   const { call } = calls;
 
-  /** Rejects unless the broker is registered. Brokers would record a state for any ID, even an unknown one. */
+  /** Rejects if the broker is not registered. Without this check, the cluster would store a state for an unknown ID. */
   async function checkBroker(broker: unknown): Promise<void> {
     checkNonEmptyString("broker", broker);
     if (!(await registeredBrokers(calls)).some(({ brokerId }) => brokerId === broker)) {
@@ -24,7 +24,7 @@ export function createAdminBrokers(calls: AdminCalls): AdminBrokers {
     }
   }
 
-  /** Lists a broker's topics in `namespaces`. Returns none if the caller lacks the permission to list them. */
+  /** Lists a broker's topics in `namespaces`. Returns an empty array if the caller is not permitted to list topics. */
   async function servedBy(broker: string, namespaces: readonly string[]): Promise<TopicSummary[]> {
     const { topics } = await call(listBrokerTopics, { brokerId: broker }, `broker ${broker}`).catch((error) => {
       if (has(error, "PERMISSION_DENIED")) {
@@ -94,8 +94,8 @@ export async function registeredBrokers({ call }: AdminCalls): Promise<BrokerInf
 }
 
 /**
- * Returns the host and port of a broker's admin API. The scheme is dropped, because brokers report the client port's
- * scheme. Brokers report their listen address, so a wildcard host is replaced with the host of the client URL.
+ * Returns the host and port of a broker's admin API. The scheme is omitted because brokers report the scheme of their
+ * client port, which may differ. A wildcard listen address such as `0.0.0.0` is replaced with the client URL's host.
  */
 export function adminAddressOf({ adminAddr, brokerAddr }: Pick<BrokerInfo, "adminAddr" | "brokerAddr">): string {
   const [, host = "", port] = /^(?:\w+:\/\/)?(.*?)(:\d+)?\/?$/.exec(adminAddr) ?? [];

@@ -25,14 +25,19 @@ import { findOwnPort } from "./own-port.ts";
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
-  /** Makes a unary call. `about` names the resource in error messages. `url` defaults to the discovered admin URL. */
+  /**
+   * Makes a unary call to the admin API.
+   *
+   * @param about The name of the affected resource, for use in error messages.
+   * @param url The admin URL to call. Defaults to the discovered admin URL.
+   */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     about: string,
     url?: string,
   ): Promise<MessageShape<O>>;
-  /** Returns a function like `call`, for the RPC descriptors that are shared with the regular client. */
+  /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
   ask(about: string, url?: string): Ask;
   /** Resolves a broker's advertised admin address to the URL to connect to. */
   urlOf(adminAddress: string): Promise<string>;
@@ -50,7 +55,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     createTransport,
     transportOptions: { tls, proxy, patienceMs: timeoutMs / 2 },
     credentials: createCredentials(token === undefined ? undefined : tokensOf(token), { allowInsecure }),
-    // Events are not needed: every failure rejects a call.
+    // Discard events, because every failure is already reported as a rejected call.
     events: createEventLog(() => {}),
     sweeper,
     silentMs: timeoutMs,
@@ -94,8 +99,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   }
 
   /**
-   * Finds the admin API through the first configured URL that leads to one. Probes with a read-only request, because
-   * trying a write on one URL after another could apply it to the wrong cluster.
+   * Tries the configured URLs in order and returns the first admin API URL found. The probe is a read-only request,
+   * because retrying a write on several URLs could apply the write to the wrong cluster.
    */
   async function find(): Promise<string> {
     const failures: unknown[] = [];
@@ -131,7 +136,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     try {
       return await call(rpc, request, about, at);
     } catch (error) {
-      // Rediscover next time: the broker may have been replaced or upgraded.
+      // Rediscover the admin URL on the next call, because the broker may have been replaced or upgraded.
       if (!isAnswer(error as DanubeError)) {
         forget();
       }

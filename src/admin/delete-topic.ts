@@ -9,9 +9,9 @@ import { deletedWith, namespaceOf, newTopicMs, topicsIn } from "./find-topics.ts
 const { createTopic, deleteTopic, unloadTopic } = TopicAdmin.method;
 
 /**
- * Deletes a topic, consisting of `parts`, from a cluster, and retries until no partition remains. Brokers look up the
- * owner by name prefix, skip partitions whose owner they cannot find, and still report success. They also take 50 ms
- * per partition and stop at the call's deadline.
+ * Deletes a topic from a cluster, retrying until none of its `parts` remains. One call may not be enough: brokers skip
+ * partitions whose owner they cannot find by name prefix, and still report success. Brokers also need 50 ms to delete
+ * each partition, and stop when the call's deadline expires.
  */
 export async function deleteFromCluster(
   calls: AdminCalls,
@@ -49,7 +49,7 @@ async function remaining(calls: AdminCalls, topic: string): Promise<TopicSummary
   return found.length > 0 ? sleep(newTopicMs).then(look) : found;
 }
 
-/** Calls DeleteTopic once. Returns the error instead of throwing it if a retry may delete the remaining partitions. */
+/** Calls DeleteTopic once. If the call fails with an error that a retry may resolve, returns that error. */
 async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
   try {
     await call(deleteTopic, { name: topic }, topic);
@@ -63,9 +63,11 @@ async function attempt({ call }: AdminCalls, topic: string): Promise<unknown> {
 }
 
 /**
- * Creates helper topics so that ownerless topics can be deleted, and returns the helpers to delete afterwards. In
- * Danube 0.17 and earlier, an unloaded non-reliable topic has no owner and cannot be deleted, so its name is unusable.
- * A helper topic with that name as a prefix makes the owner lookup succeed.
+ * Creates temporary helper topics that allow topics without an owner to be deleted. Returns the names of the helper
+ * topics that the caller must delete afterwards.
+ *
+ * In Danube 0.17 and earlier, an unloaded non-reliable topic has no owner, and can be neither deleted nor recreated.
+ * Brokers look up owners by name prefix, so a helper topic whose name starts with that name makes the lookup succeed.
  */
 async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): Promise<string[]> {
   const lost = topics.filter(({ broker, dispatch }) => broker === undefined && dispatch === "non-reliable");
@@ -74,7 +76,7 @@ async function lendBrokers(calls: AdminCalls, topics: readonly TopicSummary[]): 
     await calls.call(createTopic, { name, dispatchStrategy: DispatchStrategy.NonReliable }, name);
   }
   await sleep(2 * newTopicMs);
-  // The helpers of partitions are deleted together with the partitions.
+  // The helper topic of a partition is deleted automatically, together with the partition.
   return helpers.filter((name) => !name.includes("-part-"));
 }
 

@@ -4,10 +4,10 @@ import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors
 import { CallFailure } from "../transport/call-failure.ts";
 import { FailedPrecondition, Internal, InvalidArgument, NotFound, Unimplemented } from "../wire/code.ts";
 
-// Error classification rules for the admin API. Brokers report most failures as NOT_FOUND, with the intended status in
-// the message.
+// Error classification rules for the admin API. Brokers report most failures with the status NOT_FOUND, and describe
+// the actual failure only in the error message.
 
-// biome-ignore format: a table, with a row a line
+// biome-ignore format: one table row per line
 const rows: readonly Row<string>[] = [
   { status: Unimplemented, text: /not available in/i, code: "UNSUPPORTED" },
   { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
@@ -17,8 +17,8 @@ const rows: readonly Row<string>[] = [
   // The topic exists but has no owner yet.
   { calls: ["DeleteTopic", "UnloadTopic"], status: NotFound, text: /find topic/i, code: "UNAVAILABLE", action: "again" },
   { calls: ["DeleteTopic"], status: NotFound, text: /delete individual/i, code: "UNSUPPORTED" },
-  // Also reported for a subscription that no consumer has used since the topic was loaded.
-  { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "again", hint: "brokers also report this if no consumer has connected since the topic was loaded, or if the name is the part before a slash in a longer subscription name" },
+  // Brokers also report "active consumers" for a subscription that no consumer has used since the topic was loaded.
+  { calls: ["Unsubscribe"], status: NotFound, text: /active consumers/i, code: "EXCLUSIVE_CONSUMER", action: "again", hint: "brokers also return this error if no consumer has connected since the topic was loaded, or if the subscription name was truncated at a slash" },
   { calls: ["SetSubscriptionFailurePolicy"], status: FailedPrecondition, code: "DISPATCH_MISMATCH" },
   { calls: ["DeleteNamespace"], status: NotFound, text: /non empty/i, code: "TOPIC_CONFLICT", hint: "brokers also count topics in namespaces that start with this name" },
   { calls: ["GetNamespacePolicies", "DeleteNamespace"], status: NotFound, code: "NAMESPACE_NOT_FOUND" },

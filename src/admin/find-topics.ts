@@ -9,7 +9,7 @@ import { has } from "./errors.ts";
 /** Upper bound on the time that a topic change takes to propagate through a cluster. */
 export const newTopicMs = 500;
 
-/** Validates a topic name leniently: brokers accept names that the client rejects, and those must be deletable. */
+/** Validates a topic name leniently, so that topics whose names only brokers accept can still be deleted. */
 export function checkName(topic: unknown): asserts topic is string {
   checkString("topic", topic);
   if (!/^\/[^/]*\//.test(topic)) {
@@ -49,8 +49,8 @@ export function partsOf(topic: string, all: readonly TopicSummary[]): TopicSumma
 }
 
 /**
- * Returns everything that is deleted with a topic. Brokers 0.17 or later write a partition's dead letters to a topic
- * that is named like a partition, and clusters delete it only together with the partitions.
+ * Returns a topic, or its partitions and their dead-letter topics. Danube 0.17 or later names these dead-letter topics
+ * like partitions, so a cluster can delete them only together with the partitions.
  */
 export function deletedWith(topic: string, all: readonly TopicSummary[]): TopicSummary[] {
   const parts = partsOf(topic, all);
@@ -67,8 +67,8 @@ function partition({ topic }: TopicSummary): number {
 }
 
 /**
- * Returns the topic itself, or its partitions in order. Rejects with `TOPIC_NOT_FOUND`. If the caller may not list the
- * namespace, returns the name as given.
+ * Returns the topic itself, or its partitions in order. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. If
+ * the caller is not permitted to list the namespace, returns the topic name unchecked.
  */
 export async function findTopic(calls: AdminCalls, topic: string): Promise<{ topic: string }[]> {
   try {

@@ -9,7 +9,7 @@ import { says } from "./errors.ts";
 const { createNamespace, deleteNamespace, getNamespacePolicies } = NamespaceAdmin.method;
 
 export function createAdminNamespaces({ call }: AdminCalls): AdminNamespaces {
-  /** Awaits `work` and resolves with `true`, or with `false` if it fails with a broker error that matches `words`. */
+  /** Resolves with `true` if `work` succeeds, and with `false` if it fails with a broker error that matches `words`. */
   async function unless(words: RegExp, work: Promise<unknown>): Promise<boolean> {
     try {
       await work;

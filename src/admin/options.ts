@@ -11,18 +11,18 @@ import { atOwnPort } from "./own-port.ts";
 export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
   /**
    * The broker URL: `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. Without a scheme, https is used if
-   * `tls` is set, and http otherwise. To list several brokers of a cluster, separate them with commas; the first one
-   * that responds is used.
+   * `tls` is set, and http otherwise. To list several brokers of a cluster, separate the URLs with commas. The client
+   * uses the first broker that responds.
    *
-   * Danube 0.16 and earlier serve the admin API on a separate port. The default port, 50051, is detected automatically.
-   * Any other port must be specified here.
+   * Danube 0.16 and earlier serve the admin API on a separate port. The client detects the default admin port, 50051,
+   * automatically. If the admin API uses a different port, specify that port in this URL.
    */
   url: string;
-  /** TLS settings, as for `connect`. */
+  /** TLS settings. See the `tls` option of `connect`. */
   tls?: Tls | undefined;
-  /** HTTP proxy for all connections, as for `connect`. */
+  /** URL of an HTTP proxy for all connections. See the `proxy` option of `connect`. */
   proxy?: string | undefined;
-  /** The JWT to send with every request, or a function that returns it, as for `connect`. */
+  /** The JWT to send with every request, or a function that returns the JWT. See the `token` option of `connect`. */
   token?: TokenSource | undefined;
   /** Allows sending `token` to remote hosts without TLS. Default `false`. */
   allowInsecure?: boolean | undefined;
@@ -84,7 +84,7 @@ export function resolveAdminOptions(from: AdminOptions<TlsSource> | string): Res
   return { ...others, urls };
 }
 
-/** Returns the candidate URLs for an address. A bare host gets the pre-0.17 admin port, then the client port. */
+/** Returns the URLs to try for an address. For a host without a port, these use the default admin and client ports. */
 function resolveUrl(address: string, secure: boolean): string[] {
   const isBare = /^([^:/]+|\[.*\])$/.test(address);
   try {

@@ -25,8 +25,8 @@ export interface OwnPortOptions {
 
 /**
  * Finds the admin URL of the broker whose client URL is `url`. The default admin port on that host may belong to
- * another cluster, so it is accepted only if it lists a broker with the port of `url`. The scheme is kept, so that the
- * token is never downgraded to plaintext.
+ * another cluster, so the port is used only if its broker list contains a broker with the same client port as `url`.
+ * The scheme of `url` is preserved, so that the token is never downgraded to a plaintext connection.
  */
 export async function findOwnPort(url: string, { listBrokers, mapBrokerUrl }: OwnPortOptions): Promise<string> {
   const own = atOwnPort(url);

@@ -8,7 +8,7 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import { checkName, namespaceOf, newTopicMs, partsOf, topicNotFound, topicsIn } from "./find-topics.ts";
 
-/** A topic or partition whose calls go to its owner. Other brokers would respond from their local logs. */
+/** A topic or partition, with a way to call its owner. Any other broker would respond from its own local log. */
 export interface OwnedPart extends TopicSummary {
   /** The owner's admin URL, or `undefined` if there is only one broker. */
   url: string | undefined;
@@ -24,7 +24,7 @@ export async function ownedParts(calls: AdminCalls, topic: string): Promise<Owne
     throw topicNotFound(topic);
   }
   const brokers = await registeredBrokers(calls).catch((error) => {
-    // A standalone broker lists no owners, so the permission to list brokers is not needed.
+    // A standalone broker reports no topic owners, so the broker list is not needed in that case.
     if (has(error, "PERMISSION_DENIED") && all.every(({ broker }) => broker === undefined)) {
       return [];
     }

@@ -12,8 +12,9 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import type { OwnedPart } from "./owners.ts";
 
-// ReplayDlq drops the key and the schema of a dead letter, and keeps its deadline (`replay-drops-key-and-schema`). It
-// needs no permission to publish, so it is used whenever nothing would be lost. The client republishes the rest itself.
+// The broker's ReplayDlq call drops the key and schema of a dead letter, and keeps its deadline (known issue
+// `replay-drops-key-and-schema`). ReplayDlq does not require the permission to publish, so it is used for every dead
+// letter that has no key, schema or deadline. The client republishes all other dead letters itself.
 
 const pageSize = 100;
 const producerName = "danube-js-replay";
@@ -22,7 +23,7 @@ interface ReplayRequest {
   subscription: string;
   from: number;
   limit: number;
-  /** Whether brokers wrote the dead letters, under a failure policy. */
+  /** Whether the dead letters were written by brokers under a failure policy, rather than by a client. */
   isOfBrokers: boolean;
 }
 
@@ -152,7 +153,10 @@ async function keyOfOriginal(
   return (isSame && original.routingKey) || undefined;
 }
 
-/** Returns the schema for a dead letter that does not specify one. Throws if the subject has several versions. */
+/**
+ * Returns the topic's schema, for use with dead letters that do not specify a schema. Throws if the schema subject has
+ * more than one version.
+ */
 async function onlySchemaOf({ topic, ask }: OwnedPart): Promise<SchemaMark | undefined> {
   const { schemaSubject: subject } = await ask(getTopicSchemaConfig, { topicName: topic });
   const { versions } = subject === "" ? { versions: [] } : await ask(listVersions, { subject });

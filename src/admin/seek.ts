@@ -32,7 +32,7 @@ export function offsetOfPartitions(topic: string): DanubeError {
   );
 }
 
-/** Converts a publish time in either unit: clients publish milliseconds, but the admin API declares nanoseconds. */
+/** Converts a publish time to a `Date`. Clients send milliseconds, but the admin API declares nanoseconds. */
 export function publishTimeOf(time: number): Date {
   return new Date(time > 1e17 ? time / 1e6 : time);
 }
@@ -62,15 +62,15 @@ export async function seek(ask: Ask, topic: string, subscription: string, to: Po
     return move({ toOffset: BigInt(found) });
   }
   if (typeof to === "number" && to > end) {
-    // The broker would skip every message up to that offset.
+    // After a seek past the end, the broker would skip all new messages until it reaches the requested offset.
     throw new DanubeError("TOPIC_CONFLICT", `offset ${to} is out of range: the next offset of ${topic} is ${end}`);
   }
   return move({ toOffset: BigInt(to === "next" ? end : typeof to === "number" ? Math.max(to, first) : first) });
 }
 
 /**
- * Seeks to a timestamp, trying milliseconds and then nanoseconds. Danube 0.17 expects milliseconds despite the field's
- * name. A broker that expects nanoseconds resolves the first attempt to the beginning.
+ * Seeks to a timestamp. Tries milliseconds first, because Danube 0.17 expects milliseconds in `toTimestampNs`. If the
+ * cursor moves to the beginning of the topic, the broker may expect nanoseconds, so the seek is repeated in that unit.
  */
 async function seekByTime(move: Move, time: Date, { first }: StoredRange): Promise<number> {
   const ms = BigInt(time.getTime());

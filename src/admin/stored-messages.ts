@@ -29,7 +29,7 @@ async function logsOf(calls: AdminCalls, topic: string, offset?: unknown): Promi
   return parts;
 }
 
-/** Returns the offset and publish time of one end of a range. Reads the message if the broker did not report a time. */
+/** Returns the offset and publish time of the first or last stored message. Reads the message if `time` is unknown. */
 async function boundOf(
   { topic, ask }: OwnedPart,
   offset: number,
@@ -108,7 +108,7 @@ export function createSubscriptionMoves(
       })),
     );
 
-  /** Rejects if the subscription may have consumers. After a seek, they would discard old messages as duplicates. */
+  /** Rejects if the subscription may have consumers, because they would discard replayed messages as duplicates. */
   async function checkNoConsumers(name: string, subscription: string, { topic, ask }: OwnedPart): Promise<void> {
     const diagnosis = toDiagnosis(await ask(explainConsumerStall, { topic, subscription }), subscription);
     const isConsumed = hasConsumers(diagnosis);

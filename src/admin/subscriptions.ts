@@ -27,7 +27,10 @@ const {
 export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions {
   const { call } = calls;
 
-  /** Unsubscribes on the topic's owner. Other brokers report active consumers, so that error means trying them all. */
+  /**
+   * Deletes a subscription from one topic or partition. Only the topic's owner can do this, and other brokers respond
+   * with an "active consumers" error. After that error, the call is retried on every broker.
+   */
   async function unsubscribeFrom(topic: string, subscription: string): Promise<void> {
     const ask = (url?: string) => call(unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
     try {
@@ -62,7 +65,7 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
     if (times !== 1) {
       return times > 1;
     }
-    // Danube 0.10 to 0.16 list a name once per stored record, so a single entry may be only a failure policy.
+    // Danube 0.10 to 0.16 list a subscription once per stored record. A single entry may be just its failure policy.
     const listsOnce = await call(explainConsumerStall, { topic, subscription }, topic).then(
       () => true,
       falseIfUnsupported,
@@ -94,7 +97,8 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       checkName(topic);
       checkNonEmptyString("subscription", subscription);
       let found = false;
-      // Brokers truncate listed names at a slash, but a subscription that has had a consumer has a failure policy.
+      // Brokers truncate subscription names at the first slash when listing them. For such names, check the failure
+      // policy instead: every subscription that has had a consumer has one.
       const isOn = async (name: string) =>
         subscription.includes("/")
           ? (await policyOf(name, subscription)) !== undefined

@@ -35,8 +35,8 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Rejects if brokers would mistake the topic for one with a longer name. Clustered brokers look up the owner by
-   * partial name, and deleting or unloading on the wrong broker would damage both topics.
+   * Rejects if brokers would confuse the topic with another topic that has a longer name. Clustered brokers look up the
+   * owner by partial name, and deleting or unloading a topic on the wrong broker would damage both topics.
    */
   async function refuseMistaken({ topic, broker }: TopicSummary, all: readonly TopicSummary[]): Promise<void> {
     const longer = all.find((one) => one.topic !== topic && one.topic.startsWith(topic));
@@ -49,8 +49,8 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Lists all topics of the namespace, and `topic` or its partitions. The dispatch mode of a new topic is the last
-   * property to propagate through a cluster, so an unexpected mode is checked a second time.
+   * Returns all topics in the namespace (`all`) and the entries that belong to `topic` (`parts`). Repeats the query
+   * once if the dispatch mode is unexpected, because the mode of a new topic takes longest to propagate in a cluster.
    */
   async function look(topic: string, expected: Dispatch): Promise<{ all: TopicSummary[]; parts: TopicSummary[] }> {
     for (let isNew = false; ; isNew = true) {
@@ -88,8 +88,9 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
   }
 
   /**
-   * Guesses whether the broker is standalone, in which case no topic has an owner. New topics in a cluster have none
-   * either, so if a wrong guess would also delete `other`, this waits for owners to be assigned and checks again.
+   * Guesses whether the broker is standalone, based on the fact that topics on a standalone broker have no owner. New
+   * topics in a cluster have no owner yet either, and a wrong guess would also delete the topic `other`. If `other` is
+   * set, this function therefore waits for owners to be assigned and checks again.
    */
   async function isStandalone(all: readonly TopicSummary[], other: TopicSummary | undefined): Promise<boolean> {
     const hasNone = (topics: readonly TopicSummary[]) => topics.every(({ broker }) => broker === undefined);
@@ -178,7 +179,7 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       if (!first) {
         return false;
       }
-      // A cluster deletes partitions only by their topic's name, and then deletes every partition with that prefix.
+      // A cluster cannot delete individual partitions. Deleting a topic deletes all partitions with that name prefix.
       const other = all.find((one) => isPartitionBeside(topic, one.topic));
       if ((await isStandalone(all, other)) && (await deleteFromStandalone(parts))) {
         return true;
@@ -203,10 +204,10 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
         throw topicNotFound(topic);
       }
       if (parts.some(({ dispatch }) => dispatch !== "reliable")) {
-        const why = "brokers would leave it without an owner and its name unusable";
+        const why = "the topic would be left without an owner, and its name could not be reused";
         throw new DanubeError(
           "UNSUPPORTED",
-          `cannot move non-reliable topic ${topic}: ${why}; it is reassigned when its broker stops`,
+          `cannot move non-reliable topic ${topic}: ${why}; the topic is reassigned when its broker stops`,
         );
       }
       for (const part of parts) {

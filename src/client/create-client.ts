@@ -15,7 +15,7 @@ import { createLeakWarnings } from "./leak-warnings.ts";
 import type { ConnectArgument } from "./options.ts";
 import { type ClientSetup, createSetup } from "./setup.ts";
 
-/** Implements `connect`, except in Workers: see `workers/shared-client.ts`. */
+/** Implements `connect` for all runtimes except Cloudflare Workers, which use `workers/shared-client.ts`. */
 export function connectWith(argument: ConnectArgument, build: Build): Danube {
   const setup = createSetup(argument, build);
   const { danube } = createClient(setup);
@@ -29,7 +29,7 @@ export interface Client {
   readonly resumeProducer: Producers["resume"];
   /** Whether the client has pending messages or open subscriptions. */
   isBusy(): boolean;
-  /** Returns the last time that the client's timer fired. It fires every second while the client is busy. */
+  /** Returns the time of the stall monitor's latest sample. Samples are taken every second while the client is busy. */
   aliveAt(): number;
 }
 
@@ -78,7 +78,7 @@ export function createClient(setup: ClientSetup): Client {
     }
     for (const part of [consumers, requesters, replyConsumers]) {
       const pending = part.close({ timeoutMs: remainingMs() });
-      // Await only if needed, so that without subscriptions `send` rejects as soon as `close()` is called.
+      // Avoid an unnecessary await, so that a client without subscriptions rejects `send` immediately after `close()`.
       if (pending) {
         await pending;
       }

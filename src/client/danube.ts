@@ -81,9 +81,9 @@ export interface Danube {
    */
   createRequester<T = unknown, R = Uint8Array>(options: RequesterOptions<T, R>): Promise<Requester<T, R>>;
   /**
-   * Cancels a task. For one hour, brokers skip the task's messages in the given reliable topics. The `signal` of a
-   * handler that is processing one of them normally aborts within seconds; the `CANCEL_UNCONFIRMED` warning reports
-   * when this may be delayed.
+   * Cancels a task. For the next hour, brokers skip the task's messages in the given reliable topics. If a handler is
+   * already processing a message of the task, the handler's `signal` normally aborts within seconds. The client emits
+   * the `CANCEL_UNCONFIRMED` warning if the abort may be delayed.
    *
    * Rejects with `UNSUPPORTED` on Danube 0.16 and earlier, and with `TOPIC_NOT_FOUND` if a topic does not exist.
    *
@@ -145,8 +145,8 @@ export interface Danube {
 /** Options for {@link Danube.health}. */
 export interface HealthOptions {
   /**
-   * Time in milliseconds after which a handler or loop that is still processing a message counts as stuck, which sets
-   * `live` to `false`. Default: no limit.
+   * Maximum time in milliseconds that a handler or `for await` loop may spend on one message. If this time is exceeded,
+   * the health check reports `live: false`. Default: no limit.
    */
   stuckAfterMs?: number | undefined;
 }
@@ -171,21 +171,24 @@ export interface Health {
 export interface DanubeStatus {
   /** Lifecycle state. Changes to `"closing"` as soon as `close()` is called. */
   state: "open" | "closing" | "closed";
-  /** The configured or detected protocol version. Until one is detected, the newest. See `ConnectOptions.protocol`. */
+  /**
+   * The configured or detected protocol version. Defaults to the newest version until another version is detected. See
+   * `ConnectOptions.protocol`.
+   */
   protocol: Generation;
   /** The connections that are open or being opened. */
   connections: ConnectionStatus[];
-  /** The known owner of each topic or partition. */
+  /** The broker that owns each topic or partition, as far as the client knows. */
   owners: { topic: string; url: string; brokerUrl: string }[];
   /** Status of each open producer. */
   producers: ProducerStatus[];
   /** Status of each open subscription. */
   subscriptions: SubscriptionStatus[];
-  /** Producers and subscriptions that make no progress or may have lost messages. Absent if there are none. */
+  /** Producers and subscriptions that are stalled or may have lost messages. Omitted if there are none. */
   stalls?: Stall[];
   /** Cumulative counters since the client was created. */
   counters: {
-    /** Number of topic owner lookups. One lookup may take several calls. */
+    /** Number of topic owner lookups. A single lookup may involve several broker calls. */
     lookups: number;
     /** Number of transports created. */
     transports: number;
@@ -204,7 +207,7 @@ export interface DanubeStatus {
     /** Number of messages that failed after being queued. */
     messagesFailed: bigint;
   };
-  /** The distinct warnings emitted so far. For recurring warnings, only the latest of each code is kept. */
+  /** The distinct warnings emitted so far. For recurring warnings, only the most recent warning per code is listed. */
   warnings: WarningEvent[];
   /** The 100 most recent events, oldest first. */
   events: DanubeEvent[];

@@ -13,7 +13,8 @@ export function createHealth(
   stalls: StallMonitor,
 ): Danube["health"] {
   let isAsking = false;
-  // Result of the latest broker check. An unready service gets no traffic, so no other call would detect a recovery.
+  // Result of the latest broker check. The check is needed because a service that is not ready receives no traffic, and
+  // therefore makes no other calls that would detect that the brokers have recovered.
   let answer: { failure?: string } | undefined;
 
   async function ask(): Promise<void> {

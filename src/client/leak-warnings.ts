@@ -26,8 +26,8 @@ interface KnownClient {
   status(): DanubeStatus;
 }
 
-// The clients of this process that have connected. Like producers, they are counted only when their number may have
-// doubled, which keeps the cost of each call constant.
+// The clients in this process that have connected. Duplicates are counted only when the number of clients may have
+// doubled, which keeps the amortized cost of each call constant. Producers are counted in the same way.
 let clients: WeakRef<KnownClient>[] = [];
 let countClientsAt = manyClients;
 

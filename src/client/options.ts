@@ -30,16 +30,16 @@ import type { Telemetry, TelemetryOptions } from "./telemetry.ts";
 export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   /**
    * Bootstrap brokers, tried in order: `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. Without a scheme,
-   * https is used if `tls` is set, and http otherwise. A string can be a comma-separated list. One broker is enough to
-   * discover the others, but list all of them so that the client can start while one is down.
+   * https is used if `tls` is set, and http otherwise. A string can be a comma-separated list. The client discovers the
+   * rest of the cluster from any one broker. Listing all brokers lets the client start even if some of them are down.
    */
   brokers: string | readonly string[];
   /**
    * TLS settings for `https://` brokers. Default: the runtime's CAs and no client certificate.
    *
    * The settings are read for each new connection; open connections are not affected. To rotate certificates, mutate
-   * the object, or pass a function for one setting (`ca: () => readFile(path)`) or for the whole object. A function
-   * that fails is retried like an unavailable broker.
+   * the object, or pass a function for one setting (`ca: () => readFile(path)`) or for the whole object. If such a
+   * function fails, the client retries as it would for an unavailable broker.
    */
   tls?: Tls | undefined;
   /**
@@ -49,8 +49,8 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    */
   proxy?: string | undefined;
   /**
-   * The JWT to send with every call, or a function that returns it, optionally with its expiry. It is sent as
-   * `authorization: Bearer …`, or without `Bearer` to Danube 0.10 and earlier.
+   * The JWT to send with every call, or a function that returns the JWT and optionally its expiry time. The token is
+   * sent in the `authorization: Bearer …` header. For Danube 0.10 and earlier, the `Bearer` prefix is omitted.
    *
    * The function's result is cached until it expires or a broker responds with UNAUTHENTICATED. Concurrent calls share
    * one refresh. Equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
@@ -58,8 +58,8 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   token?: TokenSource | undefined;
   /**
    * API key for Danube 0.10 and earlier, as an alternative to `token`. The client exchanges it for a JWT, which is
-   * cached for one hour or until a broker responds with UNAUTHENTICATED. On later versions, calls fail with
-   * `UNSUPPORTED`.
+   * cached for one hour or until a broker responds with UNAUTHENTICATED. With Danube 0.11 or later, calls that use an
+   * API key fail with `UNSUPPORTED`.
    */
   apiKey?: string | undefined;
   /**
@@ -69,8 +69,8 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    * - `"0.5"`: CreateProducer carries the schema only.
    * - `"0.6"`: schemas are stored in the schema registry. All later releases use this version.
    *
-   * Default: detected automatically whenever a broker cannot decode a CreateProducer request. If set, calls to brokers
-   * with a different protocol version fail with `PROTOCOL`.
+   * By default, the client detects the version automatically whenever a broker cannot decode a CreateProducer request.
+   * If this option is set, calls to brokers that use a different protocol version fail with `PROTOCOL`.
    */
   protocol?: Generation | undefined;
   /** Allows sending `token` or `apiKey` to non-loopback hosts without TLS. Default `false`. */
@@ -87,11 +87,15 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    */
   gateway?: boolean | undefined;
   /**
-   * Rewrites the URLs that brokers advertise. Use it if they are not reachable from this machine, as with container
-   * host names. If the function throws, the client does not connect and the call fails with `PROTOCOL`.
+   * Rewrites the URLs that brokers advertise. Use this option if the advertised URLs are not reachable from this
+   * machine, for example because they contain container host names. If the function throws, the client does not connect
+   * and the call fails with `PROTOCOL`.
    */
   mapBrokerUrl?: ((url: string) => string) | undefined;
-  /** Timeout for one broker call, in milliseconds. Raise it for large messages on slow links. Default 10,000. */
+  /**
+   * Timeout for a single broker call, in milliseconds. Increase this value if you send large messages over a slow
+   * network. Default 10,000.
+   */
   attemptTimeoutMs?: number | undefined;
   /** Timeout for `createProducer` in milliseconds, including retries. Default 60,000. */
   createTimeoutMs?: number | undefined;
@@ -112,7 +116,10 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    * the interceptors in its options and must apply them itself.
    */
   interceptors?: readonly Interceptor[] | undefined;
-  /** Cache that lets later clients reuse producer lookups. Create it with `cacheIn(store)`. Default: no cache. */
+  /**
+   * A cache created with `cacheIn(store)`. It stores topic owners and producer IDs, so that clients created later can
+   * skip those broker calls. Default: no cache.
+   */
   cache?: ProducerCache | undefined;
 }
 

@@ -7,7 +7,10 @@ import type { Build } from "./builds/build.ts";
 import { type ConnectArgument, type ResolvedOptions, resolveOptions } from "./options.ts";
 import { type ClientTelemetry, createClientTelemetry } from "./telemetry.ts";
 
-/** The configuration and shared state of a client. Has no promise, timer or connection, so requests can share it. */
+/**
+ * The configuration and shared state of a client. It holds no promises, timers or connections, so it can be shared
+ * between the requests of a Cloudflare Worker.
+ */
 export interface ClientSetup {
   readonly build: Build;
   readonly options: ResolvedOptions;
@@ -19,7 +22,7 @@ export interface ClientSetup {
   readonly knownProducers?: KnownProducers;
 }
 
-/** Resolves the arguments of `connect`. Throws `TypeError` for invalid options and those the build does not support. */
+/** Resolves the arguments of `connect`. Throws a `TypeError` if an option is invalid or unsupported in this build. */
 export function createSetup(argument: ConnectArgument, build: Build): ClientSetup {
   const options = resolveOptions(argument);
   const createTransport = selectTransport(options, build.transports);

@@ -17,12 +17,12 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a client. Performs no I/O, so you can create it in global scope and use it and its producers in any request.
- * Connections close with the request or Durable Object that opened them. Broker and producer lookups are shared between
- * requests.
+ * Creates a client. This function performs no I/O, so you can create the client in global scope. The client and its
+ * producers can be used in any request. Connections close when the request or Durable Object that opened them ends.
+ * The results of broker and producer lookups are shared between requests.
  *
- * @throws `TypeError` for invalid options, for `transport: "node"`, and for `tls.ca`, `tls.cert`, `tls.key` and
- * `tls.serverName`, because Workers trust the same CAs as browsers.
+ * @throws `TypeError` if the options are invalid or unsupported. `transport: "node"` is not supported. `tls.ca`,
+ * `tls.cert`, `tls.key` and `tls.serverName` are not supported either, because Workers trust the same CAs as browsers.
  *
  * @example
  * ```ts

@@ -15,7 +15,8 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a publish-only client. Performs no I/O, so you can create it in global scope and use it in any request.
+ * Creates a publish-only client. This function performs no I/O, so you can create the client in global scope and use it
+ * in any request.
  *
  * `subscribe`, `createRequester`, `cancel`, `health`, `schemas` and the `subscriptions` option of `createProducer` fail
  * with `UNSUPPORTED`. Telemetry, interceptors, custom transports, `transport: "fetch"`, and Danube 0.5 and earlier are

@@ -17,8 +17,9 @@ export * from "./public.ts";
 /**
  * Creates a client. Performs no I/O. `brokers` must be the URL of a gRPC-Web proxy; see `examples/edge/envoy.yaml`.
  *
- * @throws `TypeError` for invalid options, for `transport: "node"` and `"socket"`, and for `tls.ca`, `tls.cert`,
- * `tls.key` and `tls.serverName`, because the runtime decides which certificates to trust.
+ * @throws `TypeError` if the options are invalid or unsupported. The `"node"` and `"socket"` transports are not
+ * supported. `tls.ca`, `tls.cert`, `tls.key` and `tls.serverName` are not supported either, because the runtime decides
+ * which certificates to trust.
  *
  * @example
  * ```ts

@@ -10,7 +10,7 @@ export interface BackoffOptions {
   jitter?: number | undefined;
 }
 
-/** Returns the delay in milliseconds before the next retry. `attempt` is the number of failures so far, from 1. */
+/** Returns the delay before the next retry, in milliseconds. `attempt` is the number of failures, starting at 1. */
 export type Backoff = (attempt: number) => number;
 
 export function exponentialBackoff(options: BackoffOptions = {}, random: () => number = Math.random): Backoff {

@@ -7,8 +7,8 @@ export function digits(value: unknown): unknown {
 }
 
 /**
- * Returns a prototype whose `toJSON` converts each property with `write`. It has no constructor of its own, so objects
- * compare and print like object literals.
+ * Returns a prototype whose `toJSON` method converts each property value with the `write` function. The prototype has
+ * no `constructor` property of its own, so objects that use it compare and print like object literals.
  */
 export function jsonForm(write: (value: unknown) => unknown): object {
   function toJSON(this: object): object {

@@ -8,7 +8,7 @@ export interface PooledBuffer {
 
 interface Slab {
   readonly memory: ArrayBuffer;
-  /** Views into the slab. The first `taken` are allocated; the rest are left from earlier use and may be reused. */
+  /** Views into the slab. The first `taken` views have been allocated. The remaining views are kept for reuse. */
   readonly buffers: PooledBuffer[];
   taken: number;
   /** Number of allocated views that have not been freed. */
@@ -16,14 +16,17 @@ interface Slab {
 }
 
 /**
- * A slab allocator for small buffers. Allocating an ArrayBuffer costs more than filling it, and garbage collection
- * depends more on buffer memory than on buffer count, so slabs are reused. Views of the same position and length are
- * also reused, because creating one costs JavaScriptCore more than filling it.
+ * A slab allocator for small buffers. Slabs are reused, because allocating an ArrayBuffer costs more than filling it,
+ * and because garbage collection cost depends more on the total size of buffers than on their number. Views with the
+ * same position and length are also reused, because in JavaScriptCore creating a view costs more than filling it.
  */
 export interface BufferPool {
   /** Allocates `length` bytes. They are not zeroed. */
   place(length: number): PooledBuffer;
-  /** Frees a buffer, which must not be used afterwards. Call it at most once. Unfreed slabs are garbage-collected. */
+  /**
+   * Returns a buffer to the pool. A buffer must be freed at most once, and must not be used afterwards. If a buffer is
+   * never freed, its slab is garbage-collected instead of reused.
+   */
   free(buffer: PooledBuffer): void;
 }
 

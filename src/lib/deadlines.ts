@@ -28,10 +28,11 @@ interface Timer {
 
 /**
  * Tracks many deadlines with one timer, because most items complete early and a timer per item would be too costly.
- * When no items remain, the timer is unreferenced instead of cleared, to avoid restarting it for each sequential item.
+ * When no items remain, the timer is unreferenced instead of cleared. This avoids restarting the timer for every item
+ * when items are added one at a time.
  */
 export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): Deadlines<T> {
-  // Empty groups are removed lazily: deleting and re-adding one for each sequential item makes V8 rebuild the table.
+  // Empty groups are removed lazily, because deleting and re-adding a group for every item makes V8 rebuild the Set.
   const groups = new Set<LinkedList<T>>();
   // Number of items across all groups.
   let count = 0;
@@ -56,7 +57,8 @@ export function createDeadlines<T extends Due<T>>(expire: (item: T) => void): De
     timerAt = Number.POSITIVE_INFINITY;
     timer = undefined;
     const sure = sureAt !== undefined && at >= sureAt;
-    // If this timer was late too, expire only the items that were already overdue: responses for others may be unread.
+    // If the timer for the grace period also fired late, expire only the items that were overdue when the grace period
+    // began. Responses for the other items may have arrived but not been read yet.
     const over = !sure ? Number.NEGATIVE_INFINITY : graceMs(lateMs) > 0 ? foundAt : at;
     let next = Number.POSITIVE_INFINITY;
     const due: [LinkedList<T>, T][] = [];

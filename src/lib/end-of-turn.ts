@@ -4,5 +4,8 @@ import { real } from "./time.ts";
 /** The runtime's `setImmediate`, if any. Available in Node, Deno, Bun and some other runtimes. */
 const afterTurn = real("setImmediate" as keyof typeof globalThis) as ((work: () => void) => unknown) | undefined;
 
-/** Runs `work` after pending I/O is processed, or in a microtask without `setImmediate`. `work` must not throw. */
+/**
+ * Runs `work` after pending I/O has been processed. Falls back to a microtask if the runtime has no `setImmediate`.
+ * `work` must not throw.
+ */
 export const endOfTurn: (work: () => void) => void = afterTurn ? (work) => void afterTurn(work) : nextMicrotask;

@@ -1,9 +1,9 @@
 /**
- * Internal metadata about an error or a warning, so that no code depends on the wording of a message. It is kept out of
- * the public types and of JSON.
+ * Internal metadata about an error or a warning, which lets code avoid depending on the wording of a message. The
+ * metadata does not appear in the public types or in JSON output.
  */
 export interface ErrorDetails {
-  /** Names of the options that the message mentions as `"name"`. The CLI replaces them with its flags. */
+  /** Names of the options that appear in double quotes in the message. The CLI replaces these names with its flags. */
   readonly options?: readonly string[];
   /** A part of the message that applies only to API users. The CLI omits it. */
   readonly apiHint?: string;

@@ -1,9 +1,10 @@
 import { nextMicrotask } from "./next-microtask.ts";
 
 /**
- * Returns a setter for whether to keep the process alive; `apply` performs the ref or unref. The unref is deferred by a
- * microtask, because a loop that awaits one operation at a time would otherwise ref and unref in every iteration, which
- * costs as much as the operation.
+ * Returns a function that sets whether the process is kept alive. The `apply` callback performs the ref or unref.
+ *
+ * The unref is deferred by one microtask. Otherwise, a loop that awaits one operation at a time would ref and unref in
+ * every iteration, which costs as much as the operation itself.
  */
 export function createEventLoopRef(apply: (on: boolean) => void): (needed: boolean) => void {
   let needed = true;

@@ -6,7 +6,7 @@ import { createQueue, type Queue } from "./queue.ts";
  */
 export type InFlightOrder = "partition" | "key" | "none";
 
-/** The state that a window stores on each item. */
+/** The state that an {@link InFlightWindow} stores on each item. */
 export interface InFlightItem {
   /** The queue that the item is waiting in. Private to the window. */
   waitsIn?: Queue<object> | undefined;

@@ -1,16 +1,17 @@
 import { clearTimeout, setTimeout } from "./time.ts";
 export interface InTurnOptions<C> {
-  /** Time in milliseconds to wait for a candidate before also trying the next. A failure skips the wait. */
+  /** Time in milliseconds to wait for a candidate before also trying the next one, unless the candidate fails first. */
   patienceMs: number;
-  /** Whether a slow candidate is known to be alive. If so, it gets another `patienceMs`. */
+  /** Whether a slow candidate is known to be alive. If so, the wait is extended by another `patienceMs`. */
   isBusy?(candidate: C): boolean;
-  /** Whether the other candidates would fail in the same way. */
+  /** Whether the failure is final, because the other candidates would fail in the same way. */
   isFinal(reason: unknown): boolean;
 }
 
 /**
  * Tries candidates in order, with hedging: the first success wins, and slower attempts keep running but are ignored.
- * Rejects with a final failure, or with an `AggregateError` of all failures, in order.
+ * Rejects immediately if a failure is final (see `isFinal`). If all candidates fail, rejects with an `AggregateError`
+ * that lists the failures in candidate order.
  */
 export function inTurn<C, T>(
   candidates: readonly C[],

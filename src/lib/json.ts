@@ -11,8 +11,8 @@ export function parseJson(text: string): unknown {
 }
 
 /**
- * Returns the index after the JSON string that starts at `open`, or an index past the end if it is unterminated. A
- * regular expression would overflow the stack on many escapes.
+ * Returns the index after the JSON string that starts at index `open`. If the string is unterminated, returns an index
+ * past the end of `text`. Uses a loop, because a regular expression overflows the stack on strings with many escapes.
  */
 export function endOfString(text: string, open: number): number {
   let at = open + 1;
@@ -53,8 +53,10 @@ export function whatToAwait(value: unknown): string | undefined {
 }
 
 /**
- * Throws a `TypeError` if `text`, the JSON of `value`, has lost the content of an object such as a `Map` or a `Blob`.
- * `path` is the name of `value`.
+ * Throws a `TypeError` if serializing `value` as JSON dropped the content of an object such as a `Map` or a `Blob`.
+ *
+ * @param path The name of the value, for use in the error message.
+ * @param text The result of serializing `value`.
  */
 export function checkNothingEmptied(path: string, value: unknown, text: string): void {
   const isStream = Symbol.asyncIterator in Object(value);
@@ -62,7 +64,9 @@ export function checkNothingEmptied(path: string, value: unknown, text: string):
   if (found) {
     const kind = classOf(found.value) === "Object" ? found.value.constructor?.name : classOf(found.value);
     const fix = whatToAwait(found.value) ?? fixes[kind] ?? "convert it to a plain object, or add a toJSON method";
-    throw new TypeError(`"${[path, ...found.path].join(".")}" (${kind}) would lose its content as JSON; ${fix}`);
+    throw new TypeError(
+      `"${[path, ...found.path].join(".")}" (${kind}) would lose its content when serialized as JSON; ${fix}`,
+    );
   }
 }
 

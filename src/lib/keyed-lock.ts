@@ -1,6 +1,6 @@
 import { unlessAborted } from "./single-flight.ts";
 
-/** Runs work with the same key sequentially. If `signal` aborts, the caller stops waiting and starts immediately. */
+/** Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `work` starts immediately. */
 export type KeyedLock = <T>(key: string, signal: AbortSignal, work: () => Promise<T>) => Promise<T>;
 
 export function createKeyedLock(): KeyedLock {

@@ -2,7 +2,7 @@ import { endOfTurn } from "./end-of-turn.ts";
 import { unlessAborted } from "./single-flight.ts";
 import { sleep } from "./sleep.ts";
 
-/** The subset of Node's `Writable` used here. Only `_readableState` shows where a `Transform` is piped to. */
+/** The subset of Node's `Writable` used here. `_readableState` is the only way to find a `Transform`'s destinations. */
 interface NodeWritable {
   write(value: unknown, done: (error?: unknown) => void): unknown;
   end(): unknown;
@@ -16,9 +16,9 @@ interface NodeWritable {
 type Listener = (error?: unknown) => void;
 
 /**
- * Returns a web stream that pulls the next value only after the previous one was written, regardless of the
- * destination's buffers. Node's `pipeline` would fill those buffers from a web stream, so the result also has the
- * methods that make `pipeline` treat it as a Node stream and call `pipe`.
+ * Returns a web stream that pulls the next value only after the previous value has been written, regardless of the
+ * destination's buffer size. Node's `pipeline` would read ahead from a web stream to fill that buffer. To prevent this,
+ * the stream also has the methods of a Node stream, which makes `pipeline` call its `pipe` method.
  */
 export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
   const listeners = new Map<string, Set<Listener>>();
@@ -62,7 +62,7 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
     await pipeInto((value) => writer.write(value).then(passed), sink, options).finally(() => writer.releaseLock());
   }
 
-  /** Pipes through a transform. A value counts as written once it is accepted and all output has been read. */
+  /** Pipes through a transform. A value counts as written once it is accepted and all transform output is read. */
   function pipeThrough<R>(pair: ReadableWritablePair<R, V>, options?: StreamPipeOptions): ReadableStream<R> {
     const reader = pair.readable.getReader();
     const canceled = new AbortController();

@@ -10,8 +10,9 @@ class Waiting extends Set<() => void> {
 const waiting = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Runs `work` when `signal` aborts, or immediately if it already has. Returns a function that unregisters it. All
- * callbacks for a signal share one listener, because Node 20 warns about a leak at more than ten.
+ * Runs `work` when `signal` aborts, or immediately if it is already aborted. Returns a function that unregisters the
+ * callback. All callbacks for a signal share one event listener, because Node 20 prints a memory leak warning if a
+ * signal has more than ten listeners.
  */
 export function onAbort(signal: AbortSignal | undefined, work: () => void): (() => void) | undefined {
   if (signal?.aborted) {

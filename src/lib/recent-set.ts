@@ -1,4 +1,7 @@
-/** A set of the most recent `size` to `2 * size` values. Evicts in batches, which is cheaper than one at a time. */
+/**
+ * A set that retains at least the `size` most recently added values, and at most twice as many. Old values are evicted
+ * in batches, which is cheaper than evicting them individually.
+ */
 export class RecentSet<T> {
   readonly #size: number;
   #newer: Set<T> | undefined;

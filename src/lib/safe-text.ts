@@ -11,7 +11,7 @@ export function printable(text: string, limit: number = maxShown): string {
   return kept.replace(controlCharacters, " ");
 }
 
-/** Matches `JSON.parse` errors that quote their input: V8 quotes an excerpt, and JavaScriptCore the token. */
+/** Matches `JSON.parse` errors that quote their input. V8 quotes an excerpt, and JavaScriptCore quotes one token. */
 const quotedJson =
   /(?:Unexpected token '.{1,2}', )?(?:\.\.\.)?".{0,48}"(?:\.\.\.)? is not valid JSON|JSON Parse error: [^;]*/gs;
 const privateKey = /-----BEGIN [A-Z\d ]{0,20}PRIVATE KEY-----.*?(?:-----END [A-Z\d ]{0,20}PRIVATE KEY-----|$)/gs;

@@ -50,7 +50,7 @@ export function singleFlight<K, V>(): SingleFlight<K, V> {
   };
 }
 
-/** Settles like `promise`, or rejects with the reason of `signal` if it aborts first. */
+/** Returns a promise that settles like `promise`, but rejects with the abort reason if `signal` aborts first. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) {
     return promise;

@@ -19,7 +19,7 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Runs a function after `ms` milliseconds, without keeping the process alive. Returns a function that cancels it. */
+/** Runs `work` after `ms` milliseconds, without keeping the process alive. Returns a cancel function. */
 export function delay(work: () => void, ms: number): () => void {
   const timer = setTimeout(work, ms);
   unrefTimer(timer);

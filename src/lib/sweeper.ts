@@ -3,7 +3,7 @@ import { unrefTimer } from "./unref-timer.ts";
 
 /** Runs cleanup callbacks periodically, with one shared timer that does not keep the process alive. */
 export interface Sweeper {
-  /** Calls `visit` on every sweep until it returns `true`. It must not throw. Adding it again has no effect. */
+  /** Registers a callback that runs on every sweep until it returns `true`. It must not throw. Ignores duplicates. */
   add(visit: () => boolean): void;
   /** Stops sweeping, and ignores later calls to `add`. */
   close(): void;

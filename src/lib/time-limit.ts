@@ -3,7 +3,7 @@ import { onAbort } from "./on-abort.ts";
 
 /** A timeout for one operation. */
 export interface TimeLimit {
-  /** Aborts when the timeout expires, when one of the other signals aborts, or when `end()` is called. */
+  /** Aborts when the timeout expires, when a signal passed to `timeLimit` aborts, or when `end()` is called. */
   readonly signal: AbortSignal;
   /** Whether the timeout expired before `end()` was called. */
   isOver(): boolean;

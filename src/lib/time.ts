@@ -1,7 +1,7 @@
 // The clock and timers are captured at load time. An application's tests may install fake ones while calls are in
 // flight, which would make messages time out too early or never.
 
-/** The fake clock, if one is installed. Sinon's fake timers, also used by Vitest and Jest, keep the originals on it. */
+/** The fake clock, if installed. Sinon's fake timers (used by Vitest and Jest) store the real functions on it. */
 const { clock } = globalThis.setTimeout as { clock?: Record<string, unknown> };
 export const real = <K extends keyof typeof globalThis>(name: K): (typeof globalThis)[K] =>
   (clock?.[`_${name}`] ?? globalThis[name]) as (typeof globalThis)[K];

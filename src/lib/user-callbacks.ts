@@ -3,8 +3,8 @@ import { classOf, isError } from "./cross-realm.ts";
 // Helpers for calling application callbacks safely.
 
 /**
- * Returns the result of a callback that must be synchronous. If it is a promise, marks it as handled, because an
- * unhandled rejection would terminate the process.
+ * Returns the result of a callback that must be synchronous. If the callback returned a promise anyway, the promise is
+ * marked as handled, because an unhandled rejection would terminate the process.
  */
 export function syncResult<T>(given: T): T {
   if (typeof given === "object" && classOf(given) === "Promise") {

@@ -17,12 +17,12 @@ import type { TopicProducers } from "./topic-producers.ts";
 const feature: NewFeature = {
   name: "copying subscriptions",
   instead:
-    'list them in "subscriptions" and pass "admin" to verify the list, or restart their consumers before sending',
+    'list the subscriptions in the "subscriptions" option and pass "admin" to verify the list, or restart their consumers before sending',
 };
 
 /**
- * Copies the subscriptions of the `existing` partitions to the partitions that `grow` has added. Emits a warning if
- * that is not possible.
+ * Copies the subscriptions of the existing partitions to the partitions that the `grow` option has added. Emits a
+ * warning if the subscriptions cannot be copied.
  */
 export async function extendSubscriptions(
   cluster: Cluster,
@@ -40,7 +40,10 @@ export async function extendSubscriptions(
       { options: ["subscriptions"] },
     );
   if (all[0]?.dispatch() !== "reliable") {
-    return warn("running consumers", "discovery takes up to a minute, and non-reliable topics do not store messages");
+    return warn(
+      "running consumers",
+      "consumers take up to a minute to discover new partitions, and non-reliable topics do not store messages",
+    );
   }
   try {
     const doubtful = await copySubscriptions(cluster, names.slice(0, existing), names.slice(existing), signal);
@@ -57,8 +60,10 @@ export async function extendSubscriptions(
 }
 
 /**
- * Creates a cursor for each subscription at the start of the new partitions. Brokers do not report subscription types,
- * so this uses a seek, which unlike a consumer leaves the type unset. Returns the listed names that may be truncated.
+ * Creates a cursor for each subscription at the start of the new partitions. The cursor is created with a seek, which
+ * leaves the subscription type unset. Subscribing would require the type, which brokers do not report.
+ *
+ * Returns the subscription names that brokers may have truncated at a slash.
  */
 async function copySubscriptions(
   cluster: Cluster,
@@ -97,7 +102,10 @@ async function copySubscriptions(
   return doubtful;
 }
 
-/** Lists the topic's subscriptions that are not in the `subscriptions` option, or `undefined` if they are unknown. */
+/**
+ * Lists the topic's subscriptions that are missing from the `subscriptions` option. Returns `undefined` if the topic's
+ * subscriptions cannot be listed.
+ */
 async function otherSubscriptions(
   { topic, admin, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,

@@ -12,7 +12,10 @@ import { newest } from "../wire/generation.ts";
 /** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
 export type CreateProducerCall = (target: Target, wanted: WantedProducer, limits: Limits) => Promise<CreatedProducer>;
 
-/** Resolves the schema once, if the brokers have a registry. Pass `registry` only for a schema with a subject. */
+/**
+ * Returns a function that calls CreateProducer. If the brokers have a schema registry, the function resolves the schema
+ * on first use and caches the result. Pass `registry` only if the schema has a subject.
+ */
 export function createProducerCall(
   protocol: Protocol,
   schema: Schema<never, unknown>,

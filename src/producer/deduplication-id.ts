@@ -1,11 +1,14 @@
 import { attribute } from "../wire/attributes.ts";
 
-/** Returns the ID attribute for `deduplicate`. It includes the publish time, to detect IDs copied between messages. */
+/**
+ * Returns the ID attribute that the `deduplicate` option adds to a message. The value includes the publish time, so
+ * that consumers can detect an ID that was copied from another message.
+ */
 export function sentIdAttribute(session: string, sequence: number, publishTime: number): Record<string, string> {
   return { [attribute.sentId]: `${session}-${sequence}-${publishTime}` };
 }
 
-/** Returns a message's `session-sequence` ID, unless it is missing or was copied from another message. */
+/** Returns a message's deduplication ID, or `undefined` if the ID is missing or was copied from another message. */
 export function readDeduplicationId(attributes: Record<string, string>, publishTime: number): string | undefined {
   const match = attributes[attribute.sentId]?.match(/^([0-9a-f]{16}-\d{1,15})-(\d{1,15})$/);
   return match && Number(match[2]) === publishTime ? match[1] : undefined;

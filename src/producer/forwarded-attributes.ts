@@ -4,13 +4,14 @@ import { attribute } from "../wire/attributes.ts";
 import { attributesOn } from "../wire/control-attributes.ts";
 import type { SendOptions } from "./options.ts";
 
-// Applications copy and merge attributes, so forwarded ones are recognized by value, across all clients of the process.
+// Applications copy and merge attribute objects, so forwarded attributes are recognized by value rather than by object
+// identity. All clients in the process share the recorded values.
 
 type Attributes = Readonly<Record<string, string>>;
 
 const remembered = 2_000;
 const received = /* @__PURE__ */ new RecentSet<string>(remembered);
-/** Values that the application set itself. Exempt from the warning, even if they later appear on a received message. */
+/** Values that the application set itself. They never trigger the warning, even if a received message has them too. */
 const setByHand = /* @__PURE__ */ new RecentSet<string>(remembered);
 
 /** Returns the attribute values that could make a message expire, be canceled, or be treated as a request. */
@@ -31,7 +32,10 @@ export function noteReceived(attributes: Attributes): void {
   }
 }
 
-/** Applies `controlAttributes` to `attributes`. If it is unset, warns about values copied from a received message. */
+/**
+ * Applies the `controlAttributes` option to the message attributes. If the option is not set, emits a warning when a
+ * control attribute was copied from a received message.
+ */
 export function givenAttributes(options: SendOptions, events: EventLog): Attributes | undefined {
   const { attributes, controlAttributes } = options;
   if (attributes === undefined || controlAttributes === "keep") {
@@ -45,10 +49,10 @@ export function givenAttributes(options: SendOptions, events: EventLog): Attribu
       setByHand.add(value);
     } else if (!isReplaced(value, options)) {
       const problem =
-        "a sent message has the deadline, reply address or task of a received message, and may expire or be dropped with it";
+        "a sent message has the deadline, reply address or task of a received message, so it may expire or be dropped together with that message";
       events.warn(
         "ATTRIBUTES_FORWARDED",
-        `${problem}; set "controlAttributes" to "drop", or to "keep" if that is intended`,
+        `${problem}; set "controlAttributes" to "drop" to remove these attributes, or to "keep" to forward them`,
       );
     }
   }

@@ -19,12 +19,12 @@ export type SendAttemptHook = (message: SentMessage) => void;
 
 /**
  * The consumer operations that `createProducer` depends on. Brokers retain messages only for existing subscriptions,
- * and only a consumer can create one.
+ * and only a consumer can create a subscription.
  */
 export interface SubscriptionHooks {
   /**
-   * Rejects if the `subscriptions` option is not supported. Runs before the topic is created. Resolves to the
-   * subscriptions that the check found to exist.
+   * Rejects if the `subscriptions` option is not supported. Runs before the topic is created. Resolves with the names
+   * of the subscriptions that were found to exist already.
    */
   checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<ReadonlySet<string>>;
   /** Creates the missing subscriptions listed in the `subscriptions` option. */

@@ -10,8 +10,8 @@ import { isAnswer } from "../transport/call-failure.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 
 /**
- * Creates a missing topic or its missing partitions. Only the admin API accepts an intent, so it is called only for
- * missing topics: clients need no admin permission if the topic exists.
+ * Creates a missing topic, or its missing partitions, with an intent. This requires the admin API. The admin API is
+ * called only if something is missing, so clients need no admin permission to use an existing topic.
  */
 export async function createWithIntent(
   cluster: Cluster,
@@ -21,11 +21,11 @@ export async function createWithIntent(
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
   const instead = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
   const judge = judgeFor({ name: `the intent "${intent}"`, instead });
-  // Create the highest partition first, because other clients derive the partition count from it.
+  // Create the highest-numbered partition first, because other clients derive the partition count from its index.
   for (const name of namesAtBrokers(topic, partitions).reverse()) {
     const create = (url: string) =>
       brokers.unary(directTarget(url), createTopic, { name, intent }, { timeoutMs, signal }).catch((reason) => {
-        // Ignore a lost race with another client.
+        // Ignore the error if another client created the topic first.
         if (!(isAnswer(reason) && reason.message.includes(`'${name}' already exists`))) {
           throw reason;
         }

@@ -6,7 +6,7 @@ import { partitionsTrustMs, type TopicProducersState } from "./producer-state.ts
 import { defaultRoute, type Route } from "./routing.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
-/** Caches the producers set up by earlier requests of a Worker. On a hit, `createProducer` makes no broker call. */
+/** Caches the producers created by earlier requests of a Worker, so that `createProducer` can skip its broker calls. */
 export interface KnownProducers {
   find(options: ResolvedProducerOptions): TopicProducersState | undefined;
   add(options: ResolvedProducerOptions, state: TopicProducersState): void;
@@ -17,11 +17,11 @@ export interface KnownProducers {
 interface Entry {
   readonly state: TopicProducersState;
   readonly addedAt: number;
-  /** Snapshot of the broker-side producers, used to detect whether one has been recreated since. */
+  /** The broker-side producers at the time this entry was added. Used to detect that a producer has been recreated. */
   readonly original: readonly (BrokerProducer | undefined)[];
 }
 
-/** Maximum number of cached partitioners, and of cached producers per schema. An eviction only costs extra calls. */
+/** Maximum number of cached partitioners, and of cached producers per schema. Evicted entries are recreated on use. */
 const maxEntries = 1_000;
 
 export function createKnownProducers(): KnownProducers {
@@ -53,7 +53,7 @@ function keyOf({ topic, name, partitions, dispatch, access, subscriptions }: Res
 
 function isValid({ state, addedAt, original }: Entry, options: ResolvedProducerOptions): boolean {
   const mayHaveGrown = options.partitions === undefined && state.partitions > 0 && now() - addedAt >= partitionsTrustMs;
-  // A producer that had to be recreated may have recreated its topic too, without the subscriptions.
+  // Recreating a producer may also have recreated its topic, in which case the topic's subscriptions are gone.
   const mustBeOriginal = Boolean(options.subscriptions?.length);
   return (
     !mayHaveGrown && state.producers.every(({ current }, i) => current && (!mustBeOriginal || current === original[i]))

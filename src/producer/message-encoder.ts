@@ -3,10 +3,10 @@ import { writeUint32 } from "../lib/uint32.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
 
-// A hand-written encoder for SendMessage, the only call made for every message: a generic encoder would dominate its
-// cost. test/unit/producer compares the output with protobuf-es.
+// A hand-written encoder for SendMessage requests. SendMessage is called for every message, and a generic encoder would
+// dominate the cost of sending. The tests in test/unit/producer compare the output with that of protobuf-es.
 
-/** The fields, other than the payload, that are fixed when `send` is called. */
+/** The message fields that are determined when `send` is called, excluding the payload. */
 export interface MessageFields {
   readonly payloadLength: number;
   readonly attributes: Readonly<Record<string, string>>;
@@ -17,7 +17,7 @@ export interface MessageFields {
   readonly publishTime: number;
 }
 
-/** The message fields that depend on the destination, and change when the topic moves. */
+/** The message fields that depend on the destination. They change when the topic moves to another broker. */
 export interface MessageAddress {
   readonly topic: string;
   readonly producerName: string;
@@ -133,7 +133,7 @@ export function requestSize(request: Uint8Array): number {
 
 const nothing = new Uint8Array(0);
 
-/** Frees the cached encoding of an address. The next message rebuilds it. */
+/** Discards the cached encoding of an address. The encoding is rebuilt when the next message is sent. */
 export function releaseAddress(address: MessageAddress): void {
   address.encoded = undefined;
 }

@@ -75,14 +75,14 @@ export interface EncodedMessage {
   readonly buffer: PooledBuffer | undefined;
 }
 
-/** Size of a slab in the buffer pool. Kept small, because one queued message retains its whole slab. */
+/** Size of a slab in the buffer pool. Slabs are small, because a single queued message keeps a whole slab in memory. */
 const slabBytes = 4_096;
 /** Maximum size of a pooled request, in bytes. Larger messages get a dedicated buffer. */
 const largestInSlab = slabBytes >> 1;
-/** Pool of request buffers. Keeps up to 512 KiB of spare slabs, which is more than one event loop turn frees. */
+/** Pool of request buffers. It keeps up to 512 KiB of spare slabs, which covers those freed in one event loop turn. */
 const pool = createBufferPool(slabBytes, 128);
 
-/** Encodes a message, copying `payload` so that the caller may modify it. `size` is the {@link encodedSize}. */
+/** Encodes a message. The payload is copied, so the caller may modify it. `size` must equal the {@link encodedSize}. */
 export function encodeMessage(
   fields: MessageFields,
   payload: Uint8Array,
@@ -110,8 +110,9 @@ export function isFor(message: EncodedMessage, address: MessageAddress, codec: C
 }
 
 /**
- * Re-encodes a message for a new address, or returns it if nothing changed. The request contains the broker URL and
- * producer ID, and another protocol version may require a different payload encoding.
+ * Re-encodes a message for a new address, or returns the message unchanged if the address and codec are the same.
+ * Re-encoding is needed because the request contains the broker URL and producer ID, and because a different protocol
+ * version may require a different payload encoding.
  */
 export function readdressed(message: EncodedMessage, address: MessageAddress, codec: Codec): EncodedMessage {
   if (isFor(message, address, codec)) {

@@ -9,7 +9,8 @@ interface OpenProducer {
 
 /**
  * Tracks the open producers of a client. Uses weak references, because some applications create a producer per request
- * and never close it. The sweeper keeps a producer alive while it has messages, and for a minute or two afterwards.
+ * and never close it. The sweeper holds a strong reference to a producer while the producer has pending messages, and
+ * for one to two minutes afterwards.
  */
 export interface OpenProducers {
   /** Adds a producer. `releaseAccess` is called when the producer is closed or garbage-collected. */
@@ -21,10 +22,13 @@ interface Reference {
   deref(): OpenProducer | undefined;
 }
 
-/** Unregisters a producer. The parameter is unused: passing it makes the close listener keep the entry alive. */
+/** Unregisters a producer. The unused `member` parameter lets the close listener hold a strong reference to it. */
 type Cleanup = (member?: OpenProducer) => void;
 
-/** Creates the registry. Without `holdWeakly` or `FinalizationRegistry`, it retains producers until they are closed. */
+/**
+ * Creates the registry of open producers. If `holdWeakly` is `false` or the runtime has no `FinalizationRegistry`, the
+ * registry holds strong references to producers until they are closed.
+ */
 export function createOpenProducers(holdWeakly: boolean): OpenProducers {
   const members = new Set<Reference>();
   const collected = holdWeakly && globalThis.FinalizationRegistry ? new FinalizationRegistry(runCleanup) : undefined;
@@ -45,7 +49,7 @@ export function createOpenProducers(holdWeakly: boolean): OpenProducers {
   };
 }
 
-/** Creates a producer's cleanup callback. Top-level, because a closure in `add` would retain the producer. */
+/** Creates a producer's cleanup callback. Defined outside `add`, where a closure would retain the producer. */
 function createCleanup(members: Set<Reference>, reference: Reference, releases: readonly (() => void)[]): Cleanup {
   return () => {
     members.delete(reference);

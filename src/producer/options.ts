@@ -58,40 +58,46 @@ export interface ProducerOptions<T = Payload> {
    */
   topic: string;
   /**
-   * Producer name, included in every message. The broker treats producers with the same name on a topic as one
-   * producer, and remembers the name until the topic is unloaded. Default `"danube-js"`, in every process.
+   * Producer name, included in every message. The broker treats all producers with the same name on a topic as one
+   * producer, and remembers the name until the topic is unloaded. Default `"danube-js"`, which all processes share.
    */
   name?: string | undefined;
   /**
    * The schema that defines the payload type and encoding, such as `text("subject")` or
    * `json<Order>("orders", { schema })`. The client looks up the subject in the registry once, and by default registers
-   * it if it is missing. Every message carries the schema ID and version. The broker rejects a subject that differs
-   * from the topic's. Default: no schema; bytes and strings are sent as is.
+   * the subject if it is missing. Every message carries the schema ID and version. The broker rejects the producer if
+   * the topic uses a different subject. By default, no schema is used, and bytes and strings are sent unchanged.
    */
   schema?: Schema<T, unknown> | undefined;
   /**
    * Number of partitions. Each partition is a separate topic (`{topic}-part-0`, …) with its own broker and producer
-   * (`{name}-0`, …). `1` creates a partitioned topic with one partition. A mismatch with an existing topic fails with
-   * `TOPIC_CONFLICT`. Default: the existing topic's count; a new topic is not partitioned.
+   * (`{name}-0`, …). A value of 1 creates a partitioned topic with one partition. If the topic exists with a different
+   * partition count, `createProducer` rejects with `TOPIC_CONFLICT`.
+   *
+   * By default, the producer uses the partition count of the existing topic, or creates a non-partitioned topic.
    */
   partitions?: number | undefined;
-  /** Adds partitions if the topic has fewer than `partitions`. This remaps keys to partitions. Default `false`. */
+  /**
+   * If `true`, adds partitions when the existing topic has fewer than the `partitions` option specifies. Adding
+   * partitions changes which partition each key is routed to. Default `false`.
+   */
   grow?: boolean | undefined;
   /**
-   * Custom partitioner. Default: the FNV-1a hash of the key, as in the Rust, Go and Python clients, and round-robin for
-   * messages without a key.
+   * Custom partitioner. By default, messages with a key are routed by the FNV-1a hash of the key, as in the Rust, Go
+   * and Python clients. Messages without a key are distributed round-robin.
    */
   route?: Route | undefined;
   /**
    * The topic's dispatch strategy:
    *
-   * - `"reliable"`: the broker stores messages in the topic's log until every subscription has acknowledged them. They
-   *   reach the disk within about 5 seconds.
+   * - `"reliable"`: the broker stores messages in the topic's log until every subscription has acknowledged them.
+   *   Messages are written to disk within about 5 seconds.
    * - `"non-reliable"`: the broker delivers messages to connected consumers only, and does not store them.
    * - `reliable({ … })`: `"reliable"` with retention settings for Danube 0.4 and earlier.
    *
-   * The strategy is fixed when the topic is created, and a mismatch fails with `DISPATCH_MISMATCH`. Default: the
-   * existing topic's strategy; a new topic is `"non-reliable"`.
+   * The strategy is fixed when the topic is created. If the topic exists with a different strategy, `createProducer`
+   * rejects with `DISPATCH_MISMATCH`. By default, the producer uses the strategy of the existing topic, or creates a
+   * non-reliable topic.
    */
   dispatch?: Dispatch | ReliableDispatch | undefined;
   /**
@@ -101,23 +107,25 @@ export interface ProducerOptions<T = Payload> {
    */
   create?: { intent: Intent } | false | undefined;
   /**
-   * Subscriptions to create before the first message, for consumers that start later. Brokers retain messages only for
-   * subscriptions that already exist. Running consumers are not affected. A non-empty list implies reliable dispatch.
+   * Subscriptions to create before the first message is sent, so that consumers that start later miss no messages.
+   * Brokers retain messages only for subscriptions that already exist. Running consumers are not affected. A non-empty
+   * list implies reliable dispatch.
    *
-   * On an existing topic, detecting missing subscriptions requires Danube 0.17 or later, or the `admin` option.
-   * Otherwise the client emits the `SUBSCRIPTION_MISSING` warning. Pass an empty array to declare that no subscription
-   * needs the first messages. Not available in the publish-only entry points.
+   * On an existing topic, detecting missing subscriptions requires Danube 0.17 or later, or the `admin` option. If
+   * neither is available, the client emits the `SUBSCRIPTION_MISSING` warning. Pass an empty array if messages sent
+   * before the first consumer subscribes are not needed. This option is not available in the publish-only entry points.
    */
   subscriptions?: readonly ProducerSubscription[] | undefined;
   /** Admin client from `connectAdmin`, used to check which `subscriptions` already exist. */
   admin?: Admin | undefined;
   /**
-   * Access mode. `"exclusive"` requests to be the topic's only producer. Brokers do not enforce this; the client
-   * enforces it only among its own producers, with `EXCLUSIVE_PRODUCER`. Default `"shared"`.
+   * Access mode. Use `"exclusive"` to make this the topic's only producer. Brokers do not enforce exclusive access. The
+   * client enforces it only among its own producers, by rejecting a conflicting `createProducer` call with
+   * `EXCLUSIVE_PRODUCER`. Default `"shared"`.
    */
   access?: Access | undefined;
   /**
-   * Which messages keep the order of the `send` calls within a partition, even across retries:
+   * Determines which messages reach a partition in the order of the `send` calls, even across retries:
    *
    * - `"partition"` (default): all messages, with one message in flight at a time.
    * - `"key"`: messages with the same key.
@@ -128,10 +136,11 @@ export interface ProducerOptions<T = Payload> {
    * Whether to retry a message whose outcome is unknown because the connection failed before the response, a proxy
    * responded instead of the broker, or the attempt timed out:
    *
-   * - `"always"` (default): retry until the message is acknowledged or times out. It may be stored twice (at least
-   *   once).
-   * - `"never"`: reject with `outcome: "unknown"` (at most once). The code is `UNAVAILABLE` if the failure is
-   *   transient; that error is `retryable`, but retrying may create a duplicate. Permanent failures keep their code.
+   * - `"always"` (default): retry until the message is acknowledged or times out. The message may be stored twice
+   *   (at-least-once delivery).
+   * - `"never"`: reject with `outcome: "unknown"` (at-most-once delivery). For a transient failure, the error has the
+   *   code `UNAVAILABLE` and is `retryable`, although retrying may create a duplicate. For a permanent failure, the
+   *   error keeps its original code.
    *
    * In both modes, transient failures are retried if the broker definitely did not accept the message.
    */
@@ -141,14 +150,19 @@ export interface ProducerOptions<T = Payload> {
    * retries. Deduplication happens in the memory of the consuming process, not on the broker. Default `false`.
    */
   deduplicate?: boolean | undefined;
-  /** Maximum number of in-flight messages per partition, if `order` allows more than one. Default 256. */
+  /** Maximum number of in-flight messages per partition. Applies if `order` is `"key"` or `"none"`. Default 256. */
   maxInFlight?: number | undefined;
-  /** Maximum number of queued and in-flight messages. Beyond it, `send` rejects with `QUEUE_FULL`. Default 65,536. */
+  /**
+   * Maximum number of queued and in-flight messages. When this limit is reached, `send` rejects with `QUEUE_FULL`.
+   * Default 65,536.
+   */
   maxQueuedMessages?: number | undefined;
   /**
-   * Maximum encoded size of all queued and in-flight messages, in bytes. Beyond it, `send` rejects with `QUEUE_FULL`.
-   * `ready()` waits until a message of `maxMessageBytes` fits, so use at least a few times that value to avoid
-   * unnecessary waiting. Default 67,108,864 (64 MiB).
+   * Maximum total encoded size of the queued and in-flight messages, in bytes. If a message would exceed this limit,
+   * `send` rejects with `QUEUE_FULL`. Default 67,108,864 (64 MiB).
+   *
+   * `ready()` waits until the queue can hold another message of `maxMessageBytes` bytes. To avoid unnecessary waiting,
+   * set this limit to at least several times `maxMessageBytes`.
    */
   maxQueuedBytes?: number | undefined;
   /** Timeout for `createProducer`, in milliseconds. Default: the client's `createTimeoutMs`. */
@@ -164,28 +178,35 @@ export interface SendOptions {
   /** String key-value pairs (headers) delivered to consumers with the payload. */
   attributes?: Readonly<Record<string, string>> | undefined;
   /**
-   * How to handle a deadline, reply address, correlation ID or task in `attributes`. Use `"drop"` when copying the
-   * attributes of a received message to a new one, and `"keep"` when forwarding a request. Default: keep them, and emit
-   * the `ATTRIBUTES_FORWARDED` warning if they come from a received message.
+   * Determines how a deadline, reply address, correlation ID or task ID in `attributes` is handled. Use `"drop"` when
+   * copying the attributes of a received message to a new message, and `"keep"` when forwarding a request. By default,
+   * these attributes are kept, and the client emits the `ATTRIBUTES_FORWARDED` warning if they were copied from a
+   * received message.
    */
   controlAttributes?: "keep" | "drop" | undefined;
   /** Routing key. Selects the partition, and groups messages for `order: "key"` and key-shared subscriptions. */
   key?: string | undefined;
-  /** Aborts `send`, which then rejects with `CANCELED`. The error's `outcome` shows if the message may still arrive. */
+  /**
+   * Aborts the `send` call, which then rejects with `CANCELED`. The error's `outcome` property indicates whether the
+   * message may still be delivered.
+   */
   signal?: AbortSignal | undefined;
   /** Timeout for this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
   timeoutMs?: number | undefined;
   /**
-   * Idempotency key, such as the ID of an outbox row: 1 to 256 characters, unique within the topic. Consumers receive
-   * it as `message.id`. A consuming process remembers at least the last 50,000 IDs it has handled, and discards a
-   * message whose ID was already handled for the same subscription.
+   * Idempotency key, such as the ID of an outbox row. Must be 1 to 256 characters long and unique within the topic.
+   * Consumers receive the key as `message.id`. A consuming process remembers at least the last 50,000 IDs it has
+   * handled, and discards a message whose ID was already handled for the same subscription.
    */
   deduplicationId?: string | undefined;
   /** Time to live in milliseconds, measured from this call. Consumers skip expired messages. Default: no expiry. */
   ttlMs?: number | undefined;
   /** ID of the task that the message belongs to, for use with `danube.cancel`. Use a unique ID for each task. */
   task?: string | undefined;
-  /** A received message whose task this message inherits. If the parent has no task, its `id` is the task ID. */
+  /**
+   * A received message whose task ID the new message inherits. If the parent message does not belong to a task, the
+   * parent's `id` is used as the task ID.
+   */
   parent?: { readonly id: string; readonly attributes: Readonly<Record<string, string>> } | undefined;
 }
 
@@ -193,7 +214,7 @@ export interface SendOptions {
 export interface ResolvedProducerOptions {
   topic: string;
   name: string;
-  /** The schema, with its payload type erased. `send` gets the type from the original options. */
+  /** The schema, with its payload type erased. The payload type of `send` is inferred from the original options. */
   schema: Schema<never, unknown>;
   partitions: number | undefined;
   grow: boolean;
@@ -305,7 +326,7 @@ function resolveDispatch({
     dispatch = dispatchOfIntent(create.intent, dispatch);
   }
   if (subscriptions && dispatch === "non-reliable") {
-    throw optionError("subscriptions", 'requires dispatch "reliable": non-reliable topics do not store messages');
+    throw optionError("subscriptions", "requires reliable dispatch, because non-reliable topics do not store messages");
   }
   return { dispatch: subscriptions?.length ? "reliable" : dispatch, retention };
 }
@@ -382,8 +403,8 @@ export function checkSendOptions(options: SendOptions): void {
 /** Options for `close`. */
 export interface CloseOptions {
   /**
-   * Maximum time to wait, in milliseconds. Sends that are still pending then reject with `CLOSED`. Default: wait until
-   * each message is settled or reaches its own timeout.
+   * Maximum time to wait, in milliseconds. Sends that are still pending after this time reject with `CLOSED`. By
+   * default, `close` waits until each message is acknowledged, fails or times out.
    */
   timeoutMs?: number | undefined;
 }

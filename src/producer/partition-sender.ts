@@ -111,7 +111,7 @@ export function createPartitionSender(
     if (call) {
       entry.call = undefined;
       call.cancel();
-      // Deferred, so that messages that are canceled together do not start one after another.
+      // Free the slot later, so that canceling several messages at once does not start sending the next canceled one.
       nextMicrotask(() => window.done(entry));
     }
   }
@@ -133,7 +133,7 @@ export function createPartitionSender(
     }
   }
 
-  /** Sends a message with retries until it is settled. `tried` holds the failure of a fast-path attempt, if any. */
+  /** Sends a message, retrying until it is settled. `tried` contains the error of a failed first attempt, if any. */
   async function deliver(entry: QueueEntry, tried: unknown[]): Promise<void> {
     const over = cluster.outages.trying(entry.limitMs);
     await send(entry, tried).then(
@@ -174,7 +174,7 @@ export function createPartitionSender(
       judge: async (reason) => {
         const { producer } = entry;
         if (!producer) {
-          // The failure occurred while creating the producer, which has already retried it.
+          // Creating the producer failed. That step performs its own retries.
           return judge("CreateProducer", reason, topic);
         }
         const verdict = judge("SendMessage", reason, topic);
@@ -190,7 +190,7 @@ export function createPartitionSender(
     });
   }
 
-  /** Fails the message without a retry, but still invalidates the owner for the next message if needed. */
+  /** Fails the message without a retry. If the topic may have moved, also invalidates the cached owner. */
   function giveUp({ error, action }: Verdict, entry: QueueEntry, producer: BrokerProducer): Verdict {
     entry.outcome = "unknown";
     if (action === "locate") {
@@ -233,7 +233,7 @@ function note(entry: QueueEntry, error: DanubeError): void {
 }
 
 export function tooLarge(size: number, limit: number): DanubeError {
-  const message = `encoded message size ${size} exceeds the limit of ${limit} bytes (including attributes, key and names)`;
+  const message = `encoded message size ${size} exceeds the limit of ${limit} bytes (the size includes the attributes, key and other metadata)`;
   return new DanubeError("MESSAGE_TOO_LARGE", message, { outcome: "not-sent" });
 }
 

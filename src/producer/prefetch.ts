@@ -3,8 +3,8 @@ import { findShape } from "../cluster/find-shape.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import type { TopicShape } from "../cluster/topic-shape.ts";
 
-// Read-only lookups that start early, so that the step that needs the result does not wait for a round trip. They never
-// reject: if one fails, that step repeats the lookup and handles the failure.
+// Read-only lookups that are started early, so that a later step does not have to wait for a round trip. These lookups
+// never reject. If a lookup fails, the step that needs the result repeats the lookup and handles the failure.
 
 /** Looks up the owners of topics or partitions, which also fills the owner cache. */
 export function prefetchOwners(
@@ -18,8 +18,8 @@ export function prefetchOwners(
 export type PrefetchedShape = Promise<TopicShape | undefined>;
 
 /**
- * Resolves to the topic's layout only if it is partitioned. Any other result may be stale, because another client may
- * be creating the topic.
+ * Resolves with the topic's layout if the topic is partitioned, and with `undefined` otherwise. A missing or
+ * non-partitioned result may be stale, because another client may be creating the topic.
  */
 export function prefetchShape({ shape }: Cluster, topic: string, signal: AbortSignal): PrefetchedShape {
   return shape(topic, signal).then(
@@ -28,7 +28,7 @@ export function prefetchShape({ shape }: Cluster, topic: string, signal: AbortSi
   );
 }
 
-/** Resolves to the prefetched layout, or queries it again. */
+/** Returns the prefetched partition layout if there is one, and otherwise queries the broker. */
 export async function currentShape(
   cluster: Cluster,
   topic: string,

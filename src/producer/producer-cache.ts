@@ -15,18 +15,18 @@ import { type ProducerStateStore, partitionsTrustMs, type TopicProducersState } 
 import { hashModulo } from "./routing.ts";
 import type { BrokerProducer, TopicProducerState } from "./topic-producer.ts";
 
-/** Timeout for reading the store. It is short, because a miss only costs a lookup. */
+/** Timeout for reading from the store. The timeout is short, because a cache miss only costs one broker lookup. */
 const patienceMs = 500;
 const longestValue = 2 ** 20;
 
 /**
- * A key-value store that outlives a process or the isolate of a Worker, such as a Cloudflare `KVNamespace`. Both
- * functions may return a promise.
+ * A key-value store that outlives the process or Worker isolate, such as a Cloudflare `KVNamespace`. The `get` and
+ * `put` methods may be synchronous or return a promise.
  */
 export interface CacheStore {
   /** Returns the value stored under the key, or `null` or `undefined` if there is none. */
   get(key: string): string | null | undefined | Promise<string | null | undefined>;
-  /** Stores a value. The client does not wait for the promise. */
+  /** Stores a value. If this method returns a promise, the client does not wait for it. */
   put(key: string, value: string): unknown;
 }
 
@@ -45,7 +45,7 @@ type Part = [seed: string, connectUrl: string, proxy: boolean, brokerUrl: string
  * Stale or corrupt entries are replaced, at the latest when the first message is sent. If the store fails, the client
  * emits the `CACHE_FAILED` warning. An unresponsive store delays `createProducer` by 500 ms.
  *
- * Keep the store private: write access allows redirecting messages to any address that a broker could advertise.
+ * Keep the store private. Anyone with write access can redirect messages to any address that a broker could advertise.
  *
  * @throws `TypeError` if `store` lacks a `get` or `put` method.
  *
@@ -70,7 +70,7 @@ function createStateStore(
   const complain = (what: string, error: unknown) =>
     events.warn("CACHE_FAILED", `cache ${what}() failed: ${printable(errorText(error), 200)}`);
 
-  /** Returns a producer's identity and cache key. The key has only a hash of it, because stores limit key length. */
+  /** Returns a producer's identity and its cache key. The identity is hashed in the key, as stores limit key length. */
   function identityOf({ topic, name, partitions, dispatch, access }: ResolvedProducerOptions) {
     const identity = JSON.stringify([seeds, gateway, topic, name, partitions, dispatch, access]);
     return { identity, key: `danube:1:${hashModulo(identity, 2 ** 48).toString(16)}:${topic.slice(0, 200)}` };
@@ -104,7 +104,10 @@ function createStateStore(
     }
   }
 
-  /** Parses a cache entry. Returns `undefined` if it is stale or does not match, and throws if it is malformed. */
+  /**
+   * Parses a cache entry. Returns `undefined` if the entry is stale or does not match the producer options. Throws if
+   * the entry is malformed.
+   */
   function read(text: string, mine: string, options: ResolvedProducerOptions): TopicProducersState | undefined {
     const [identity, at, partitions, dispatch, parts] = JSON.parse(text) as [string, number, number, string, Part[]];
     const young = at <= Date.now() && Date.now() - at < partitionsTrustMs;
@@ -149,9 +152,10 @@ function createStateStore(
     return { owner, producerId, address, codec, dispatchIsSure: dispatchIsSure === true };
   }
 
-  /** Validates a stored address like a lookup response, and throws if the client must not connect to it. */
+  /** Validates a cached address with the rules for lookup responses. Throws if the address is not allowed. */
   function ownerOf(topic: string, told: AdvertisedAddress, seed: string): Owner {
-    // If the seed that returned the address is unknown, assume the one with the strictest redirect rules.
+    // If the bootstrap broker that returned the address is unknown, assume an https broker, for which the redirect
+    // rules are strictest.
     const asked = directTarget(seed || (seeds.find((url) => url.startsWith("https:")) ?? (seeds[0] as string)));
     if (!seeds.includes(asked.url)) {
       throw new TypeError("unknown bootstrap broker in cache entry");

@@ -24,7 +24,7 @@ import type { TopicProducer } from "./topic-producer.ts";
 import type { TopicProducers } from "./topic-producers.ts";
 import { createWritable } from "./writable.ts";
 
-/** The session and sequence counter for message IDs. In a Worker, all requests that use a producer share it. */
+/** The session ID and sequence counter for message IDs. In a Worker, these are shared across requests. */
 export interface Numbering {
   readonly session: string;
   /** The sequence number of the latest message. */
@@ -47,7 +47,7 @@ export interface ProducerHandle<T = never> {
   onClosed(listener: () => void): void;
 }
 
-/** Creates the public producer object for producers that already exist on the brokers. Does no I/O. */
+/** Creates the public `Producer` object after its broker-side producers have been created. Performs no I/O. */
 export function createProducerHandle<T>(
   context: SendContext,
   parts: ProducerParts,

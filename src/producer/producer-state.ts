@@ -10,12 +10,12 @@ export interface TopicProducersState {
   readonly producers: readonly TopicProducerState[];
 }
 
-/** How long a stored partition count is trusted if `partitions` is unset. Other clients may add partitions. */
+/** How long a cached partition count is used if the `partitions` option is not set. Other clients may change it. */
 export const partitionsTrustMs = 60_000;
 
 /** Stores producer state for reuse by later clients. Stale state is detected on the first send. */
 export interface ProducerStateStore {
-  /** Returns the state stored for these options, if any. Rejects only with the reason of `signal`. */
+  /** Returns the state stored for these options, if any. Rejects only if `signal` aborts. */
   load(
     options: ResolvedProducerOptions,
     signal: AbortSignal,

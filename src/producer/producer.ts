@@ -8,8 +8,8 @@ import type { WritableOptions } from "./writable.ts";
 export interface Producer<T = Payload> {
   /**
    * Publishes a message, and resolves with its ID when the broker has accepted it. At that point, a reliable topic has
-   * the message in its log, and writes it to disk within about 5 seconds. A non-reliable topic has passed it to the
-   * connected consumers, if any. The payload is encoded synchronously, during the call.
+   * stored the message in its log, and writes it to disk within about 5 seconds. A non-reliable topic has passed the
+   * message to the connected consumers, if any. The payload is encoded synchronously, before `send` returns.
    *
    * While the broker is unavailable, the message stays queued and is retried on the topic's new owner. Retrying an
    * attempt with an unknown outcome may create a duplicate; see {@link ProducerOptions.resend}.
@@ -17,9 +17,9 @@ export interface Producer<T = Payload> {
    * Rejects with a `TypeError` for invalid arguments, or with a {@link DanubeError} whose `outcome` shows whether the
    * message may have arrived:
    *
-   * - `TIMEOUT` after `timeoutMs`.
-   * - `QUEUE_FULL` or `MESSAGE_TOO_LARGE`, immediately if a client limit is exceeded.
-   * - `SCHEMA_REJECTED`, immediately if the schema validates payloads.
+   * - `TIMEOUT` if the message is not acknowledged within `timeoutMs`.
+   * - `QUEUE_FULL` or `MESSAGE_TOO_LARGE` if a limit is exceeded. Client-side limits are checked immediately.
+   * - `SCHEMA_REJECTED` if the payload is invalid. A schema that validates payloads does so immediately.
    * - `CANCELED`, `CLOSED`, or an error from the broker.
    *
    * @example
@@ -44,7 +44,7 @@ export interface Producer<T = Payload> {
   ready(): Promise<void>;
   /**
    * Returns a stream that publishes each written value, with backpressure. Closing the stream flushes the queue and
-   * leaves the producer open. The first failed send errors the stream.
+   * leaves the producer open. If a send fails, the stream enters the errored state.
    *
    * @example
    * ```ts
@@ -92,7 +92,10 @@ export interface ProducerStatus {
   acknowledged: bigint;
   /** Number of messages that failed after being queued. */
   failed: bigint;
-  /** The topic or partitions that have no known owner. The client looks up the owner while messages are queued. */
+  /**
+   * The topic or partitions whose owner is currently unknown. The client keeps looking up the owner as long as messages
+   * are queued.
+   */
   recovering: {
     topic: string;
     /** When the owner was lost, as Unix time in milliseconds. */

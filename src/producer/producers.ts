@@ -21,7 +21,7 @@ import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProduce
 
 /** Creates, tracks and closes the producers of one client. */
 export interface Producers {
-  /** Implements `createProducer`. The `subscriptions` option requires `hooks`. */
+  /** Implements `createProducer`. The `hooks` argument is required if the `subscriptions` option is used. */
   create<T>(options: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>>;
   /** Resumes a producer that another request of a Worker created. Does no I/O. */
   resume<T>(parts: ProducerParts): ProducerHandle<T>;
@@ -43,7 +43,7 @@ export function createProducers(client: ClientContext, { cache, known, onSendAtt
   const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
   const context = { ...client, cache, deadlines, onSendAttempt };
   const acquireAccess = createAccessControl();
-  // No weak references in Workers: finalizers run outside any request, and producers end with their request anyway.
+  // Workers do not use weak references: finalizers run outside any request, and producers end with their request.
   const open = createOpenProducers(known === undefined);
 
   async function create<T>(given: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
@@ -64,7 +64,7 @@ export function createProducers(client: ClientContext, { cache, known, onSendAtt
       throw closedError("the client");
     }
     if (options.access === "exclusive") {
-      context.cluster.events.warn("ACCESS_NOT_ENFORCED", `${options.topic}: brokers do not enforce access "exclusive"`);
+      context.cluster.events.warn("ACCESS_NOT_ENFORCED", `${options.topic}: brokers do not enforce exclusive access`);
     }
 
     const parts = { options, topicProducers, numbering: createNumbering() };

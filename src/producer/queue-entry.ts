@@ -23,7 +23,7 @@ export interface MessageSender extends AttemptListener {
   readonly timeoutMs: number;
   /** Fails a pending message. */
   drop(entry: QueueEntry, error: DanubeError): void;
-  /** Returns the latest error from reaching the topic's owner, or `undefined` while connected. */
+  /** Returns the latest error that occurred while contacting the topic's owner, or `undefined` while connected. */
   trouble(): DanubeError | undefined;
 }
 
@@ -61,7 +61,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   told: AttemptListener | undefined;
   /** The error from the most recent failed attempt. */
   failure: DanubeError | undefined;
-  /** The in-flight call. Set only on the fast path. */
+  /** The in-flight call. Set only for a first attempt that bypasses the retry loop. */
   call: Cancelable | undefined;
   /** Resolves the promise returned by `send` with `result`. */
   resolve: ((result: never) => void) | undefined;
@@ -131,7 +131,7 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   onAnswer(_answer: unknown, lease: Lease): void {
     (this.told ?? this.sender).acknowledged(this);
-    // Release the connection last, because doing so may run the code of a custom transport.
+    // Release the connection last, because releasing it may call into a custom transport.
     lease.done();
   }
 

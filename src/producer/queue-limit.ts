@@ -17,9 +17,9 @@ export interface QueueLimitOptions {
 export interface QueueLimit {
   /** Counts a new message, or returns `false` if the queue is full. */
   enter(size: number): boolean;
-  /** Removes a message. `through` is `false` for a failed message, which does not count toward the send rate. */
+  /** Removes a message. Pass `false` for `through` if the message failed, to exclude it from the send rate. */
   leave(size: number, through?: boolean): void;
-  /** Resolves when a new message would fit and would be sent in time. */
+  /** Resolves when the queue has capacity for a new message and can send it well before its timeout. */
   ready(): Promise<void>;
   /** Resolves all pending `ready()` calls. */
   releaseAll(): void;
@@ -27,7 +27,10 @@ export interface QueueLimit {
   bytes(): number;
 }
 
-/** Lifetime of an unused reservation. Expiring it on every event loop turn would be costly with a slow broker. */
+/**
+ * Time after which capacity reserved by `ready()` is released if no `send` follows. Releasing reservations on every
+ * event loop turn instead would be costly when the broker is slow.
+ */
 const forgetMs = 10;
 
 export function createQueueLimit({
@@ -39,7 +42,7 @@ export function createQueueLimit({
 }: QueueLimitOptions): QueueLimit {
   let messages = 0;
   let bytes = 0;
-  // Reservations: resolved `ready()` calls not yet followed by `send`. Many callers may compete for the last slot.
+  // Number of resolved `ready()` calls not yet followed by `send`. Counted so that callers do not claim the same slot.
   let promised = 0;
   let forgetting: ReturnType<typeof setTimeout> | undefined;
   let waiting: (() => void)[] = [];

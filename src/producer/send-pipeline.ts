@@ -35,7 +35,7 @@ export function createSendPipeline(
   topicProducers: readonly TopicProducer[],
 ): SendPipeline {
   const { topic, order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
-  // With a slow broker, messages in a full queue would time out before they are sent.
+  // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
   const horizonMs = options.sendTimeoutMs * lateShare;
   const rate = createSendRate(horizonMs);
   const late = (messages: number) => !rate.allows(messages) || queue.oldestAgeMs() > horizonMs;

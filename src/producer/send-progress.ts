@@ -9,15 +9,18 @@ import type { ResolvedProducerOptions } from "./options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
 import type { SendQueue } from "./send-queue.ts";
 
-/** How long an idle partition is still reported as stalled. Without new messages, a recovery cannot be observed. */
+/** How long a stalled partition is still reported after it becomes idle. An idle partition cannot show recovery. */
 const forgetAfterMs = 10_000;
 /** Window over which queue growth is measured. Growth is reported only if a message has waited for `longWaitMs`. */
 const growthMs = 15_000;
 const longWaitMs = 2_000;
-/** Minimum growth factor to report. Smaller changes are noise from an application that limits its concurrency. */
+/** Minimum queue growth factor to report. Smaller changes also occur when an application limits its concurrency. */
 const minGrowth = 1.2;
 
-/** The sampled state of one partition. Durations count samples, so that a suspended process does not look stalled. */
+/**
+ * The sampled state of one partition. Durations are derived from the number of samples rather than from the clock, so
+ * that a suspended process does not appear stalled.
+ */
 interface PartitionProgress {
   readonly name: string;
   readonly sender: PartitionSender;
@@ -60,7 +63,7 @@ export class SendProgress implements ProgressSource {
     }
   }
 
-  /** Records a `ready()` call. An application that applies backpressure keeps a long queue on purpose. */
+  /** Records a `ready()` call. A long queue is expected with backpressure, so queue growth is not reported. */
   onPaced(): void {
     this.#isPaced = true;
   }
@@ -103,7 +106,7 @@ export class SendProgress implements ProgressSource {
     } else {
       this.#lengths = [...this.#lengths.slice(-growthMs / sampleMs), length];
     }
-    // Compare the peaks of both halves, so that bursts that drain do not count.
+    // Compare the peak lengths in the two halves of the sampling window, so that short bursts are not reported.
     const half = Math.ceil(this.#lengths.length / 2);
     const hasGrown =
       this.#lengths.length > growthMs / sampleMs &&
@@ -117,8 +120,8 @@ export class SendProgress implements ProgressSource {
     const { topic, order } = this.#options;
     const waitSeconds = Math.round(this.#queue.oldestAgeMs() / 1_000);
     const fixes = {
-      partition: 'order: "partition" (the default) allows one message per round trip; set order: "key" or "none"',
-      key: 'order: "key" allows one message per key per round trip; use more keys, raise "maxInFlight"',
+      partition: 'the default ordering allows only one message per round trip; set "order" to "key" or "none"',
+      key: 'ordering by key allows only one message per key per round trip; use more keys, raise "maxInFlight"',
       none: 'raise "maxInFlight", add partitions',
     };
     return `send queue for ${topic} keeps growing (${this.#length()} messages, oldest ${waitSeconds} s); ${fixes[order]}, or await ready() before send()`;
@@ -142,6 +145,6 @@ function describeStalled(stalled: readonly PartitionProgress[]): string {
   const seconds = Math.max(...stalled.map(({ unansweredMs }) => unansweredMs)) / 1_000;
   const trouble = stalled.map(({ sender }) => sender.trouble()).find(Boolean);
   const fix =
-    'check the broker. If it is up, a subscription may be blocking the topic, as happens after a failover on Danube 0.15 and earlier; pass "admin" to subscribe(), or delete the subscription';
+    'check that the broker is running; if it is, a subscription may be blocking the topic (a known issue after a failover on Danube 0.15 and earlier), so pass "admin" to subscribe() or delete the subscription';
   return `no message to ${names} was acknowledged for ${seconds} s (${trouble?.message ?? "no response from the broker"}); ${fix}`;
 }

@@ -20,7 +20,7 @@ export interface SendQueue {
   ): Promise<T>;
   /** Resolves when all previously added messages are settled. */
   flush(): Promise<void>;
-  /** Fails each pending message with the result of `error`. */
+  /** Fails all pending messages. The `error` callback creates the error for each message. */
   giveUp(error: (entry: QueueEntry) => DanubeError): void;
   /** Age of the oldest message in milliseconds, or 0 if the queue is empty. */
   oldestAgeMs(): number;

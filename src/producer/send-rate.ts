@@ -13,13 +13,13 @@ export interface SendRate {
   allows(messages: number): boolean;
 }
 
-/** Number of queued messages that is always allowed: enough to measure the rate and saturate every ordering mode. */
+/** Number of messages that may always be queued. This is enough to measure the rate and saturate any ordering mode. */
 const atLeast = 64;
 /** Weight of one sample in the exponential moving average. */
 const weight = 0.05;
 /** Maximum duration of one sample, so that an outage is not mistaken for a slow broker. */
 const longestMs = 1_000;
-/** Interval below which acknowledgments are timed in batches of `atOnce`, to avoid the cost of reading the clock. */
+/** If acknowledgments arrive at shorter intervals than this, they are timed in batches to read the clock less often. */
 const shortMs = 0.1;
 const atOnce = 8;
 

@@ -26,7 +26,7 @@ export interface SetupContext extends ClientContext {
   readonly cache: ProducerStateStore | undefined;
 }
 
-/** Makes the broker calls of `createProducer`: creates the topic, the producers on its owners, and subscriptions. */
+/** Performs the broker calls for `createProducer`, which create the topic, its producers and any subscriptions. */
 export function setUpProducer(
   context: SetupContext,
   options: ResolvedProducerOptions,
@@ -75,7 +75,7 @@ export function setUpProducer(
   });
 }
 
-/** Creates a topic if it is missing, by creating a temporary producer. Without an intent, brokers require one. */
+/** Creates a missing topic by creating a temporary producer, which is how brokers create topics without an intent. */
 export async function createTopic(context: ClientContext, options: ResolvedProducerOptions): Promise<void> {
   // Bypasses the caches, which may remember a topic that was deleted.
   const topicProducers = await withinTime(context.cluster, limitsOf(context, options), (signal) =>
@@ -115,7 +115,10 @@ function requireConsumers(hooks: SubscriptionHooks | undefined): SubscriptionHoo
   return hooks;
 }
 
-/** Rewords a `DISPATCH_MISMATCH` error caused by `subscriptions`, where the advice to omit `dispatch` does not help. */
+/**
+ * Rewords a `DISPATCH_MISMATCH` error that the `subscriptions` option caused. The default message suggests omitting the
+ * `dispatch` option, which would not help in this case.
+ */
 function explainMismatch(error: unknown, topic: string): unknown {
   if (isDanubeError(error) && error.code === "DISPATCH_MISMATCH") {
     const message = `"subscriptions" requires a reliable topic, but ${topic} is non-reliable`;

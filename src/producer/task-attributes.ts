@@ -2,7 +2,7 @@ import { checkInteger, checkNonEmptyString, describe } from "../lib/check.ts";
 import { attribute } from "../wire/attributes.ts";
 import type { SendOptions } from "./options.ts";
 
-/** Returns the task ID to send. Numeric IDs are prefixed, because brokers would treat them as an offset to cancel. */
+/** Returns the task ID to send. Numeric IDs get a prefix, because brokers interpret them as offsets when canceling. */
 export function taskId(task: unknown): string {
   checkNonEmptyString("task", task);
   return /^\s*\+?\d+\s*$/.test(task) ? `task:${task}` : task;

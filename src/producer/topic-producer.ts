@@ -46,14 +46,14 @@ export interface TopicProducerState {
 export interface TopicProducerOptions {
   topic: string;
   name: string;
-  /** The requested dispatch strategy, or `undefined` to adopt the topic's. */
+  /** The requested dispatch strategy, or `undefined` to use the strategy of the existing topic. */
   dispatch: Dispatch | undefined;
   /** The strategy for a new topic if `dispatch` is unset. Default `"non-reliable"`. */
   likely?: Dispatch | undefined;
   access: Access;
   /** Retention settings, used by Danube 0.4 and earlier. */
   retention: ReliableDispatch | undefined;
-  /** Whether this is a whole topic rather than a partition. A partitioned topic with the same name may exist. */
+  /** Whether this is a non-partitioned topic rather than a partition. A partitioned topic may have the same name. */
   plain: boolean;
   /** The prefetched partition layout. Set only if `plain` is `true`. */
   shape?: PrefetchedShape | undefined;
@@ -77,7 +77,7 @@ export interface TopicProducer {
   alive(producer: BrokerProducer, signal: AbortSignal): Promise<boolean>;
   /** Topic or partition name. */
   readonly topic: string;
-  /** Returns the current or most recent producer. One must have been created. */
+  /** Returns the current or most recent producer. Must not be called before the first producer has been created. */
   latest(): BrokerProducer;
   /** Returns the latest error while the producer is unavailable, and `undefined` otherwise. */
   trouble(): DanubeError | undefined;
@@ -139,7 +139,7 @@ export function createTopicProducer(
         : await creations.attempt(topic, () => create(owner, signal), signal);
     } catch (reason) {
       if (adopting && judge("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
-        // The topic exists with the other strategy, and the caller did not request one.
+        // The caller did not request a dispatch strategy, so switch to the strategy of the existing topic.
         state.dispatch = state.dispatch === "reliable" ? "non-reliable" : "reliable";
         return create(owner, signal);
       }
@@ -147,7 +147,7 @@ export function createTopicProducer(
     }
   }
 
-  /** Rejects if a partitioned topic has this name. Danube 0.6.1 and earlier would create a second topic with it. */
+  /** Rejects if a partitioned topic has the same name. Danube 0.6.1 and earlier would create a duplicate topic. */
   async function refusePartitions(signal: AbortSignal): Promise<void> {
     const partitions = partitionCount(await currentShape(cluster, topic, options.shape, signal));
     if (partitions > 0) {

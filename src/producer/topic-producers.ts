@@ -46,7 +46,7 @@ export function stateOf({ partitions, all }: TopicProducers): TopicProducersStat
   return { partitions, producers: all.map((topicProducer) => topicProducer.state) };
 }
 
-/** Restores producers from saved state. Does no I/O: the first message detects a lost or moved producer. */
+/** Restores producers from saved state without any I/O. A lost or moved producer is detected on the first send. */
 export function resumeTopicProducers(
   context: ClientContext,
   options: ResolvedProducerOptions,
@@ -118,7 +118,8 @@ async function attach(
   }
 
   async function attachPartitions(count: number, existing: number, owners: Promise<(Owner | undefined)[]>) {
-    // New partitions must match the existing dispatch strategy. If any may be missing, attach an existing one first.
+    // New partitions must use the same dispatch strategy as the existing ones. If a partition may be missing, create
+    // the producer of an existing partition first to find out the strategy.
     const copiesDispatch = dispatch === undefined && existing > 0 && !(await owners).every((owner) => owner?.certain);
     const known = copiesDispatch ? one({}, existing - 1) : undefined;
     const like = await known?.get(signal);
@@ -135,9 +136,11 @@ async function attach(
 }
 
 /**
- * Returns the partition count after the broker rejected a non-partitioned producer with `TOPIC_CONFLICT`. Rethrows
- * other errors, and conflicts with a topic that does not exist. Returns 0 for a non-partitioned topic: if two clients
- * create one concurrently, brokers mistake the other client's topic for a partition.
+ * Returns the topic's partition count after the broker has rejected a non-partitioned producer with `TOPIC_CONFLICT`.
+ * Rethrows `reason` if it is a different error or if the topic does not exist.
+ *
+ * Returns 0 if the topic is not partitioned. This happens when two clients create the same topic concurrently, because
+ * brokers then mistake the other client's topic for a partition.
  */
 async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicShape>): Promise<number> {
   if (!isDanubeError(reason) || reason.code !== "TOPIC_CONFLICT") {
@@ -160,7 +163,8 @@ function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions,
   if (shape.kind === "none" || shape.partitions === partitions || (grow && shape.partitions < partitions)) {
     return;
   }
-  const remedy = shape.partitions < partitions ? '; set "grow: true" to add partitions, which remaps keys' : "";
+  const remedy =
+    shape.partitions < partitions ? '; set "grow: true" to add partitions (this changes how keys are routed)' : "";
   const message = `partition count mismatch for ${topic}: requested ${partitions}, found ${shape.partitions}${remedy}`;
   throw new DanubeError("TOPIC_CONFLICT", message);
 }

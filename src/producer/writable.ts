@@ -18,8 +18,9 @@ interface Sink<T> {
 }
 
 /**
- * Returns a stream that writes to a producer. It accepts values while the queue has capacity, so a pipe runs at the
- * broker's speed. The first failed send errors the stream, and closing it waits for all written values.
+ * Returns a stream that writes to a producer. The stream accepts values only while the send queue has capacity, so a
+ * pipe runs at the broker's speed. If a send fails, the stream enters the errored state. Closing the stream waits until
+ * all written values are settled.
  */
 export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): WritableStream<T> {
   const { key, attributes } = options;
@@ -31,12 +32,12 @@ export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): W
         key: typeof key === "function" ? syncResult(key(value)) : key,
         attributes: typeof attributes === "function" ? syncResult(attributes(value)) : attributes,
       });
-      // Do not await the send, so that several messages can be in flight. A failure still errors the stream.
+      // Do not await the send, so that several messages can be in flight. A later failure still aborts the stream.
       sent.catch((reason: unknown) => {
         failure ??= { reason };
         controller.error(reason);
       });
-      // An immediate rejection fails this write.
+      // If the send is rejected immediately, reject this write as well.
       await Promise.race([sent, Promise.resolve()]);
     },
     async close() {

@@ -24,7 +24,7 @@ export const deadLetterAttribute = {
   producerId: "x-original-producer-id",
   attempts: "x-delivery-attempt",
   reason: "x-failure-reason",
-  /** The schema ID and version, such as `7:2`. Needed because the admin API omits them from stored messages. */
+  /** The schema ID and version, such as `7:2`. The admin API does not return these fields for stored messages. */
   schema: "x-original-schema",
   brokerAddress: "x-original-broker-addr",
   poisonPolicy: "x-poison-policy",

@@ -11,7 +11,7 @@ export function varintLength(value: number): number {
   return length;
 }
 
-/** Writes a safe integer as a varint. Returns the offset after it. */
+/** Writes a safe integer as a varint. Returns the offset after the last byte written. */
 export function writeVarint(bytes: Uint8Array, start: number, value: number): number {
   let at = start;
   let rest = value;
@@ -28,7 +28,7 @@ export function writeVarint(bytes: Uint8Array, start: number, value: number): nu
   return at;
 }
 
-/** Writes a length-prefixed UTF-8 string. Returns the offset after it. */
+/** Writes a length-prefixed UTF-8 string. Returns the offset after the last byte written. */
 export function writeText(bytes: Uint8Array, start: number, text: string): number {
   const length = utf8Length(text);
   const at = writeVarint(bytes, start, length);
@@ -43,7 +43,7 @@ export function writeText(bytes: Uint8Array, start: number, text: string): numbe
   return at + length;
 }
 
-/** Returns the UTF-8 length of `text` in bytes. `text` must be well-formed: each surrogate counts as two bytes. */
+/** Returns the UTF-8 length of `text` in bytes. The result is correct only if `text` has no lone surrogates. */
 export function utf8Length(text: string): number {
   let length = text.length;
   for (let i = 0; i < text.length; i++) {

@@ -1,5 +1,5 @@
-// gRPC status codes with Connect's names, for `import * as Code`. Not imported from Connect, which most callers do not
-// otherwise need. They are separate constants so that bundlers can inline them.
+// gRPC status codes, named as in Connect, for use with `import * as Code`. They are not imported from Connect, because
+// most callers do not otherwise depend on it. They are separate constants so that bundlers can inline them.
 
 export const Canceled = 1;
 export const Unknown = 2;

@@ -7,15 +7,15 @@ import {
 import { map, string } from "./message.ts";
 import type { RpcMethod } from "./rpc.ts";
 
-/** Maximum number of unrelated receive buffer bytes that a payload may retain before it is copied. */
+/** A payload is copied if it would otherwise keep more than this many unrelated bytes of a receive buffer in memory. */
 const maxBeside = 16_384;
 
 /** A message received from a broker. */
 export type DeliveredMessage = Omit<StreamMessage, "publishTime"> & { publishTime: number };
 
 /**
- * ReceiveMessages with a hand-written decoder, because the generated one would dominate the cost of a message. Anything
- * unexpected, including new fields and malformed input, falls back to the generated decoder.
+ * The ReceiveMessages method with a hand-written decoder, because the generated decoder would dominate the cost of
+ * receiving a message. For unexpected input, such as unknown fields or malformed data, the generated decoder is used.
  */
 export const receiveMessages: RpcMethod<ReceiveRequest, DeliveredMessage> = {
   ...receiveByTable,
@@ -41,12 +41,13 @@ export function compact(message: DeliveredMessage): void {
   }
 }
 
-/** Caches parts of the latest ID: consecutive messages share them, and base-36 formatting is slow. */
+/** Caches the base-36 parts of the latest message ID. Formatting is slow, and consecutive IDs share these parts. */
 const last = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
 
 /**
- * Returns an ID that is stable across redeliveries, which brokers do not flag. It includes the producer's fields,
- * because offsets restart when a log is lost.
+ * Returns a message ID that is stable across redeliveries, since brokers do not mark redelivered messages. The offset
+ * alone is not unique, because offsets restart when a topic's log is lost. The ID therefore also includes the producer
+ * ID, publish time and request ID.
  */
 export function idOf({ msgId, publishTime, requestId }: DeliveredMessage): string {
   const { topicOffset = 0n, producerId = 0n, topicName = "" } = msgId ?? {};
@@ -74,7 +75,7 @@ const names: (Known<string> | undefined)[] = new Array(256).fill(undefined);
 /** The offset after the varint that `readNumber` last read. */
 let next = 0;
 
-/** Reads a varint of up to 49 bits that ends before `end`. Returns -1 for anything else. */
+/** Reads a varint. Returns -1 if the varint is longer than 49 bits or does not end before the offset `end`. */
 function readNumber(encoded: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let at = start, scale = 1; at < end && scale < 2 ** 49; scale *= 0x80) {
@@ -135,7 +136,8 @@ function readName(encoded: Uint8Array, start: number, end: number): string {
 
 /** Decodes a message on the fast path. Returns `undefined` if the message requires the generated decoder. */
 function read(encoded: Uint8Array): DeliveredMessage | undefined {
-  // A spread avoids V8's pretenuring: once objects from a literal survive a collection, later ones count as long-lived.
+  // Use a spread to avoid V8's pretenuring. If objects from an object literal survive a garbage collection, V8
+  // allocates later objects from that literal in the old generation.
   const result: DeliveredMessage = { ...empty, attributes: {} };
   for (let at = 0; at < encoded.length; ) {
     const tag = encoded[at] as number;

@@ -1,4 +1,4 @@
-// Other differences between broker versions have their own version ranges in protocol/features.ts.
+// Broker differences that do not affect the protocol version are listed in protocol/features.ts.
 
 /**
  * A protocol version, named after the first Danube release that uses it. Each version has an incompatible
@@ -14,5 +14,5 @@ export interface ProtocolState {
   generation: Generation;
 }
 
-/** The version assumed until another one is detected. */
+/** The newest protocol version. The client assumes this version until it detects a different one. */
 export const newest: Generation = "0.6";

@@ -3,7 +3,7 @@ import { isBytes } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
 
 // Encodes and decodes Protobuf with the field tables that `buf generate` writes to gen/. Loading protobuf-es would take
-// longer than loading the rest of the client. test/unit/wire compares the two.
+// longer than loading the rest of the client. The tests in test/unit/wire compare this codec with protobuf-es.
 
 /** A wire value. Small integers are numbers, which are much faster than bigints. */
 type Raw = number | bigint | Uint8Array;
@@ -13,7 +13,7 @@ export interface Field<V> {
   readonly no: number;
   /** The Protobuf wire type: varint (0) or length-delimited (2). */
   readonly wireType: 0 | 2;
-  /** The default value, which is not encoded. If it is `undefined`, every defined value is encoded. */
+  /** The default value, which is omitted when encoding. If the default is `undefined`, all set values are encoded. */
   readonly zero: V;
   /** Converts a value to its wire form. Returns an array for a repeated field or a map. */
   write(value: V): Raw | Raw[];
@@ -87,7 +87,7 @@ function varint(value: number | bigint): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/** Calls `told` for each field. Fixed-width fields, which no Danube message uses, are passed as bytes. */
+/** Calls the `told` callback for each field. Fixed-width fields, which no Danube message uses, are passed as bytes. */
 function readFields(bytes: Uint8Array, told: (no: number, wireType: number, raw: Raw) => void): void {
   let at = 0;
   const number = () => {

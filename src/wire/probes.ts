@@ -2,7 +2,7 @@ import { extendVisibility, subscribe } from "../../gen/danube/danube_api_wire.ts
 import { type MessageType, messageType, uint32 } from "./message.ts";
 import type { RpcMethod } from "./rpc.ts";
 
-// Requests that deliberately differ from proto/, to detect what a broker supports.
+// Requests that deliberately deviate from the definitions in proto/, used to detect which features a broker supports.
 
 const empty: MessageType<object> = messageType<object>({});
 
@@ -10,8 +10,8 @@ const empty: MessageType<object> = messageType<object>({});
 export const extendNothing: RpcMethod<object, object> = { ...extendVisibility, input: empty, output: empty };
 
 /**
- * A Subscribe call whose request has only a number, in the key filters field. Brokers that support key-shared
- * subscriptions fail to decode it; older brokers skip the field. See protocol/key-shared.ts.
+ * A Subscribe call whose request contains only a number in the key filters field. Brokers that support key-shared
+ * subscriptions fail to decode this request, whereas older brokers ignore the field. See protocol/key-shared.ts.
  */
 export const subscribeWithNumber: RpcMethod<{ keyFilters: number }, object> = {
   ...subscribe,

@@ -6,7 +6,11 @@ import type { TransportTable } from "../../transport/select-transport.ts";
 import { newest } from "../../wire/generation.ts";
 import type { Build } from "./build.ts";
 
-/** Returns a build that can only publish, to Danube 0.6 or later. Errors for other features point to `fullEntry`. */
+/**
+ * Returns a build that supports only publishing, and only to Danube 0.6 or later.
+ *
+ * @param fullEntry The entry point that error messages recommend for unsupported features.
+ */
 export function publishOnlyBuild(transports: TransportTable, fullEntry: string): Build {
   return {
     transports,

@@ -22,7 +22,7 @@ export interface RequestOwned {
 }
 
 export interface RequestContexts<T> {
-  /** Returns the context of the current request, creating it if needed. `likely` is checked first. */
+  /** Returns the context of the current request, creating it if needed. Checks the `likely` context first, if given. */
   here(likely?: RequestContext<T>): RequestContext<T>;
   /** Returns the context of the current request, if it has one. */
   find(likely?: RequestContext<T>): RequestContext<T> | undefined;
@@ -30,12 +30,12 @@ export interface RequestContexts<T> {
 
 /**
  * Maximum number of idle contexts. Workers do not report when a request has ended, so the least recently used contexts
- * are evicted. If such a request continues, it gets a new context and has to reconnect.
+ * are evicted. A request that continues after its context was evicted gets a new context and has to reconnect.
  */
 const maxIdle = 16;
-/** Time without timer activity after which a busy context's request is assumed to have ended, allowing eviction. */
+/** If a busy context shows no activity for this long, its request is assumed to have ended and it can be evicted. */
 const endedAfterMs = 60_000;
-/** Maximum number of contexts. Each holds a connection and messages, and a Worker is limited to 128 MB. */
+/** Maximum number of contexts. Each context holds a connection and messages, and a Worker has 128 MB of memory. */
 const maxContexts = 2_048;
 
 /** Keeps one instance of a resource for each active request. */
@@ -52,7 +52,7 @@ export function createRequestContexts<T extends RequestOwned>(options: RequestCo
     return [...contexts.keys()].findLast(({ isHere }) => isHere());
   }
 
-  /** Evicts up to two idle contexts for each new one, so that the pool shrinks after a peak. */
+  /** Evicts up to two idle contexts whenever a context is created, so that the pool shrinks after a traffic peak. */
   function evictIdle(): void {
     const target = Math.max(maxIdle - 1, contexts.size - 2);
     for (const [context, usedAt] of contexts) {

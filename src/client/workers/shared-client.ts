@@ -15,9 +15,9 @@ import { sharedProducer } from "./shared-producer.ts";
 
 /**
  * Implements `connect` in Workers. Connections, timers and promises belong to the request that created them, so the
- * returned object forwards each call to a client of the current request. Those clients share their setup.
+ * returned object forwards each call to a per-request client. All per-request clients share one `ClientSetup`.
  *
- * `thisRequest` returns a function that reports whether it is called in the same request again.
+ * @param thisRequest Captures the current request, and returns a function that checks whether that request is current.
  */
 export function connectShared(argument: ConnectArgument, build: Build, thisRequest: () => () => boolean): Danube {
   const setup: ClientSetup = { ...createSetup(argument, build), knownProducers: createKnownProducers() };

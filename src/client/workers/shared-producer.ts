@@ -9,8 +9,10 @@ import type { Client } from "../create-client.ts";
 import type { RequestContext, RequestContexts } from "./request-contexts.ts";
 
 /**
- * Returns a producer that any request can use. It delegates to a per-request producer, created on first use. `handle`
- * is the producer of the current request.
+ * Returns a producer that can be used in any request. It delegates to a per-request producer, which is created on first
+ * use.
+ *
+ * @param handle The producer that was created for the current request.
  */
 export function sharedProducer<T>(
   contexts: RequestContexts<Client>,
