@@ -10,11 +10,11 @@ import { directTarget, type Target, targetKey } from "./connection-pool.ts";
 export interface AddressResolverOptions {
   /** The configured broker URLs. */
   seeds: readonly string[];
-  /** Whether advertised addresses without a scheme mean TLS. */
+  /** Whether to use TLS for advertised addresses that have no scheme. */
   secure: boolean;
   /** Whether a broker reached over TLS may redirect to one without TLS. */
   allowInsecure: boolean;
-  /** Whether every call goes to the seed, which routes it by broker name. */
+  /** Whether the seed is a gateway, which receives every call and routes it by broker name. */
   gateway: boolean;
   mapBrokerUrl: ((url: string) => string) | undefined;
   /** Maximum number of remembered brokers, so that a malicious server cannot exhaust memory. Default 4,096. */
@@ -27,14 +27,16 @@ export type AdvertisedAddress = Pick<TopicLookupResponse, "connectUrl" | "broker
 /** Converts advertised broker addresses into targets to connect to. */
 export interface AddressResolver {
   /**
-   * Returns the canonical object for a target. Many topics share a target, and connections are looked up by identity.
+   * Returns the canonical object for a target. Many topics share a target, and the pool looks up connections by object
+   * identity.
    */
   shared(target: Target): Target;
   /**
-   * Returns the target that a lookup response points to. Throws {@link CallFailure} if it is invalid or not allowed.
+   * Returns the target that a lookup response points to. Throws {@link CallFailure} if the advertised address is
+   * invalid or not allowed.
    */
   targetOf(told: AdvertisedAddress, type: "connect" | "redirect", asked: Target): Target;
-  /** The seeds that were queried, and the brokers that lookups returned. */
+  /** Returns the seeds that have been queried and the brokers that lookups have discovered. */
   learned(): Iterable<Target>;
 }
 
@@ -61,13 +63,14 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
       const url = dialled(asked.url, connectUrl);
       return { url, behindProxy: headerOf(nameIn(found, url), asked.url), advertised: connectUrl };
     }
-    // On Connect, the responding broker is the owner, whatever address it advertises.
+    // A broker that responds with Connect is the owner, regardless of the address that it advertises.
     return type === "connect" ? asked : { ...directTarget(dialled(asked.url, connectUrl)), advertised: connectUrl };
   }
 
   /**
-   * The URL to connect to for an advertised address. Old brokers omit the scheme, and faulty ones may send anything.
-   * A broker cannot know whether a proxy in front of it terminates TLS, so a known URL of the same host takes priority.
+   * Returns the URL to connect to for an advertised address. Old brokers omit the scheme, and faulty brokers may send
+   * an invalid address. A broker cannot know whether a proxy in front of it terminates TLS, so an already known URL
+   * with the same host and port takes priority over the advertised one.
    */
   function dialled(asked: string, advertised: string): string {
     try {
@@ -109,7 +112,9 @@ export function nameIn({ brokerUrl, connectUrl }: AdvertisedAddress, otherwise: 
   return printable(brokerUrl || connectUrl || otherwise, maxNameLength);
 }
 
-/** Validates a broker name for the proxy routing header. Throws {@link CallFailure} if it is not a valid value. */
+/**
+ * Validates a broker name for the proxy routing header. Throws {@link CallFailure} if it is not a valid header value.
+ */
 function headerOf(name: string, asked: string): string {
   if (!/^[\x21-\x7e]+$/.test(name)) {
     throw new CallFailure("garbled", `invalid broker address ${quoted(name)} advertised by ${asked}`);

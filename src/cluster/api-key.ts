@@ -12,10 +12,13 @@ export interface ApiKeyOptions {
   attemptTimeoutMs: number;
 }
 
-/** Time to cache a token. Brokers do not report its lifetime; the official clients of those versions use an hour. */
+/**
+ * Time to cache a token. Brokers do not report a token's lifetime, and the official clients for Danube 0.10 and earlier
+ * assume one hour.
+ */
 const keptForMs = 3_600_000;
 
-/** Exchanges an API key for a token at the first seed that responds (Authenticate, 0.10 and earlier). */
+/** Exchanges an API key for a token by calling Authenticate on the seeds. Requires Danube 0.10 or earlier. */
 export function apiKeyTokens(
   apiKey: string,
   options: ApiKeyOptions,

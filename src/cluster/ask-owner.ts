@@ -27,7 +27,7 @@ export interface NewFeature {
   readonly details?: ErrorDetails;
 }
 
-/** An error classifier whose messages state the version or permission that the feature requires. */
+/** Creates an error classifier whose messages state the broker version or permission that a feature requires. */
 export function judgeFor({ name, permission = "ManageTopic", instead, details }: NewFeature): Judge<string> {
   return (call, reason, topic) => {
     const verdict = judge(call, reason, topic);
@@ -50,8 +50,8 @@ export function isUnavailableFeature(error: unknown): boolean {
 export type TimedAsk = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;
 
 /**
- * Runs `work` against the owner of a topic or partition, and retries transient failures. Other brokers would respond
- * from their local logs.
+ * Runs `work` against the owner of a topic or partition, and retries transient failures. The call must go to the owner,
+ * because any other broker would respond from its local log.
  */
 export function askOwner<T>(
   cluster: Cluster,

@@ -8,7 +8,7 @@ import { recover } from "./recovery.ts";
 export interface OwnerCall<T> {
   /** Name of the topic or partition. */
   topic: string;
-  /** Stops the retries. */
+  /** Stops the retries when aborted. */
   signal: AbortSignal;
   /** Sends the call to the currently known owner. */
   call(owner: Owner): Promise<T>;

@@ -23,13 +23,13 @@ export interface CallContext {
 export interface BrokerCallRequest<A> {
   readonly target: Target;
   readonly timeoutMs: number;
-  /** Whether to omit the token. Set for the call that obtains it. */
+  /** Whether to send the call without a token. Set for the call that obtains the token. */
   readonly withoutToken?: boolean | undefined;
   /** Leases a connection. Default: the target's current connection. */
   lease?(pool: ConnectionPool): Lease;
   /** Sends the request, and reports the result to `call`. */
   send(transport: BrokerTransport, header: Metadata, call: BrokerCall<A>): Cancelable | undefined;
-  /** Called just before the request is sent. From then on, its outcome can be unknown. */
+  /** Called just before the request is sent. After this point, a failed request may still have reached the broker. */
   onSending(): void;
   /** Called with the response. The callee must release `lease`. */
   onAnswer(answer: A, lease: Lease): void;
@@ -37,8 +37,9 @@ export interface BrokerCallRequest<A> {
 }
 
 /**
- * A call to a broker. Attaches the token, leases a connection, and retries if the token is rejected and another one is
- * available. An instance is created for every message, so the class avoids promises and per-instance closures.
+ * A call to a broker. Attaches the token, leases a connection, and retries if the broker rejects the token and a
+ * different token is available. An instance is created for every message, so the class avoids promises and per-instance
+ * closures.
  */
 export class BrokerCall<A> implements Cancelable {
   readonly #context: CallContext;
@@ -151,7 +152,7 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** Waits for the token, at most for the call's timeout, and then sends the request. */
+  /** Waits for the token and then sends the request. The wait is limited by the call's timeout. */
   async #await(ask: (signal: AbortSignal) => Promise<string>): Promise<void> {
     const limit = timeLimit(this.#request.timeoutMs);
     this.#running = { cancel: limit.end };
@@ -182,7 +183,7 @@ export class BrokerCall<A> implements Cancelable {
     );
   }
 
-  /** Releases the lease with the call's failure. */
+  /** Releases the lease and reports the call's failure to the connection. */
   #end(reason: unknown): void {
     const lease = this.#lease;
     const { timeoutMs } = this.#request;

@@ -17,7 +17,7 @@ export interface CallOptions {
   /** Timeout of this attempt, in milliseconds. */
   timeoutMs: number;
   signal?: AbortSignal | undefined;
-  /** Whether to omit the token. Set for the call that obtains it. */
+  /** Whether to send the call without a token. Set for the call that obtains the token. */
   withoutToken?: boolean | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface CallOptions {
  */
 export interface BrokerClient {
   unary<I, O>(target: Target, rpc: RpcMethod<I, O>, request: Partial<I>, options: CallOptions): Promise<O>;
-  /** Creates a call of any kind without starting it. The result goes to the callbacks of `request`. */
+  /** Creates a unary or streaming call without starting it. The result is passed to the callbacks of `request`. */
   call<A>(request: BrokerCallRequest<A>): Pick<BrokerCall<A>, "begin" | "cancel">;
   status(): ConnectionStatus[];
   close(): void;

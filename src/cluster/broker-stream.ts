@@ -20,18 +20,21 @@ export interface BrokerStreamRequest<I, O> {
   target: Target;
   rpc: RpcMethod<I, O>;
   request: Partial<I>;
-  /** Milliseconds to wait for the broker to start responding. After that, the stream may stay open. */
+  /** Time in milliseconds to wait for the broker to start responding. Does not limit how long the stream stays open. */
   timeoutMs: number;
 }
 
 /** A handle to a server-streaming call. */
 export interface BrokerStream extends MessageStream {
   /**
-   * Checks whether the pool has replaced the stream's connection, since not every transport detects a dead connection.
-   * Call it when the broker reports the stream as open.
+   * Checks whether the pool has replaced the stream's connection. The check is needed because not every transport
+   * detects a dead connection. Call this method when the broker reports that the stream is open.
    */
   isLeftBehind(): boolean;
-  /** The target for health checks. Uses the stream's connection if it has capacity, to verify that it is alive. */
+  /**
+   * The target for health checks. If the stream's connection has spare capacity, health checks use that connection,
+   * which verifies that it is alive.
+   */
   readonly probe: Target;
 }
 
@@ -48,8 +51,8 @@ export interface BrokerStreamListener<O> {
 }
 
 /**
- * Opens a stream from a broker on a connection with spare capacity. Not a method of {@link BrokerClient}, so that
- * publish-only builds do not include it.
+ * Opens a stream from a broker on a connection with spare capacity. This function is separate from {@link BrokerClient}
+ * so that publish-only builds do not include it.
  */
 export function openBrokerStream<I, O>(
   brokers: Pick<BrokerClient, "call">,
@@ -70,7 +73,10 @@ interface AttemptListener {
   failed(failure: CallFailure): void;
 }
 
-/** A server-streaming call. A class avoids per-instance closures, since thousands of streams may be open. */
+/**
+ * A server-streaming call. Implemented as a class to avoid per-instance closures, since thousands of streams may be
+ * open.
+ */
 class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, BrokerStream, LongStream {
   readonly target: Target;
   readonly timeoutMs: number;
@@ -85,7 +91,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   #call: Pick<BrokerCall<void>, "begin" | "cancel"> | undefined;
   // The current attempt. Until a message arrives, the call may be retried with another token.
   #attempt: Attempt | undefined;
-  // Whether the call has a response, after which this object must release the connection.
+  // Whether the call has received a response. From then on, this object is responsible for releasing the connection.
   #isAnswered = false;
   #isOpen = false;
   #isOver = false;
@@ -129,11 +135,11 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
   }
 
   isLeftBehind(): boolean {
-    // The call holds the lease until the first message arrives, so take it over here.
+    // Take over the lease, which the call would otherwise hold until the first message arrives.
     this.#takeLease();
     const connection = this.#connection;
     if (connection?.current && freeOn(connection) <= 0 && this.#forCalls?.current === false) {
-      // This connection has no capacity for a probe, and the one that unary calls used has died.
+      // This connection has no capacity for a health check, and the connection that unary calls used has failed.
       this.#pool?.replace(connection);
     }
     return connection?.current === false;
@@ -150,7 +156,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
     this.#end();
     if (this.#isOpen) {
-      // The stream was open, so cancelling it is no evidence of a dead connection, however long it was idle.
+      // Cancelling an open stream does not indicate a dead connection, no matter how long the stream was idle.
       this.#takeLease();
     }
     if (this.#isAnswered) {
@@ -236,7 +242,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     }
   }
 
-  /** Takes over the connection lease from the call, which is then no longer retried. */
+  /** Takes over the connection lease from the call. After that, the call is no longer retried. */
   #takeLease(): void {
     if (!this.#isAnswered) {
       this.#attempt?.call.onAnswer();
@@ -264,7 +270,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
 class Attempt implements StreamListener {
   readonly #told: AttemptListener;
   readonly call: BrokerCall<void>;
-  /** The transport's stream. Still `undefined` during a synchronous failure. */
+  /** The transport's stream, or `undefined` if the transport reports a failure before it has returned the stream. */
   stream: MessageStream | undefined;
 
   constructor(told: AttemptListener, call: BrokerCall<void>) {

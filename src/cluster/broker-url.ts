@@ -1,14 +1,14 @@
-/** Danube's client port, for addresses given as a bare host name. */
+/** Danube's default client port, used for addresses that consist of only a host name. */
 const defaultPort = 6650;
 /** Maximum length of a broker URL. A host name has at most 253 characters. */
 const longestUrl = 1_024;
 
 /**
- * Reduces a broker address to scheme, host and port: the form that is dialled and that keys transports.
+ * Reduces a broker address to its scheme, host and port. The result is used to connect and to identify transports.
  *
- * Brokers 0.7.2 and earlier advertise `host:port` without a scheme, and users write that too; `secure` then selects
- * the scheme. A bare host gets Danube's port, while a URL keeps the default port of its scheme. IPv6 brackets are
- * optional.
+ * If the address has no scheme, `secure` selects one. Users may omit the scheme, and Danube 0.7.2 and earlier advertise
+ * `host:port`. A bare host name gets Danube's default port, while a URL keeps the default port of its scheme. Brackets
+ * around an IPv6 address are optional.
  */
 export function normaliseUrl(address: string, secure: boolean): string {
   const text = address.trim();
@@ -18,7 +18,7 @@ export function normaliseUrl(address: string, secure: boolean): string {
   const [scheme] = /^[a-z][a-z0-9+.-]*:\/\//i.exec(text) ?? [];
   const authority = inBrackets(text.slice(scheme?.length ?? 0).replace(/\/$/, ""));
   const url = parsed((scheme ?? (secure ? "https://" : "http://")) + authority);
-  // Reject the extras that `URL` accepts: credentials, paths, quotes in the host, and a zero or empty port.
+  // `URL` accepts credentials, paths, quotes in the host, and a zero or empty port, none of which are valid here.
   if (!url || !/^https?:\/\/([\w.-]+|\[.+])(:[1-9]\d*)?\/$/.test(url.href) || authority.endsWith(":")) {
     throw new TypeError("expected http://host:port or https://host:port");
   }
@@ -28,7 +28,9 @@ export function normaliseUrl(address: string, secure: boolean): string {
   return url.origin;
 }
 
-/** Normalizes a user-supplied address like {@link normaliseUrl}, and rejects a host that would be misread as an IP. */
+/**
+ * Normalizes a user-supplied address with {@link normaliseUrl}. Throws if the host would be misread as an IP address.
+ */
 export function typedUrl(address: string, secure: boolean): string {
   const url = normaliseUrl(address, secure);
   // URL parses numbers as IP addresses: 6650 is 0.0.25.250, and 010.0.0.1 is 8.0.0.1.
@@ -52,7 +54,7 @@ function isIpv6(text: string): boolean {
   return /^[\da-f:.]+$/i.test(text) && parsed(`http://[${text}]`) !== undefined;
 }
 
-/** Adds brackets to an IPv6 address. Throws for a zone ID, or if the last group could be the port. */
+/** Adds brackets to an IPv6 address. Throws if the address has a zone ID, or if its last group could be a port. */
 function inBrackets(authority: string): string {
   const [, host = "", port] = /^(.*):(\d+)$/.exec(authority) ?? [];
   const readings = [isIpv6(authority) && `[${authority}]`, isIpv6(host) && `[${host}]:${port}`].filter(Boolean);
@@ -75,8 +77,8 @@ export function isSameHost(url: string, known: string): boolean {
 }
 
 /**
- * Whether traffic to `url` stays on this machine. Subdomains of `localhost` do not count: some resolvers send them to
- * the name server (RFC 6761 §6.3).
+ * Whether traffic to `url` stays on this machine. Subdomains of `localhost` do not count, because some resolvers look
+ * them up in DNS (RFC 6761 §6.3).
  */
 export function isLoopback(url: string): boolean {
   const { hostname } = new URL(url);

@@ -8,8 +8,8 @@ import { createTokenForm, type TokenForm } from "./token-form.ts";
 import type { CreationState } from "./topic-creations.ts";
 
 /**
- * The cached state of a client, which the requests of a Worker share. It must hold nothing asynchronous: a promise,
- * timer or connection of one request would never complete in another.
+ * The cached state of a client, shared by the requests of a Cloudflare Worker. It must hold only plain data, because a
+ * promise, timer or connection created in one request cannot be used in another request.
  */
 export interface ClientState {
   readonly events: EventLog;
@@ -28,7 +28,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     seeds: createSeeds(seeds),
     addressing: createAddressResolver(options),
     tokenState: { kept: undefined, used: [] },
-    // Brokers that issue tokens for API keys expect them without `Bearer`.
+    // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.
     tokenForm: createTokenForm({ alone: apiKey !== undefined }),
     creationState: new Map(),
     protocolState: { generation: newest },

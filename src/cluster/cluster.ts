@@ -17,7 +17,7 @@ import { createShapeLookup, type TopicShape } from "./topic-shape.ts";
 
 /** A client's view of its cluster: topic owners and the connections to them. */
 export interface Cluster {
-  /** The brokers that receive the queries that any broker can handle. */
+  /** The configured seed brokers. They receive all queries that do not require a specific broker. */
   readonly seeds: Seeds;
   readonly outages: OutageWatch;
   readonly stalls: StallMonitor;
@@ -39,8 +39,8 @@ export interface Cluster {
 const sweepMs = 60_000;
 
 /**
- * Creates a {@link Cluster} without performing I/O. The requests of a Worker share `clientState`. `onConnect` is called
- * before each new connection.
+ * Creates a {@link Cluster} without performing I/O. The requests of a Cloudflare Worker share `clientState`.
+ * `onConnect` is called before each new connection is opened.
  */
 export function createCluster(
   options: ClusterOptions,
@@ -56,7 +56,8 @@ export function createCluster(
       onConnect?.();
       return createTransport(url, transportOptions);
     },
-    // `patienceMs` is below the call timeouts, so that a stuck connection attempt can report its cause first.
+    // `patienceMs` is shorter than the call timeouts, so that a stuck connection attempt reports its cause before the
+    // call times out.
     transportOptions: {
       tls,
       proxy,
@@ -71,7 +72,8 @@ export function createCluster(
     }),
     events,
     sweeper,
-    // Calls with a timeout shorter than an attempt never reach the deadline that would expose a dead connection.
+    // A call that is cancelled before the attempt timeout never reaches the deadline that reveals a dead connection, so
+    // connections also track the total time without a response.
     silentMs: attemptTimeoutMs,
   });
   const outages = createOutageWatch(seeds, brokers, events, options.sendTimeoutMs);

@@ -6,9 +6,9 @@ import { type Connection, type ConnectionOptions, type Lease, openConnection } f
 
 /** The destination of a call. */
 export interface Target {
-  /** The URL that is dialled: a broker, or the proxy in front of it. */
+  /** The URL to connect to, which belongs to a broker or to a proxy in front of the broker. */
   url: string;
-  /** The destination broker, if `url` is a proxy. Every call specifies it in a header. */
+  /** The URL of the destination broker, if `url` is a proxy. Every call sends this URL in a routing header. */
   behindProxy: string | undefined;
   /** The address as a broker advertised it, before normalization and `mapBrokerUrl`. */
   advertised?: string | undefined;
@@ -26,7 +26,7 @@ export function targetKey({ url, behindProxy, nth }: Target): string {
   return `${url} ${behindProxy} ${nth}`;
 }
 
-/** The URL of the destination broker, even behind a proxy. */
+/** Returns the URL of the destination broker, even if the broker is behind a proxy. */
 export function brokerUrlOf({ url, behindProxy }: Target): string {
   return behindProxy ?? url;
 }
@@ -46,8 +46,9 @@ export interface ConnectionStatus {
 }
 
 /**
- * A client's connections: one per broker URL (and per broker behind a proxy), opened on demand, replaced on failure
- * and closed when idle. stream-room.ts opens additional ones when streams need them.
+ * The connections of a client. The pool has one connection per broker, whether the broker is reached directly or
+ * through a proxy. Connections are opened on demand, replaced on failure and closed when idle. stream-room.ts opens
+ * additional connections when the stream limit is reached.
  */
 export interface ConnectionPool {
   /** Returns the target's current connection and increments its count of in-flight calls. */
@@ -58,7 +59,7 @@ export interface ConnectionPool {
   readonly connections: ReadonlyMap<string, PooledConnection>;
   /** Routes future calls to the target over this connection. */
   assign(one: PooledConnection, target: Target): void;
-  /** Retires a connection: future calls and monitored streams move to another one. */
+  /** Retires a connection, so that future calls and monitored streams use a different connection. */
   replace(one: PooledConnection): void;
   readonly events: EventLog;
   status(): ConnectionStatus[];
@@ -67,7 +68,7 @@ export interface ConnectionPool {
 
 export interface ConnectionPoolOptions extends ConnectionOptions {
   sweeper: Sweeper;
-  /** Connections without a call for this many milliseconds are closed. Default 300,000. */
+  /** Time in milliseconds after which an idle connection is closed. Default 300,000. */
   idleMs?: number;
 }
 
@@ -79,7 +80,7 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
   const all = new Set<PooledConnection>();
   const others = { proven: new Set<string>(), replace, end };
 
-  // Caches connections by target identity to avoid building a key: consecutive calls use the same target object.
+  // Caches connections by target object, which avoids building a key when consecutive calls use the same object.
   let byTarget = new WeakMap<Target, PooledConnection>();
 
   function connection(target: Target): PooledConnection {

@@ -6,16 +6,19 @@ import type { BrokerTransport, CreateTransport } from "../transport/broker-trans
 import { CallFailure } from "../transport/call-failure.ts";
 import type { BrokerTransportOptions } from "../transport/transport-options.ts";
 
-/** A connection, as held by one call. */
+/** A call's handle to a pooled connection. */
 export interface Lease {
   readonly transport: BrokerTransport;
-  /** Number of responses so far. Serves as a cheap logical clock. */
+  /** Number of responses received on the connection. Also serves as a cheap logical clock. */
   readonly answers: number;
   /** Whether new calls use this connection. */
   readonly current: boolean;
-  /** Records a response, even an error response. */
+  /** Records that the broker responded. Error responses count too. */
   answered(): void;
-  /** Makes a certificate failure transient if this URL has worked before: the certificate is probably being renewed. */
+  /**
+   * Treats a certificate failure as transient if this URL has worked before, because the certificate is probably being
+   * renewed.
+   */
   told(failure: CallFailure): CallFailure;
   /** Releases the lease. `reason` is the call's failure, if any. Omit `call` if the broker responded. */
   done(reason?: unknown, call?: UnansweredCall): void;
@@ -24,15 +27,15 @@ export interface Lease {
 /** A call that received no response. */
 interface UnansweredCall {
   readonly timeoutMs: number;
-  /** {@link Lease.answers} when the call started. */
+  /** The value of {@link Lease.answers} when the call started. */
   readonly answersBefore: number;
-  /** Start time. Set only if the transport does not track its own silence. */
+  /** The call's start time. Only set if the transport does not track the time since it last received data. */
   readonly beganAt: number;
 }
 
 /** A long-lived stream on a connection. */
 export interface LongStream {
-  /** Moves the stream off a connection that is over capacity. Has no effect if the broker has already opened it. */
+  /** Moves the stream off a connection that is over capacity. Has no effect if the stream is already open. */
   move(): void;
 }
 
@@ -56,17 +59,20 @@ export interface ConnectionOptions {
   createTransport: CreateTransport;
   transportOptions: BrokerTransportOptions;
   events: EventLog;
-  /** A connection is discarded once cancelled calls have waited this many milliseconds in total without a response. */
+  /**
+   * A connection is discarded once its cancelled calls have waited this many milliseconds in total without any
+   * response.
+   */
   silentMs: number;
 }
 
 /** The parts of the pool that a connection uses. */
 interface Others<T> {
-  /** Addresses that have responded at least once, and so are known to be brokers. */
+  /** Addresses that have responded at least once and are therefore known to be brokers. */
   proven: Set<string>;
   /** Routes future calls over another connection. */
   replace(connection: Connection<T>): void;
-  /** Closes a replaced connection after its last call. */
+  /** Closes a replaced connection. Called when the connection's last call has ended. */
   end(connection: Connection<T>): void;
 }
 
@@ -86,15 +92,15 @@ export function openConnection<T extends { url: string }>(
       connection.onMaxStreams?.();
     },
   });
-  // For transports that do not track silence: how long cancelled calls have waited since the last response.
+  // Tracks how long cancelled calls have waited since the last response. Only used if the transport has no `silentMs`.
   let answersBefore = 0;
   let waitedMs = 0;
   let waitedUntil = 0;
 
   /**
    * Returns how long calls have waited since the broker last responded. A single cancelled call does not indicate a
-   * dead connection: another seed may have responded first, or the timeout was short. The waits are summed because, if
-   * all timeouts are short, no call ever reaches its deadline.
+   * dead connection, because another seed may have responded first or the timeout may have been short. The waiting
+   * times are summed so that a dead connection is detected even if every call is cancelled before its deadline.
    */
   function silentFor({ beganAt }: UnansweredCall): number {
     if (transport.silentMs) {
@@ -128,9 +134,9 @@ export function openConnection<T extends { url: string }>(
   }
 
   /**
-   * Handles a failed call, and replaces the connection if it is dead, because not all runtimes recover a failed
-   * transport. Remaining calls are left to finish, since they may still succeed. Consumers check whether their stream's
-   * connection is current.
+   * Handles a failed call. A dead connection is replaced, because not all runtimes reconnect a failed transport. The
+   * remaining calls on that connection are left to finish, since they may still succeed. Consumers detect the
+   * replacement by checking whether the connection of their stream is still current.
    */
   function failed(failure: CallFailure, call: UnansweredCall | undefined): void {
     const { kind, message } = failure;
@@ -141,7 +147,8 @@ export function openConnection<T extends { url: string }>(
         events.emit({ type: "disconnected", url, error });
       }
     }
-    // A broker that restarts behind a forwarded port is silent too, so only warn for an address that never worked.
+    // A broker that is restarting behind a forwarded port also accepts connections without responding, so only warn if
+    // the address has never worked.
     if (kind === "silent" && !proven.has(url)) {
       events.warn("BROKER_SILENT", message);
     }

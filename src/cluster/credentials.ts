@@ -16,18 +16,22 @@ export interface ExpiringToken {
 export type TokenSource = string | (() => string | ExpiringToken | Promise<string | ExpiringToken>);
 
 /**
- * A client's token provider. Rejects with `DanubeError`, or with the `CallFailure` of the token request. The signal
- * aborts when no call is waiting for the token any more.
+ * A client's token, or a function that fetches it. The function rejects with a `DanubeError`, or with the `CallFailure`
+ * of the token request. Its signal aborts when no call is waiting for the token any more.
  */
 export type Tokens = string | ((abandoned: AbortSignal) => Promise<string | ExpiringToken>);
 
 export interface Credentials {
   /**
-   * The `authorization` header for a call to `url`, `undefined` if there is no token, or a function that resolves to
-   * the header if the token must be fetched first. Throws `UNAUTHENTICATED` if the token must not be sent to `url`.
+   * Returns the `authorization` header for a call to `url`, or `undefined` if the client has no token. If the token
+   * must be fetched first, returns a function that resolves with the header. Throws `UNAUTHENTICATED` if the token must
+   * not be sent to `url`.
    */
   authorization(url: string): string | undefined | ((signal: AbortSignal) => Promise<string>);
-  /** Records that a broker rejected this header, `times` times in one call. Returns whether to retry with another. */
+  /**
+   * Records that a broker rejected `header`. `times` is the number of rejections of the current call. Returns whether
+   * the call should be retried with a different header.
+   */
   refused(header: string, times: number): boolean;
   /** Redacts recently used tokens from `text`. */
   hide(text: string): string;
@@ -36,11 +40,11 @@ export interface Credentials {
 export interface CredentialsOptions {
   /** Whether the token may be sent without TLS to other machines. */
   allowInsecure: boolean;
-  /** Default: with the `Bearer` prefix, until a broker rejects it. */
+  /** The format of the `authorization` header. By default, the `Bearer` prefix is used until a broker rejects it. */
   form?: TokenForm | undefined;
-  /** The API key that tokens are issued for. It is redacted like them. */
+  /** The API key that is exchanged for tokens. Like the tokens, it is redacted from errors. */
   apiKey?: string | undefined;
-  /** The token cache. Plain data, so that the requests of a Worker can share it. */
+  /** The token cache. It holds only plain data, so that the requests of a Cloudflare Worker can share it. */
   tokenState?: TokenState | undefined;
 }
 
@@ -50,7 +54,7 @@ export interface TokenState {
   used: string[];
 }
 
-/** Number of recent tokens to redact: an in-flight call may use one that has since been replaced. */
+/** Number of recent tokens to redact, because an in-flight call may use a token that has since been replaced. */
 const remembered = 8;
 /** Minimum length of a secret to redact. A shorter string is not a real secret, and could match part of any word. */
 const shortestSecret = 8;
@@ -123,7 +127,7 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
         tokenState.kept = undefined;
         return true;
       }
-      // If the other format is rejected too, this switches back.
+      // If the second header format is also rejected, this call restores the first format.
       form.change();
       return times === changing;
     },
@@ -149,12 +153,13 @@ export function tokensOf(source: TokenSource): Tokens {
   };
 }
 
-/** Describes a valid token, for use after "must be" in error messages. */
+/** The requirements for a token, worded to follow "must be" in error messages. */
 export const tokenForm = "printable ASCII without spaces, at most 16,384 characters long";
 
 /**
- * Checks that a token is printable ASCII of limited length. Other characters would make the header invalid or inject
- * another one, and brokers reject longer headers. Trailing newlines, as in token files, are allowed and trimmed later.
+ * Checks that a token is printable ASCII of limited length. Other characters could make the header invalid or inject
+ * another header, and brokers reject overly long headers. Trailing newlines, which are common in token files, are
+ * allowed and trimmed later.
  */
 export function isToken(token: unknown): token is string {
   return typeof token === "string" && token.length <= 16_384 && /^[\x21-\x7e]+[\r\n]*$/.test(token);

@@ -21,13 +21,13 @@ import {
 } from "../wire/code.ts";
 import { nameHint } from "./topic-name.ts";
 
-/** Matches the errors of the brokers' Protobuf decoder for a malformed request. */
+/** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const undecodable: RegExp = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
-// Maps each failure of each call to an error code and a recovery action. Brokers overload UNAVAILABLE,
-// PERMISSION_DENIED and ALREADY_EXISTS, so some rules match a case-insensitive substring of the message. The first
-// matching rule wins. No rule loops forever: "again" is counted, "outlast" is timed, and "locate" is bounded by the
-// call's timeout and slowed by the backoff. Code that makes other calls adds its rules with `judgeWith`.
+// The table below maps call failures to an error code and a recovery action. Brokers use UNAVAILABLE, PERMISSION_DENIED
+// and ALREADY_EXISTS for unrelated problems, so some rules also match the error message, ignoring case. The first
+// matching rule wins. No rule retries forever: "again" has a retry limit, "outlast" has a time limit, and "locate"
+// backs off until the call's timeout expires. Modules that make other calls add rules with `judgeWith`.
 
 /** The calls that every producer makes. */
 export type CallName =
@@ -39,21 +39,21 @@ export type CallName =
   | "Authenticate";
 
 export type Action =
-  /** Do not retry: the caller receives the error. */
+  /** Do not retry, and pass the error to the caller. */
   | "fail"
-  /** Retry at the same broker, a few times. */
+  /** Retry on the same broker a limited number of times. */
   | "again"
-  /** Retry at the same broker, for a few seconds: a proxy may be restarting. */
+  /** Retry on the same broker for a few seconds, in case a proxy is restarting. */
   | "outlast"
-  /** Retry without a limit: the broker did not start to process the call. */
+  /** Retry without limiting the number of attempts, because the broker did not start to process the call. */
   | "repeat"
-  /** Forget the owner and the producer, look up, recreate the producer and retry, until the timeout expires. */
+  /** Look up the topic's owner again, recreate the producer and retry, until the timeout expires. */
   | "locate"
-  /** Unrecognized message: a HealthCheck of the producer decides between "locate" and "fail". */
+  /** Send a HealthCheck for the producer to choose between "locate" and "fail". Used for unrecognized errors. */
   | "ask";
 
 export interface Row<C extends string = CallName> {
-  /** The calls that the rule applies to. Default: all. */
+  /** The calls that the rule applies to. By default, the rule applies to all calls. */
   calls?: readonly C[];
   kind?: FailureKind;
   status?: number;
@@ -66,9 +66,9 @@ export interface Row<C extends string = CallName> {
   code: DanubeErrorCode;
   /** The recovery action. Default `"fail"`. */
   action?: Action;
-  /** The outcome of the message, for SendMessage. Default: `"rejected"` for a status, else `"unknown"`. */
+  /** The outcome of a failed SendMessage call. Default: `"rejected"` for a gRPC status, otherwise `"unknown"`. */
   outcome?: SendOutcome;
-  /** Advice to append if the broker's message gives none. The brokers' messages are in test/errors/rows. */
+  /** Advice to append to the broker's error message. Examples of broker messages are in test/errors/rows. */
   hint?: string;
   /** The options that `hint` mentions. */
   options?: readonly string[];
@@ -86,7 +86,8 @@ const rows: readonly Row[] = [
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other RST_STREAM codes are transient.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
-  // A proxy is restarting, or the broker's handler crashed and would crash again. Other calls should fail fast.
+  // Either a proxy is restarting, or the broker's handler crashed and would crash again on a retry. The calls listed
+  // here wait for a restart, while all other calls fail after a few attempts.
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer", "SendMessage"], kind: "reset", code: "UNAVAILABLE", action: "outlast" },
   { kind: "reset", code: "UNAVAILABLE", action: "again" },
   { kind: "deadline", code: "TIMEOUT", action: "locate" },
@@ -100,7 +101,7 @@ const rows: readonly Row[] = [
   { status: Unauthenticated, code: "UNAUTHENTICATED" },
   { status: FailedPrecondition, text: /JWT support is not enabled/i, code: "UNAUTHENTICATED" },
   { status: PermissionDenied, text: /no binding grants/i, code: "PERMISSION_DENIED" },
-  // From a proxy in front of the broker.
+  // HTTP 403 comes from a proxy in front of the broker.
   { status: PermissionDenied, httpStatus: 403, code: "PERMISSION_DENIED" },
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
   { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
@@ -108,7 +109,7 @@ const rows: readonly Row[] = [
   { status: Internal, text: undecodable, code: "PROTOCOL" },
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
 
-  // NOT_FOUND from TopicLookup is a result, not a failure: see cluster/lookup.ts.
+  // NOT_FOUND from TopicLookup is treated as a result rather than a failure; see cluster/lookup.ts.
 
   // CreateProducer.
   { calls: create, status: Unavailable, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
@@ -117,18 +118,18 @@ const rows: readonly Row[] = [
   { calls: create, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
   { calls: create, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict" },
   { calls: create, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT" },
-  // Two clients created the topic concurrently, and the other one won.
+  // Another client created the topic concurrently.
   { calls: create, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
   { calls: create, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
   { calls: create, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH" },
-  // The subject was already resolved, but takes a moment to propagate through a cluster.
+  // The client has already resolved the subject, but the subject may not have reached every broker yet.
   { calls: create, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "again" },
   // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
   { calls: create, text: /producer limit/i, code: "PRODUCER_LIMIT" },
   { calls: create, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
   { calls: create, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "again" },
 
-  // SendMessage. All but three of its failures are PERMISSION_DENIED "Unable to publish the message: …".
+  // SendMessage. Brokers report all but three kinds of failure as PERMISSION_DENIED "Unable to publish the message: …".
   { calls: send, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
   // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
   { calls: send, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
@@ -137,7 +138,7 @@ const rows: readonly Row[] = [
   { calls: send, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "again" },
   { calls: send, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
   { calls: send, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "again" },
-  // The message may be in the log already.
+  // The message may already have been written to the log.
   { calls: send, status: PermissionDenied, text: /wal writer|write buffer/i, code: "UNAVAILABLE", action: "again", outcome: "unknown" },
   { calls: send, status: PermissionDenied, code: "PERMISSION_DENIED", action: "ask" },
   { calls: send, status: NotFound, code: "UNAVAILABLE", action: "ask" },
@@ -164,12 +165,12 @@ export interface Verdict {
 }
 
 /**
- * Classifies `reason` using the table. Anything other than a {@link CallFailure} or a retryable `DanubeError` is final.
- * `topic` is the topic or schema subject that the call refers to.
+ * Classifies a failure using the error table. Only a {@link CallFailure} or a retryable `DanubeError` can lead to a
+ * retry. `topic` is the topic or schema subject that the call refers to.
  */
 export type Judge<C extends string> = (call: C, reason: unknown, topic: string) => Verdict;
 
-/** A classifier with additional rules for other calls. The rules in `first` take priority over all others. */
+/** Creates a classifier with additional rules. The rules in `first` take priority over all other rules. */
 export function judgeWith<C extends string = never>(
   others: readonly Row<C>[],
   ...first: Row<C>[]
@@ -180,7 +181,7 @@ export function judgeWith<C extends string = never>(
 function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
-      // Already classified. The error of a failed token function is retryable.
+      // The error is already classified. It is retryable if, for example, the token function failed.
       return { error: reason, action: reason.retryable ? "again" : "fail" };
     }
     if (!(reason instanceof CallFailure)) {
@@ -223,7 +224,7 @@ function withoutName(message: string, name: string): string {
   if (name.startsWith("/")) {
     return message.replaceAll(name, "…");
   }
-  // A subject may be a single letter, so only remove it where brokers put it: in quotes or at the end.
+  // A subject name may be a single letter, so only remove it where brokers print it: in quotes or at the end.
   const plain = name === "" ? message : message.replaceAll(`'${name}'`, "'…'");
   return plain.endsWith(`: ${name}`) ? `${plain.slice(0, -name.length)}…` : plain;
 }

@@ -4,7 +4,7 @@ import * as Code from "../wire/code.ts";
 
 const trailer = "error-message-bin";
 
-/** The status codes that later brokers use for these error types. */
+/** Maps legacy error types to the gRPC status codes that Danube 0.7.2 or later uses for them. */
 const codes: Readonly<Record<number, number>> = {
   [ErrorType.INVALID_TOPIC_NAME]: Code.InvalidArgument,
   [ErrorType.TOPIC_NOT_FOUND]: Code.NotFound,
@@ -12,8 +12,8 @@ const codes: Readonly<Record<number, number>> = {
 };
 
 /**
- * Converts a failure to the form used by 0.7.2 or later. In 0.7.1 and earlier, the error type is in a trailer, and a
- * missing topic is INVALID_ARGUMENT.
+ * Converts a failure to the form that Danube 0.7.2 or later uses. Danube 0.7.1 and earlier send the error type in a
+ * trailer, and report a missing topic as INVALID_ARGUMENT.
  */
 export function withPlainStatus(failure: CallFailure): CallFailure {
   const value = failure.metadata?.get(trailer);

@@ -37,7 +37,7 @@ export function createLookup(options: LookupOptions): Lookup {
     try {
       const found = await brokers.unary(asked, topicLookup, { topic }, call);
       const type = found.responseType === LookupType.Connect ? "connect" : "redirect";
-      // On Connect, the response only identifies the broker when it is behind a proxy.
+      // A Connect response determines the target only if the broker is behind a proxy.
       const target = shared(targetOf(found, type, asked));
       return { asked, type, target, brokerUrl: nameIn(found, asked.url) };
     } catch (reason) {
@@ -48,7 +48,9 @@ export function createLookup(options: LookupOptions): Lookup {
     }
   }
 
-  /** Lists the topic names that start with `prefix`. Brokers return them for a missing or incomplete topic name. */
+  /**
+   * Lists the topic names that start with `prefix`. Brokers respond with this list if no topic has exactly that name.
+   */
   async function namesFrom(asked: Target, prefix: string, signal: AbortSignal): Promise<string[] | undefined> {
     const call = { timeoutMs: attemptTimeoutMs, signal };
     return brokers.unary(asked, topicPartitions, { topic: prefix }, call).then(

@@ -6,11 +6,16 @@ import type { BrokerClient } from "./broker-client.ts";
 import { directTarget } from "./connection-pool.ts";
 import type { Seeds } from "./seeds.ts";
 
-/** Warns when no broker responds. Operations retry silently, and would report nothing until they time out. */
+/**
+ * Emits a warning when no broker responds. Without the warning, operations would retry silently until they time out.
+ */
 export interface OutageWatch {
-  /** Registers an operation with its timeout (0: none). Call the returned function once, when the operation ends. */
+  /**
+   * Registers a running operation. A `timeoutMs` of 0 means that the operation has no timeout. Call the returned
+   * function once, when the operation ends.
+   */
   trying(timeoutMs: number): () => void;
-  /** Probes the seeds. Called when a broker is unresponsive while messages wait, but no call has failed yet. */
+  /** Probes the seeds. Called when messages are waiting for an unresponsive broker, but no call has failed yet. */
   doubt(): void;
   /** Stops the timer, even if a probe or an operation has not ended yet. */
   close(): void;
@@ -19,7 +24,7 @@ export interface OutageWatch {
 /** Time without a response after which a seed counts as unresponsive. Shorter failovers do not need a warning. */
 const silentMs = 1_000;
 const lookMs = 250;
-/** Timeout of a probe. Equals the default attempt timeout, after which calls fail and are retried. */
+/** Timeout of a probe, in milliseconds. Equal to the default value of the `attemptTimeoutMs` option. */
 const doubtMs = 10_000;
 
 export function createOutageWatch(
@@ -44,7 +49,8 @@ export function createOutageWatch(
     const time = now();
     const isLate = (url: string) => time - (asked.get(url)?.since ?? time) >= silentMs;
     const isSilent = urls.some(isLate) && urls.every((url) => asked.get(url)?.failure || isLate(url));
-    // Check twice: after this process was blocked, timers fire before pending responses are read.
+    // Require two consecutive checks, because timers fire before pending responses are read if the event loop was
+    // blocked.
     if (isSilent && wasSilent && !silence.told) {
       silence.told = true;
       const forMs = longestMs ? ` for up to ${longestMs / 1_000} s` : "";

@@ -8,16 +8,19 @@ import type { Target } from "./connection-pool.ts";
 /** The broker that serves a topic. */
 export interface Owner {
   readonly topic: string;
-  /** Where calls for the topic are sent. */
+  /** The destination of calls for the topic. */
   readonly target: Target;
   /** The broker's advertised name, which is part of every message ID. */
   readonly brokerUrl: string;
   /**
    * Whether a broker is known to serve the topic. If `false`, the topic does not exist or currently has no owner, and
-   * the target is a seed, which can create it.
+   * `target` is a seed broker that can create the topic.
    */
   readonly assigned: boolean;
-  /** Whether the broker itself claimed the topic with a Connect response, which rules out a match on a similar name. */
+  /**
+   * Whether the broker itself claimed the topic with a Connect response. If so, the lookup cannot have matched another
+   * topic with a similar name.
+   */
   readonly certain: boolean;
 }
 
@@ -29,15 +32,15 @@ export interface Ownership {
   /**
    * Returns the owner from the cache or a lookup. Concurrent callers share one lookup per topic.
    *
-   * The cache is only trusted for a second: a broker that has lost the topic would accept a new producer, and reclaim
-   * the topic, if it serves one with the same name prefix (see redirects.ts).
+   * A cached owner is used for only one second. A former owner that serves a topic with the same name prefix would
+   * accept a new producer and reclaim the lost topic (see redirects.ts).
    */
   owner(topic: string, signal?: AbortSignal): Promise<Owner>;
-  /** Records an owner from an external source. No broker has confirmed it, so `owner()` still looks the topic up. */
+  /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
   suppose(owner: Owner): void;
   /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
   confirm(owner: Owner): Owner;
-  /** Evicts a stale owner. Does nothing if it has already been replaced. */
+  /** Evicts a stale owner from the cache. Does nothing if the cached owner has already been replaced. */
   forget(owner: Owner, because: DanubeError): void;
   /** Keeps a topic in the cache until the returned function is called. */
   need(topic: string): () => void;
@@ -93,7 +96,9 @@ export function createOwnership(lookup: Lookup, events: EventLog, sweeper: Sweep
     return owner;
   }
 
-  /** Evicts topics without a producer or consumer, except recently found ones, which may be about to get one. */
+  /**
+   * Evicts topics that have no producer or consumer. Recently looked-up topics are kept, since they may be used soon.
+   */
   function sweep(): boolean {
     let waiting = false;
     for (const [topic, { users, foundAt }] of topics) {

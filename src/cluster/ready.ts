@@ -8,8 +8,9 @@ import { judge } from "./error-table.ts";
 import { patienceMs } from "./seeds.ts";
 
 /**
- * Resolves when one of `seeds` responds to a HealthCheck, trying each once, in order. Any broker responds for an
- * unknown ID, and requires authentication but no permission. `closing` aborts the check.
+ * Sends a HealthCheck to each of `seeds` in order, and resolves when one of them responds. Every broker responds to a
+ * HealthCheck for an unknown producer ID, and the call requires authentication but no permission. The `closing` signal
+ * aborts the check.
  */
 export async function firstAnswer(
   seeds: readonly string[],
@@ -18,8 +19,8 @@ export async function firstAnswer(
   closing: AbortSignal,
 ): Promise<void> {
   const request = { client: ClientType.Producer, id: 0n };
-  // The last seed starts after the others' delays, and may first wait for a token. The margin lets each call report
-  // its own timeout.
+  // The call to the last seed starts only after a delay for each earlier seed, and may then wait for a token. The
+  // overall limit allows for both, so that each call can report its own timeout.
   const limit = timeLimit(2 * timeoutMs + seeds.length * patienceMs, closing);
   const { signal } = limit;
   const check = (url: string) => brokers.unary(directTarget(url), healthCheck, request, { timeoutMs, signal });
@@ -35,7 +36,7 @@ export async function firstAnswer(
     const message = `no broker is responding: ${errors.map((error) => error.message).join("; ")}`;
     throw new DanubeError(code, message, { cause: errors.length > 1 ? new AggregateError(errors, message) : telling });
   } finally {
-    // Cancels the slower calls.
+    // Cancel the calls that are still in flight.
     limit.end();
   }
 }

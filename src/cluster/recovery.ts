@@ -8,7 +8,7 @@ import type { Verdict } from "./error-table.ts";
 
 /** Maximum number of consecutive retries for the "again" action. */
 const maxAgain = 5;
-/** Maximum time that the "outlast" action retries consecutive failures. */
+/** Maximum time to keep retrying consecutive failures with the "outlast" action. */
 const outlastMs = 10_000;
 
 export interface RecoveryOptions {
@@ -17,9 +17,9 @@ export interface RecoveryOptions {
   events: EventLog;
   /** The topic, partition or schema subject that the attempts refer to. */
   topic: string;
-  /** Stops the loop on timeout, cancellation or close. */
+  /** Stops the retries when the operation times out or is cancelled, or when the client closes. */
   signal: AbortSignal;
-  /** Classifies a failed attempt using the error table, with "ask" already resolved. */
+  /** Classifies a failed attempt using the error table. The callback must resolve the "ask" action itself. */
   judge(reason: unknown): Promise<Verdict> | Verdict;
   /** Called for the "locate" action, to discard the cached route. */
   forget?(error: DanubeError): void;
@@ -50,7 +50,7 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
       const isSpent = again > maxAgain || (outlastingSince !== undefined && now() - outlastingSince >= outlastMs);
       const final = action === "fail" || action === "ask" || isSpent;
       if (final || signal.aborted) {
-        // The previous failure is more informative than an attempt that the signal interrupted.
+        // If the signal interrupted this attempt, report the previous failure, which is more informative.
         const cutOff = error.code === "CANCELED" || (signal.aborted && reason === signal.reason);
         throw last && cutOff ? last : error;
       }
@@ -70,8 +70,8 @@ export async function recover<T>(attempt: () => Promise<T>, options: RecoveryOpt
 }
 
 /**
- * Returns the backoff delay. Falls back to one second if a custom backoff throws or returns an invalid value, so that
- * it can neither stop the retries nor cause a busy loop.
+ * Returns the backoff delay. Falls back to one second if a custom backoff function throws or returns an invalid value,
+ * so that a faulty function can neither stop the retries nor cause a busy loop.
  */
 function waitMs(backoff: Backoff, failures: number): number {
   try {

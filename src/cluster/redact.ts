@@ -7,16 +7,17 @@ import { findCause, isConnectError } from "../transport/error-causes.ts";
 export type Hide = (text: string) => string;
 
 /**
- * Makes a failure safe for users, events and logs. Only the status and message of a response are kept: its metadata,
- * which Connect's errors also carry, may contain request headers echoed by a server or proxy, including the token.
+ * Makes a failure safe to expose in errors, events and logs. Only the status and message of a response are kept.
+ * Response metadata and Connect errors are dropped, because a server or proxy may echo request headers in the metadata,
+ * including the token.
  */
 export function redact(failure: CallFailure, hide: Hide): CallFailure {
   return redactIn([failure], failure, hide);
 }
 
 /**
- * Redacts a failure and its causes. `outer` holds the failures visited so far, because user errors may have cyclic
- * causes. They may also have non-string messages.
+ * Redacts a failure and its causes. Errors thrown by user code may have non-string messages or cyclic causes, so
+ * `outer` tracks the failures visited so far.
  */
 function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hide): CallFailure {
   const message = clean(withoutPayload(String(failure.message)), hide);
@@ -26,7 +27,7 @@ function redactIn(outer: readonly CallFailure[], failure: CallFailure, hide: Hid
     : reworded(failure, message, cause);
 }
 
-/** The underlying runtime or user error; `undefined` if there is none, or it is not safe to expose. */
+/** Returns the underlying runtime or user error, or `undefined` if there is none or it is not safe to expose. */
 function redactCause(outer: readonly CallFailure[], cause: unknown, hide: Hide): unknown {
   const own = isConnectError(cause) ? findCause(cause, (one) => !isConnectError(one)) : cause;
   if (own instanceof CallFailure) {
@@ -41,7 +42,9 @@ function clean(text: string, hide: Hide): string {
   return printable(hide(text));
 }
 
-/** Whether `text` is free of secrets and control characters. Allows newlines, which runtime errors contain. */
+/**
+ * Whether `text` is free of secrets and control characters. Newlines are allowed, since runtime errors contain them.
+ */
 function isClean(text: unknown, hide: Hide): boolean {
   if (typeof text !== "string") {
     return false;
@@ -50,7 +53,7 @@ function isClean(text: unknown, hide: Hide): boolean {
   return clean(plain, hide) === plain;
 }
 
-/** Removes the details of a broker's JSON validation error, which quote invalid values and may be the whole payload. */
+/** Removes the details from a broker's JSON validation error, because they may quote part or all of the payload. */
 function withoutPayload(words: string): string {
   return words.replace(
     /(JSON Schema validation failed): .*/is,

@@ -8,25 +8,26 @@ import * as Code from "../wire/code.ts";
 import { isUnspecified } from "./broker-url.ts";
 import { directTarget, type Target, targetKey } from "./connection-pool.ts";
 
-// Brokers find a topic's owner by searching their assignments for its name. A lookup of `/default/orders` may therefore
-// return the owner of `/default/orders-eu` or, in 0.17 or later, of `/plant/default/orders`. When that broker is asked
-// to create a producer, it claims the topic. From then on, two brokers serve it, each with some of its messages.
+// Brokers find a topic's owner by searching their assignments for the topic name. A lookup of `/default/orders` may
+// therefore return the owner of `/default/orders-eu` or, in Danube 0.17 or later, of `/plant/default/orders`. If the
+// wrong broker then receives a CreateProducer call, it claims the topic. From then on, two brokers serve the topic, and
+// each has only some of its messages.
 //
-// So a Redirect is not trusted until its target responds with Connect, which a broker only does for topics that it has
-// loaded. A broker that does not may be about to load a new topic. The list of existing names distinguishes that case
-// from a mismatch. If no other name has this prefix, no mismatch is possible. Otherwise, all known brokers are polled
-// for a Connect. If none sends one, the Redirect is accepted, except by a client with a single seed: it may not know
-// the real owner, so it fails and reports what is missing. Names that end with the topic's name cannot be listed, so
-// all known brokers are queried once.
+// A Redirect is therefore not trusted until its target responds with Connect, which a broker only does for topics that
+// it has loaded. Without a Connect, either the topic is new and not loaded yet, or the lookup matched the wrong name.
+// The list of existing topic names distinguishes the two cases. If another name starts with the topic name, all known
+// brokers are polled for a Connect. If no broker sends one, the Redirect is accepted. A client with a single seed fails
+// instead, because it may not know the actual owner. If no other name starts with the topic name, all known brokers are
+// queried only once, to rule out names that end with the topic name, which cannot be listed.
 //
-// The same applies behind a proxy, where brokers are addressed by name. A seed is then an arbitrary broker that may
-// differ on each call.
+// These rules also apply behind a proxy, where brokers are addressed by name. A call to a seed then reaches an
+// arbitrary broker, which may differ between calls.
 
 /** One broker's response to a lookup. */
 export interface Answer {
   asked: Target;
   type: "connect" | "redirect" | "not-found";
-  /** The broker that has the topic, or the queried broker if none has it. */
+  /** The broker that serves the topic, or the queried broker if the topic was not found. */
   target: Target;
   /** The broker's advertised name. */
   brokerUrl: string;
@@ -37,9 +38,11 @@ export interface Inquiry {
   readonly topic: string;
   readonly signal: AbortSignal;
   readonly seeds: readonly string[];
-  /** Sends TopicLookup to one broker, by default for this lookup's topic. Rejects with {@link CallFailure}. */
+  /**
+   * Sends TopicLookup to one broker. `topic` defaults to the topic being looked up. Rejects with {@link CallFailure}.
+   */
   ask(target: Target, topic?: string): Promise<Answer>;
-  /** The names that start with `prefix`, or `undefined` if the broker does not list them. */
+  /** Returns the topic names that start with `prefix`, or `undefined` if the broker does not list them. */
   namesFrom(target: Target, prefix: string): Promise<string[] | undefined>;
   /** The seeds, and every broker discovered through lookups. */
   brokers(): Target[];
@@ -52,11 +55,11 @@ const settleMs = 3_000;
 const pollMs = 100;
 /** How long to wait for brokers that may be down. */
 const patienceMs = 1_000;
-/** Maximum number of other topics in the namespace to look up every `findEvery` rounds, to discover more brokers. */
+/** Maximum number of other topics to look up in order to discover more brokers. Applies to each round of discovery. */
 const maxProbes = 64;
 const findEvery = 8;
 
-/** Follows a Redirect to a response that can be trusted. */
+/** Follows redirects until a lookup response can be trusted. */
 export async function follow(inquiry: Inquiry, first: Answer): Promise<Answer> {
   let redirect = first;
   const seen = new Set([targetKey(first.target)]);
@@ -77,7 +80,10 @@ export async function follow(inquiry: Inquiry, first: Answer): Promise<Answer> {
   return leaveCircle(inquiry, redirect);
 }
 
-/** Handles a redirect cycle: each broker mismatches the name, so the owner is elsewhere or does not exist. */
+/**
+ * Handles a redirect cycle. Each broker in the cycle has matched the wrong topic name, so either another broker owns
+ * the topic or the topic does not exist.
+ */
 async function leaveCircle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   const names = await namesLike(inquiry, redirect.asked);
   if (names && !names.includes(inquiry.topic)) {
@@ -87,13 +93,13 @@ async function leaveCircle(inquiry: Inquiry, redirect: Answer): Promise<Answer> 
   if (owner) {
     return owner;
   }
-  // Prepare the retry: the owner may be a broker that is still unknown.
+  // Discover more brokers before the retry, because the owner may be a broker that the client does not know yet.
   await findBrokers(inquiry, redirect.asked, names ?? []);
   const message = `redirect loop between brokers (last redirect to ${nameOf(redirect.target)})`;
   throw new CallFailure("status", message, { status: Code.Unavailable });
 }
 
-/** Converts a Redirect to "not-found", for a topic that does not exist and only matched a longer name. */
+/** Converts a Redirect to a "not-found" result. Used when a nonexistent topic matched a longer topic name. */
 function notThere(redirect: Answer): Answer {
   return { ...redirect, type: "not-found", target: redirect.asked };
 }
@@ -103,7 +109,10 @@ function nameOf({ url, behindProxy }: Target): string {
   return behindProxy ?? url;
 }
 
-/** Handles an unreachable redirect target. It may be down, the wrong broker, or not routable from here. */
+/**
+ * Handles an unreachable redirect target. The target may be down, may be the wrong broker, or may have an address that
+ * the client cannot route to.
+ */
 async function elsewhere(inquiry: Inquiry, redirect: Answer, reason: unknown): Promise<Answer> {
   const { asked, target } = redirect;
   const proxied = target.behindProxy !== undefined;
@@ -138,7 +147,7 @@ function isUnknownHost(failure: CallFailure): boolean {
   return /ENOTFOUND|EAI_AGAIN|not known|getaddrinfo/i.test(failure.message);
 }
 
-/** Whether brokers may have matched another topic's name. `true` if they do not list names. */
+/** Whether the lookup may have matched the name of another topic. Returns `true` if the broker does not list names. */
 async function mayBeMistaken(inquiry: Inquiry, asked: Target): Promise<boolean> {
   const names = await namesLike(inquiry, asked);
   return !names || names.some((name) => isNamesake(name, inquiry.topic));
@@ -148,7 +157,10 @@ function isNamesake(name: string, topic: string): boolean {
   return name !== topic && name.startsWith(topic);
 }
 
-/** Handles a redirect target that has not loaded the topic, because it is new or the name was mismatched. */
+/**
+ * Handles a redirect target that has not loaded the topic. Either the topic is new, or the lookup matched the name of
+ * another topic.
+ */
 async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   const { topic, signal, seeds } = inquiry;
   const names = await namesLike(inquiry, redirect.asked);
@@ -157,7 +169,7 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   }
   const namesake = names?.find((name) => isNamesake(name, topic));
   if (names && !namesake) {
-    // The match may still be a name that ends with this one, which brokers do not list.
+    // The lookup may still have matched a name that ends with the topic name. Brokers cannot list such names.
     return (await anyConnect(inquiry, inquiry.brokers(), [redirect.asked, redirect.target])) ?? redirect;
   }
   const until = now() + settleMs;
@@ -175,8 +187,9 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
     throw new CallFailure("aborted", "aborted");
   }
   if (namesake && seeds.length === 1 && redirect.target.behindProxy === undefined) {
-    // The real owner may be an unknown broker. Continuing would split the topic.
-    const message = `ambiguous owner of ${topic}: the lookup returned ${redirect.target.url}, which does not serve it and may own ${printable(namesake, 200)} instead; list all brokers in "brokers"`;
+    // The actual owner may be a broker that the client does not know. Continuing could split the topic across two
+    // brokers.
+    const message = `ambiguous owner of ${topic}: the lookup returned ${redirect.target.url}, which does not serve the topic and may be the owner of ${printable(namesake, 200)} instead; list all brokers in "brokers"`;
     const details = { options: ["brokers"] };
     inquiry.warn("AMBIGUOUS_OWNER", message, details);
     throw withDetails(new CallFailure("status", message, { status: Code.Unavailable }), details);
@@ -184,7 +197,10 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   return redirect;
 }
 
-/** The topics that share a prefix with this one, or `undefined` if the broker does not list them. */
+/**
+ * Returns the topic names that share a prefix with the requested topic, or `undefined` if the broker does not list
+ * them.
+ */
 async function namesLike(
   inquiry: Inquiry,
   asked: Target,
@@ -196,7 +212,7 @@ async function namesLike(
   return names?.[0] === prefix ? namesLike(inquiry, asked, prefix.slice(0, -1)) : names;
 }
 
-/** Finds one of `brokers`, other than `except`, that has loaded the topic. Waits at most `patienceMs`. */
+/** Finds a broker in `brokers` that has loaded the topic, skipping those in `except`. Waits at most `patienceMs`. */
 async function anyConnect(
   inquiry: Inquiry,
   brokers: readonly Target[],
@@ -205,7 +221,7 @@ async function anyConnect(
   const excluded = new Set(except.map(targetKey));
   const others = brokers.filter((target) => !excluded.has(targetKey(target)));
   const ended = new AbortController();
-  // Calls that are still in flight end with the inquiry's signal.
+  // Calls that are still in flight after this delay are cancelled when the inquiry's signal aborts.
   const patience = sleep(patienceMs, ended.signal).then(() => undefined);
   const connects = others.map(async (target) => {
     const answer = await inquiry.ask(target);
@@ -226,15 +242,15 @@ async function anyConnect(
 }
 
 /**
- * Discovers broker addresses by looking up other topics: those with a similar name, and a random sample that differs
- * each time.
+ * Discovers broker addresses by looking up topics with a similar name, and a random sample of the other topics in the
+ * namespace.
  */
 async function findBrokers({ topic, ask, namesFrom }: Inquiry, asked: Target, alike: readonly string[]): Promise<void> {
   const beginning = (letters: number) => namesFrom(asked, topic.slice(0, topic.indexOf("/", 1) + letters));
-  // Lists the whole namespace. Danube 0.17 or later requires one more character.
+  // List the whole namespace. Danube 0.17 or later requires at least one character after the namespace.
   const all = (await beginning(1)) ?? (await beginning(2)) ?? [];
   const chosen = new Set(alike.slice(0, maxProbes / 2));
-  // If most topics are on one broker, a sample may miss the others, so callers repeat this.
+  // If most topics are on one broker, a sample may miss the other brokers, so callers repeat the discovery.
   for (let tries = 0; tries < 2 * maxProbes && chosen.size < maxProbes && all.length > 0; tries++) {
     chosen.add(all[Math.floor(Math.random() * all.length)] as string);
   }

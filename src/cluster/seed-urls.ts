@@ -2,7 +2,7 @@ import { checkNonEmptyString, checkString } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import { normaliseUrl, typedUrl } from "./broker-url.ts";
 
-/** Splits an address list, as in an environment variable, at commas and newlines. Ignores empty entries. */
+/** Splits a list of addresses at commas and newlines, and ignores empty entries. */
 export function listedIn(text: string): string[] {
   return text
     .split(/[,\n]/)
@@ -10,7 +10,7 @@ export function listedIn(text: string): string[] {
     .filter(Boolean);
 }
 
-/** The normalized, deduplicated URLs of `brokers`. Throws `TypeError` for an invalid one. */
+/** Returns the normalized, deduplicated URLs of the `brokers` option. Throws a `TypeError` if a URL is invalid. */
 export function resolveSeeds(brokers: unknown, secure: boolean): string[] {
   if ([brokers].flat().map(String).includes("undefined")) {
     throw optionError("brokers", "must be a URL, not undefined; check for an unset environment variable");
@@ -45,7 +45,10 @@ function withoutSecrets(address: string): string {
   return address.replace(/^.*@/s, "…@").replace(/[?#].*$/s, "?…");
 }
 
-/** A "did you mean" suffix built from the host and port in `address`, or `""`. A bare number counts as a port. */
+/**
+ * Builds a "did you mean" suggestion from the host and port in `address`, treating a bare number as a port. Returns
+ * `""` if there is no suggestion.
+ */
 function likely(address: unknown, secure: boolean): string {
   const text = String(address ?? "")
     .replace(/^.*@/s, "")

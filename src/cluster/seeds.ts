@@ -4,20 +4,24 @@ import { CallFailure, type FailureKind, reworded } from "../transport/call-failu
 import { isHttpAnswer } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 
-/** The configured brokers, which receive the queries that any broker can handle. */
+/** The configured seed brokers. They receive all queries that do not require a specific broker. */
 export interface Seeds {
   readonly urls: readonly string[];
   /**
-   * Tries the seeds in order, starting with the last one that responded, and returns the first response. Rejects with
-   * one combined `CallFailure`, or with the first failure that `isFinal` says the other seeds would repeat.
+   * Tries the seeds in order, starting with the seed that responded last, and returns the first response. If all seeds
+   * fail, rejects with a combined `CallFailure`. If `isFinal` returns `true` for a failure, rejects with that failure
+   * without trying the remaining seeds.
    */
   ask<T>(ask: (url: string) => Promise<T>, isFinal?: (reason: unknown) => boolean): Promise<T>;
   readonly silence: Silence;
 }
 
-/** The queries since a seed last responded. Plain data, so that the requests of a Worker can share it. */
+/**
+ * Tracks the queries sent since a seed last responded. It holds only plain data, so that the requests of a Cloudflare
+ * Worker can share it.
+ */
 interface Silence {
-  /** For each queried seed, the start of its first query on the monotonic clock, and its last failure. */
+  /** Maps each queried seed to the start time of its first query, on the monotonic clock, and its last failure. */
   readonly asked: Map<string, { since: number; failure?: string | undefined }>;
   /** Whether the `NO_BROKER_ANSWERS` warning has been emitted. */
   told: boolean;
@@ -25,7 +29,8 @@ interface Silence {
 
 export function createSeeds(urls: readonly string[]): Seeds {
   let first = 0;
-  // When each seed last responded. One that still responds to other calls is only busy, and hedging would not help.
+  // The time of each seed's last response. A seed that still responds to other calls is only busy, so a parallel query
+  // to the next seed would not help.
   const answeredAt = new Map<string, number>();
   const isBusy = (url: string) => now() - (answeredAt.get(url) ?? Number.NEGATIVE_INFINITY) < patienceMs;
   /** Rotates the seeds after a cancelled query, so that a caller with a short timeout can reach the next seed. */
@@ -55,8 +60,8 @@ export function createSeeds(urls: readonly string[]): Seeds {
           } else if (kind === "status" && status !== Code.Unavailable && !isHttpAnswer(reason)) {
             heard();
           } else if (kind) {
-            // Record the failure: a proxy with no broker behind it also responds with UNAVAILABLE or an HTTP error. A
-            // failure without a kind comes from a user callback, whose message must not be exposed.
+            // This does not count as a response, because a proxy with no broker behind it also returns UNAVAILABLE or
+            // an HTTP error. A failure without a kind comes from a user callback, and its message must not be exposed.
             doubt.failure = message;
           }
           throw reason;
@@ -86,8 +91,8 @@ const saidByAny: readonly (number | undefined)[] = [
 ];
 
 /**
- * Whether every seed would fail in the same way, as with errors about a topic or permissions. Excludes non-gRPC
- * responses, which may not come from a broker.
+ * Whether every seed would fail in the same way, as with errors about a topic or permissions. Returns `false` for
+ * non-gRPC responses, which may come from a server other than a broker.
  */
 function anyWouldSay(reason: unknown): boolean {
   return (
@@ -99,10 +104,13 @@ function isSaidByAny({ status }: CallFailure): boolean {
   return saidByAny.includes(status);
 }
 
-/** Failures that a retry does not fix. */
+/** The kinds of failure that a retry cannot fix. */
 const hopeless: readonly FailureKind[] = ["garbled", "untrusted", "forbidden"];
 
-/** Merges the failures of all seeds into one. Uses the kind of a cluster-wide error, or else of a transient failure. */
+/**
+ * Merges the failures of all seeds into one failure. Its kind is taken from a failure that every seed would report or,
+ * if there is none, from a transient failure.
+ */
 function summary(failures: CallFailure[]): CallFailure {
   const [only] = failures;
   if (failures.length === 1 && only) {

@@ -3,8 +3,8 @@ import { clearInterval, now, setInterval } from "../lib/time.ts";
 import { unrefTimer } from "../lib/unref-timer.ts";
 
 /**
- * A stall and its effect on `health()`. `"degraded"` only adds a reason to the report, and is used where neither a
- * restart nor less traffic would help.
+ * A stall and its effect on `health()`. The level `"degraded"` only adds a reason to the health report. It is used for
+ * stalls that neither a restart nor less traffic would resolve.
  */
 export interface StallReport extends Stall {
   readonly level: "dead" | "unready" | "degraded";
@@ -12,9 +12,11 @@ export interface StallReport extends Stall {
 
 /** A producer or subscription that tracks its own progress. */
 export interface ProgressSource {
-  /** Called every {@link sampleMs}. Returns `false` when there is nothing to watch until the source is added again. */
+  /**
+   * Called every {@link sampleMs} milliseconds. Returns `false` to stop being sampled until `watch` is called again.
+   */
   sample?(): boolean;
-  /** The current stalls, at most one of each code. Has no side effects. */
+  /** Returns the current stalls, at most one per stall code. Has no side effects. */
   stalls(): StallReport[];
 }
 
@@ -29,9 +31,12 @@ export interface StallMonitor {
 }
 
 export const sampleMs = 1_000;
-/** Time without progress before a stall is reported. Longer than a slow call or a topic move. */
+/** Time without progress before a stall is reported. It is long enough to tolerate a slow call or a topic move. */
 export const stalledAfterMs = 20_000;
-/** Maximum number of warnings per sample, since an outage can stall thousands of topics. `status()` lists them all. */
+/**
+ * Maximum number of warnings per sample, since an outage can stall thousands of topics. `status()` still lists every
+ * stall.
+ */
 const maxWarningsPerSample = 10;
 
 export function createStallMonitor(events: Pick<EventLog, "warn">): StallMonitor {

@@ -1,10 +1,11 @@
 import type { LongStream } from "./connection.ts";
 import type { ConnectionPool, PooledConnection, Target } from "./connection-pool.ts";
 
-// Each open stream occupies one of its connection's concurrent streams, and proxies allow about a hundred. If streams
-// occupy them all, unary calls wait forever. So one is reserved for calls, and further streams get more connections.
+// Proxies allow about a hundred concurrent HTTP/2 streams per connection. If streaming calls occupy all of them, unary
+// calls wait forever. One HTTP/2 stream is therefore reserved for unary calls, and further streaming calls use
+// additional connections.
 
-/** Maximum number of connections that browsers open per host. Without TLS, each carries one call at a time. */
+/** Maximum number of connections that browsers open per host. Without TLS, a connection carries one call at a time. */
 const browserConnections = 6;
 /** The stream limit of the strictest common proxies. */
 const usualStreams = 100;
@@ -20,7 +21,10 @@ export function enterRoom(pool: ConnectionPool, target: Target, stream: LongStre
   return connection;
 }
 
-/** Routes unary calls over `connection` if it has more spare capacity. Returns the connection that they now use. */
+/**
+ * Routes unary calls over `connection` if it has more spare capacity than the connection that they currently use.
+ * Returns the connection that unary calls use from now on.
+ */
 export function offerRoom(pool: ConnectionPool, connection: PooledConnection): PooledConnection {
   const { nth, ...target } = connection.target;
   const first = pool.connection(target);
@@ -32,7 +36,7 @@ export function offerRoom(pool: ConnectionPool, connection: PooledConnection): P
   return connection;
 }
 
-/** Remaining capacity for calls and streams, ignoring in-flight unary calls. */
+/** Returns the number of additional calls or streams that a connection can carry, ignoring in-flight unary calls. */
 export function freeOn({ maxStreams = Number.POSITIVE_INFINITY, streams }: PooledConnection): number {
   return maxStreams - streams.size;
 }
@@ -49,13 +53,16 @@ function findRoom(pool: ConnectionPool, target: Target): PooledConnection {
   }
 }
 
-/** The number of streams that may stay open. If the broker allows only one, the first connection is kept for calls. */
+/**
+ * Returns the number of streams that may stay open on a connection. If the broker allows only one stream per
+ * connection, the first connection is reserved for unary calls.
+ */
 function roomOn({ maxStreams, target }: PooledConnection): number {
-  // RFC 9113 §6.5.2: a limit of 0 is temporary, so streams can wait here.
+  // A stream limit of 0 is temporary (RFC 9113 §6.5.2), so streams can wait on this connection.
   return maxStreams ? Math.max(maxStreams - 1, target.nth ? 1 : 0) : Number.POSITIVE_INFINITY;
 }
 
-/** Rebalances after the broker announces its limit, which may be below the current number of streams. */
+/** Rebalances streams after the broker announces its stream limit, which the connection may already exceed. */
 function makeRoom(pool: ConnectionPool, connection: PooledConnection): void {
   const { streams } = connection;
   for (const stream of [...streams].reverse()) {

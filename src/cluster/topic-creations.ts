@@ -3,12 +3,13 @@ import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 
-/** Matches the error for a topic whose metadata now exists, but which needs another lookup. */
+/** Matches the broker error that means that a topic's metadata was created and the topic must be looked up again. */
 const isRecorded: RegExp = /metadata was created/i;
 
 /**
- * Lets only one of a client's producers at a time create a topic. Brokers 0.15.1 and earlier assign the topic to two
- * brokers if a second request arrives before they have seen their own record of it, and both then serve it.
+ * Ensures that only one producer of a client creates a given topic at a time. In Danube 0.15.1 and earlier, a second
+ * creation request that arrives before the topic's metadata is visible assigns the topic to a second broker, and both
+ * brokers then serve the topic.
  */
 export interface TopicCreations {
   /**
@@ -16,16 +17,19 @@ export interface TopicCreations {
    * rejects with a `CallFailure` of kind `"refused"`, so that the caller repeats its lookup.
    */
   attempt<T>(topic: string, work: () => Promise<T>, signal: AbortSignal): Promise<T>;
-  /** Ends the reservation, because a broker now serves the topic. */
+  /** Releases the creation lock of a topic. Called once a broker serves the topic. */
   served(topic: string): void;
-  /** Runs `work`, which receives a growing set of the topics and partitions that this client creates meanwhile. */
+  /** Runs `work` with a live set of the topics and partitions that this client creates while `work` is running. */
   track<T>(work: (created: ReadonlySet<string>) => Promise<T>): Promise<T>;
 }
 
-/** When each topic's reservation ends, on the monotonic clock. Plain data, so that a Worker's requests can share it. */
+/**
+ * Maps each topic to the expiry time of its creation lock, on the monotonic clock. It holds only plain data, so that
+ * the requests of a Cloudflare Worker can share it.
+ */
 export type CreationState = Map<string, number>;
 
-/** Maximum duration of a reservation. A Worker request may end during a creation without releasing it. */
+/** Maximum duration of a creation lock, because a Cloudflare Worker request may end without releasing its lock. */
 const longestMs = 10_000;
 const pollMs = 50;
 /** How long a new topic's metadata may take to reach the other brokers. */
@@ -36,7 +40,8 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
   const underWay = new Map<string, Promise<unknown>>();
   const trackers = new Set<Set<string>>();
 
-  // The size at which expired entries are removed. Not on every call, since many topics may be created concurrently.
+  // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
+  // created concurrently.
   let sweepAt = sweepFrom;
 
   function reserve(topic: string, ms: number): void {
@@ -67,7 +72,8 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
           signal,
         );
       } else if (now() < (creationState.get(topic) ?? 0)) {
-        // Poll, because the promise of another Worker request never settles if that request ends first.
+        // Another Cloudflare Worker request may hold the lock. Poll, because a promise of that request would never
+        // settle if the request ended first.
         await sleep(pollMs, signal);
       } else {
         const creation = work();

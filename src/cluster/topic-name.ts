@@ -1,13 +1,13 @@
 import { checkString } from "../lib/check.ts";
 import { withDetails } from "../lib/error-details.ts";
 
-/** The hint for a name that passes {@link checkTopic} but that a broker rejects. */
-export const nameHint = 'topic names with dots or a third "/" require Danube 0.17 or later';
+/** The hint for a topic name that passes {@link checkTopic} but is rejected by a broker. */
+export const nameHint = "topic names with dots or more than two segments require Danube 0.17 or later";
 
 /**
- * Validates a topic name, more strictly than brokers do. They accept letters of any script but fail on some of them
- * later, and treat every name that contains `-part-` as a partition. Danube 0.16 and earlier also reject dots and more
- * than two segments in every call.
+ * Validates a topic name. The check is stricter than that of brokers, which accept non-ASCII letters but later fail on
+ * some of them, and which treat every name that contains `-part-` as a partition. Dots and more than two segments pass
+ * this check, but require Danube 0.17 or later.
  */
 export function checkTopic(topic: unknown): asserts topic is string {
   checkString("topic", topic);

@@ -15,7 +15,7 @@ export function partitionCount(shape: TopicShape): number {
 /** Maximum number of partitions per topic. No cluster serves this many, so a larger count is a mistake. */
 export const maxPartitions = 10_000;
 
-/** The name of partition `index` of a topic, as brokers know it. */
+/** Returns the broker-side name of the partition with the given index. */
 export function partitionName(topic: string, index: number): string {
   return `${topic}-part-${index}`;
 }
@@ -25,7 +25,7 @@ export function nameAtBroker(topic: string, partition: number | undefined): stri
   return partition === undefined ? topic : partitionName(topic, partition);
 }
 
-/** The names of all partitions in order, or of the topic itself if it has none. */
+/** Returns the names of a topic's partitions in order, or only the topic name if the topic is not partitioned. */
 export function namesAtBrokers(topic: string, partitions: number = 0): string[] {
   return partitions > 0 ? Array.from({ length: partitions }, (_, i) => partitionName(topic, i)) : [topic];
 }
@@ -48,8 +48,8 @@ export function createShapeLookup({ seeds, brokers, attemptTimeoutMs }: ShapeOpt
 
 /**
  * Derives a topic's partition layout from the names that a broker lists, ignoring other topics with the same prefix.
- * Throws `CallFailure` above {@link maxPartitions}: any client that may create topics could have created
- * `-part-4000000000`.
+ * Throws a `CallFailure` if the count exceeds {@link maxPartitions}, because any client that may create topics could
+ * have created a partition such as `-part-4000000000`.
  */
 export function shapeOf(topic: string, names: readonly string[]): TopicShape {
   const prefix = `${topic}-part-`;
@@ -57,7 +57,8 @@ export function shapeOf(topic: string, names: readonly string[]): TopicShape {
     .filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)))
     .map((name) => Number(name.slice(prefix.length)));
   if (indexes.length > 0) {
-    // Use the highest index: an interrupted creation may leave gaps, which are created on first use.
+    // Use the highest index, because an interrupted creation may leave gaps. Missing partitions are created on first
+    // use.
     const partitions = indexes.reduce((highest, index) => Math.max(highest, index)) + 1;
     if (partitions > maxPartitions) {
       throw new CallFailure(

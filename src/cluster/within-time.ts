@@ -7,7 +7,7 @@ import type { Cluster } from "./cluster.ts";
 export interface CallLimits {
   /** The operation's name in error messages. */
   name: string;
-  /** A structured form of `name`, for operations that the CLI describes in its own terms. */
+  /** A structured form of `name`, which lets the CLI write a custom timeout message. */
   operation?: TopicOperation;
   timeoutMs: number;
   /** Aborted when the client is closed. */
@@ -18,7 +18,8 @@ export interface CallLimits {
 
 /**
  * Runs `work` until it completes, times out (`TIMEOUT`), the client closes (`CLOSED`) or the caller aborts
- * (`CANCELED`). Other errors are rethrown. The signal passed to `work` always aborts at the end, to stop leftover work.
+ * (`CANCELED`). Other errors are rethrown. The signal passed to `work` is always aborted afterwards, to cancel any
+ * remaining calls.
  */
 export async function withinTime<T>(
   { outages }: Cluster,

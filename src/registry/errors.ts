@@ -32,7 +32,7 @@ const registryRows: readonly Row<RegistryCall>[] = [
   { calls: registry, status: Unimplemented, code: "UNSUPPORTED", hint: "the schema registry requires Danube 0.6 or later, and some of its calls require a newer version" },
   { calls: topicSchema, status: NotFound, text: /not found on this broker/i, code: "UNAVAILABLE", action: "locate" },
   { calls: topicSchema, status: FailedPrecondition, text: /no schema subject/i, code: "SCHEMA_NOT_FOUND" },
-  // As with CreateProducer, a new subject takes a moment to propagate.
+  // A new subject takes a moment to propagate through the cluster.
   { calls: topicSchema, status: NotFound, text: /schema subject/i, code: "SCHEMA_NOT_FOUND", action: "again" },
   { calls: registry, status: NotFound, code: "SCHEMA_NOT_FOUND" },
   { calls: registry, status: Internal, text: /not compatible/i, code: "SCHEMA_INCOMPATIBLE" },
@@ -44,7 +44,8 @@ const registryRows: readonly Row<RegistryCall>[] = [
   { calls: registry, status: Internal, text: /timed out waiting/i, code: "UNAVAILABLE", action: "again" },
   { calls: registry, status: Internal, text: /unknown error occurred|leader unknown|to leader/i, code: "UNAVAILABLE", action: "locate" },
   { calls: registry, status: Internal, text: /failed to/i, code: "UNAVAILABLE", action: "again" },
-  // Arguments are validated before sending, so this broker does not support the value.
+  // The client validates arguments before sending them, so INVALID_ARGUMENT means that the broker does not support a
+  // value.
   { calls: registry, status: InvalidArgument, code: "UNSUPPORTED" },
 ];
 

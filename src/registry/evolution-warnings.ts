@@ -10,7 +10,7 @@ function faultsOf({ compare }: Compared, reader = "", writer = ""): string[] | u
   try {
     return compare?.(reader, writer);
   } catch {
-    // Brokers accept definitions that this client cannot parse. That must not fail the producer.
+    // Brokers accept some definitions that this client cannot parse. A parse error must not fail the producer.
     return undefined;
   }
 }
@@ -22,7 +22,7 @@ function placesOf(a: unknown, b: unknown, path: string): string[] {
   return Object.keys({ ...a, ...b }).flatMap((key) => placesOf(Object(a)[key], Object(b)[key], `${path}/${key}`));
 }
 
-/** Describes where a definition differs from the latest version, and whether that affects its consumers. */
+/** Describes how a definition differs from the latest version, and whether that version's consumers are affected. */
 export function difference(schema: Compared, { version, definition }: RegisteredSchema): string {
   const faults = faultsOf(schema, definition, schema.definition);
   const verdict = !faults

@@ -9,7 +9,7 @@ export interface RegistryClient {
   readonly registry: Registry;
   readonly resolver: SchemaResolver;
   /**
-   * Creates a producer by calling `create` with the schema reference for CreateProducer. `isNew` means that the call
+   * Creates a producer by calling `create` with the schema reference to send in CreateProducer. Set `isNew` if the call
    * may also create the topic.
    */
   createProducer<T>(
@@ -43,9 +43,9 @@ export function createRegistryClient(cluster: Cluster): RegistryClient {
 }
 
 /**
- * Adjusts a schema reference so that Danube 0.5 ignores it. Those brokers read a bytes field in place of the pinned
- * version, and would otherwise treat the subject as the name of a bytes schema. Danube 0.6 or later is unaffected,
- * because the last field of a oneof wins.
+ * Adds a pinned version to a schema reference, so that Danube 0.5 fails to decode the request instead of mistaking the
+ * subject for the name of a bytes schema. Danube 0.5 expects bytes in the field that now holds the pinned version.
+ * Danube 0.6 or later is unaffected, because the last field of a oneof wins.
  */
 function unmistakable(reference: SchemaReference): SchemaReference {
   return { pinnedVersion: 1, ...reference };

@@ -37,15 +37,18 @@ export interface Registry {
   register(subject: string, what: Definition, notes: RegistrationNotes, signal: AbortSignal): Promise<Registration>;
   get(schemaId: bigint, version: number | undefined, signal: AbortSignal): Promise<RegisteredSchema>;
   latest(subject: string, signal: AbortSignal): Promise<RegisteredSchema>;
-  /** All versions, oldest first, without their definitions. */
+  /** Lists all versions of a subject, oldest first, without their definitions. */
   versions(subject: string, signal: AbortSignal): Promise<readonly SchemaVersionSummary[]>;
-  /** The last error of a call for `subject` that is still being retried. */
+  /** Returns the most recent error of a call for `subject`, if that call is still being retried. */
   trouble(subject: string): DanubeError | undefined;
-  /** Makes any other registry call. `subject` is used in error messages. */
+  /** Sends a registry call that has no dedicated method. `subject` is used in error messages. */
   call<I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, subject: string, signal: AbortSignal): Promise<O>;
 }
 
-/** Creates a {@link Registry} that tries the seeds in turn, since each has the whole registry. Performs no I/O. */
+/**
+ * Creates a {@link Registry} without performing I/O. Calls can go to any seed, since every broker has the whole
+ * registry.
+ */
 export function createRegistry(cluster: Cluster): Registry {
   const { seeds, brokers, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
 
@@ -54,8 +57,8 @@ export function createRegistry(cluster: Cluster): Registry {
   const call: Registry["call"] = async (rpc, request, subject, signal) => {
     const ask = (url: string) => brokers.unary(directTarget(url), rpc, request, { timeoutMs, signal });
     const verdict = (reason: unknown) => judgeRegistry(rpc.name as RegistryCall, reason, subject);
-    // Every broker has the whole registry, so a permanent error from one, including "not found", holds for all. The
-    // exception is a rolling upgrade, in which some brokers have no registry.
+    // Every broker has the whole registry, so a permanent error such as "not found" applies to all brokers. The
+    // exception is a rolling upgrade, during which some brokers may not have a registry yet.
     const isAnswer = (reason: unknown) =>
       isSaid(reason) && verdict(reason).action === "fail" && !(reason instanceof CallFailure && isUnknownCall(reason));
     try {

@@ -20,12 +20,16 @@ export interface ResolvedSchema {
   readonly reference: SchemaReference;
 }
 
-/** Looks up a producer's schema in the registry, and registers it if configured to. */
+/** Looks up a producer's schema in the registry, and registers the schema if its `register` option allows that. */
 export interface SchemaResolver {
-  /** Concurrent calls share one lookup. Resolves with `undefined` for a schema without a subject. */
+  /**
+   * Resolves a schema to its ID and version, or to `undefined` if the schema has no subject. Concurrent calls share one
+   * lookup.
+   */
   resolve(schema: Schema<never, unknown>, signal: AbortSignal): Promise<ResolvedSchema | undefined>;
   /**
-   * Starts fetching the subject's latest version for a later `resolve`, which reports any failure. Registers nothing.
+   * Starts fetching the subject's latest version to speed up a later `resolve` call. Ignores errors, and does not
+   * register a schema.
    */
   prefetch(subject: string, signal: AbortSignal): void;
   /** Invalidates the cached versions of a subject. */
@@ -35,10 +39,10 @@ export interface SchemaResolver {
 /** How long the latest version of a subject is cached, in milliseconds. */
 const trustMs = 1_000;
 
-/** Maximum attempts to register a definition that concurrent registrations overwrite. */
+/** Maximum number of attempts to register a definition, in case concurrent registrations overwrite it. */
 const maxEvolutions = 8;
 
-/** Maximum attempts to look up a subject that was just registered. */
+/** Maximum number of attempts to look up a subject that was just registered. */
 const maxLooks = 20;
 
 /** The default author of a registered version. */
@@ -55,7 +59,8 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   const newest = new Map<string, { schema: RegisteredSchema; at: number }>();
   // Versions are immutable, so a list is valid while the latest version stays the same. The sweeper clears both caches.
   const lists = new Map<string, { newest: number; versions: readonly ListedVersion[] }>();
-  // Counts this client's writes. A lookup that started before a write is neither cached nor shared after it.
+  // Counts this client's registry writes. A lookup that started before a write is not cached or shared with later
+  // callers.
   let changes = 0;
 
   function changed(subject: string): void {
@@ -88,7 +93,9 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     return schema;
   }
 
-  /** Lists the versions of a subject, newest first. With access control, this needs access to this subject only. */
+  /**
+   * Lists the versions of a subject, newest first. Requires permission on this subject only, not on the whole cluster.
+   */
   async function listed(
     { subject, version }: RegisteredSchema,
     signal: AbortSignal,
@@ -129,8 +136,8 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     if (found) {
       return found;
     }
-    // Definitions with different fingerprints may still be equivalent. Fetching them requires cluster-wide access to
-    // schemas; without it, only the fingerprints are compared.
+    // Definitions with different fingerprints may still be equivalent. Fetching the definitions requires a cluster-wide
+    // schema permission. Without that permission, only the fingerprints are compared.
     for (const one of versions) {
       try {
         const { definition: registered } = await registry.get(one.schemaId, one.version, signal);
@@ -156,14 +163,17 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     return registration;
   }
 
-  /** Registers the definition as a new version and verifies it, because one of two concurrent registrations is lost. */
+  /**
+   * Registers the definition as a new version and verifies that it was stored, because brokers lose one of two
+   * concurrent registrations.
+   */
   async function evolve(schema: Named, signal: AbortSignal): Promise<Found> {
     for (let attempt = 1; ; attempt++) {
       const registration = await register(schema, signal);
       if (!registration.isNewVersion || schema.definition === undefined || attempt === maxEvolutions) {
         return registration;
       }
-      // A version takes a moment to propagate, so a missing one has not been lost.
+      // A new version takes a moment to propagate, so a version that is not listed yet is not treated as lost.
       const versions = await registry.versions(schema.subject, signal);
       const kept = versions.find(({ version }) => version === registration.version);
       if (!kept || kept.fingerprint === registration.fingerprint) {
@@ -187,11 +197,13 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     }
     // Another client may have just created the subject with an incompatible definition.
     await register(schema, signal).catch(unlessCode("SCHEMA_INCOMPATIBLE"));
-    // Look it up again: concurrent registrations each get a schema ID, but only one survives.
+    // Look up the subject again. Each concurrent registration receives a schema ID, but the broker keeps only one.
     return latestSoon(schema.subject, signal);
   }
 
-  /** Polls for the latest version of a newly registered subject, which brokers before 0.8 see only after a delay. */
+  /**
+   * Polls for the latest version of a new subject. Before Danube 0.8, a new subject becomes visible only after a delay.
+   */
   async function latestSoon(subject: string, signal: AbortSignal): Promise<RegisteredSchema> {
     for (let attempt = 1; attempt < maxLooks; attempt++) {
       const found = await latest(subject, signal).catch(unlessCode("SCHEMA_NOT_FOUND"));
@@ -265,7 +277,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     if (own) {
       return own;
     }
-    const message = `the definition does not match any registered version of ${subject}; set "register" to evolve to add it. ${difference(schema, newestOf)}`;
+    const message = `the definition does not match any registered version of ${subject}; to add it as a new version, set "register" to "evolve". ${difference(schema, newestOf)}`;
     const details = { options: ["register"] };
     if (schema.exact) {
       throw withDetails(new DanubeError("SCHEMA_MISMATCH", message), details);
@@ -299,7 +311,7 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
   };
 }
 
-/** Accept-all definitions, registered for a new subject if the schema has no definition. */
+/** Definitions that accept any value. They are registered for a new subject if the schema has no definition. */
 const emptyDefinitions: Partial<Record<SchemaType, string>> = { json_schema: "{}" };
 
 function isSame(schema: Named, registered: string): boolean {
@@ -315,7 +327,10 @@ function checkType({ subject, type = "bytes" }: Named, registered: RegisteredSch
   }
 }
 
-/** Builds the reference for the broker, which uses only the subject and displays the rest in its tools. */
+/**
+ * Builds the schema reference for CreateProducer. The broker acts only on the subject; the version fields are
+ * informational.
+ */
 function referenceTo({ subject, version }: Named, found: number): SchemaReference {
   const latest = version === undefined || version === "latest";
   return latest

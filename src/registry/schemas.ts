@@ -5,7 +5,10 @@ import type { SchemaType } from "../schema/schema.ts";
 export interface DefinitionOptions {
   /** The schema type. */
   type: SchemaType;
-  /** The Avro, JSON or Protobuf schema source. An object is serialized as JSON. Omit for other schema types. */
+  /**
+   * The Avro, JSON Schema or Protobuf definition. An object is serialized as JSON. Omit this option for schema types
+   * that have no definition.
+   */
   definition?: string | object | undefined;
 }
 
@@ -72,20 +75,21 @@ export interface TopicSchemaOptions extends ValidationOptions {
 }
 
 /**
- * A client for the schema registry. Topic-specific calls go to the topic's owner, and all others to the client's seed
- * `brokers`. Calls wait up to the client's `createTimeoutMs` for unavailable brokers.
+ * A client for the schema registry. Topic-specific calls are sent to the topic's owner, and all other calls are sent to
+ * the seed brokers. If brokers are unavailable, calls are retried until the client's `createTimeoutMs` expires.
  *
  * Methods reject with a `TypeError` for invalid arguments, and otherwise with a `DanubeError`. In addition to the codes
- * that each method documents, expect `TIMEOUT`, `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED` (access control
- * requires the ManageSchema permission), and `UNSUPPORTED` from brokers before 0.6, which have no registry.
+ * that it documents, every method can reject with `TIMEOUT`, `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED` or
+ * `UNSUPPORTED`. If access control is enabled, calls require the ManageSchema permission. The registry requires Danube
+ * 0.6 or later.
  */
 export interface Schemas {
   /**
-   * Registers a definition as version 1 of a new subject, or as the next version of an existing one (RegisterSchema).
-   * If the subject already has the definition, resolves with that version.
+   * Registers a definition as version 1 of a new subject, or as the next version of an existing subject. If the subject
+   * already has the definition, resolves with the existing version. Uses the RegisterSchema RPC.
    *
-   * Rejects with `SCHEMA_INCOMPATIBLE` and the reasons if the definition violates the subject's compatibility mode, and
-   * with `SCHEMA_REJECTED` if it is invalid.
+   * Rejects with `SCHEMA_INCOMPATIBLE` if the definition violates the subject's compatibility mode; the error message
+   * lists the reasons. Rejects with `SCHEMA_REJECTED` if the definition is invalid.
    *
    * @example
    * ```ts
@@ -97,13 +101,13 @@ export interface Schemas {
    */
   register(subject: string, options: RegisterOptions): Promise<Registration>;
   /**
-   * Returns a version by schema ID, or the latest version if `version` is omitted (GetSchema). Rejects with
-   * `SCHEMA_NOT_FOUND` if it does not exist.
+   * Returns a version of the schema with the given ID, or its latest version if `version` is omitted. Rejects with
+   * `SCHEMA_NOT_FOUND` if the schema or the version does not exist. Uses the GetSchema RPC.
    */
   get(schemaId: bigint, version?: number): Promise<RegisteredSchema>;
   /**
-   * Returns the latest version of a subject (GetLatestSchema). Rejects with `SCHEMA_NOT_FOUND` if the subject does not
-   * exist.
+   * Returns the latest version of a subject. Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses the
+   * GetLatestSchema RPC.
    *
    * @example
    * ```ts
@@ -112,13 +116,13 @@ export interface Schemas {
    */
   latest(subject: string): Promise<RegisteredSchema>;
   /**
-   * Lists all versions of a subject, oldest first (ListVersions). Rejects with `SCHEMA_NOT_FOUND` if the subject does
-   * not exist.
+   * Lists all versions of a subject, oldest first. Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses
+   * the ListVersions RPC.
    */
   versions(subject: string): Promise<SchemaVersionSummary[]>;
   /**
-   * Checks whether a subject would accept a definition as its next version (CheckCompatibility). Rejects with
-   * `SCHEMA_NOT_FOUND` if the subject does not exist, and with `SCHEMA_REJECTED` if the definition is invalid.
+   * Checks whether a subject would accept a definition as its next version. Rejects with `SCHEMA_NOT_FOUND` if the
+   * subject does not exist, and with `SCHEMA_REJECTED` if the definition is invalid. Uses the CheckCompatibility RPC.
    *
    * @example
    * ```ts
@@ -130,20 +134,21 @@ export interface Schemas {
    */
   check(subject: string, options: CheckOptions): Promise<CheckResult>;
   /**
-   * Sets the compatibility mode of a subject (SetCompatibilityMode). Rejects with `SCHEMA_NOT_FOUND` if the subject
-   * does not exist.
+   * Sets the compatibility mode of a subject. Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses the
+   * SetCompatibilityMode RPC.
    */
   setCompatibility(subject: string, compatibility: Compatibility): Promise<void>;
   /**
-   * Deletes a version (DeleteSchemaVersion), so that `get` and `versions` no longer return it. With Danube 0.15.1 and
-   * earlier, `latest` still returns it, and deleting a nonexistent version succeeds.
+   * Deletes a version of a subject, so that `get()` and `versions()` no longer return it. With Danube 0.15.1 and
+   * earlier, `latest()` still returns the deleted version, and deleting a nonexistent version succeeds. Uses the
+   * DeleteSchemaVersion RPC.
    */
   delete(subject: string, version: number): Promise<void>;
-  /** Lists all subjects, sorted by name (ListSubjects). */
+  /** Lists all subjects, sorted by name. Uses the ListSubjects RPC. */
   subjects(): Promise<SubjectSummary[]>;
   /**
-   * Sets the subject and validation settings of a topic, on every partition (ConfigureTopicSchema). Rejects with
-   * `TOPIC_NOT_FOUND` or `SCHEMA_NOT_FOUND` if the topic or the subject does not exist.
+   * Sets the subject and validation settings of a topic and all its partitions. Rejects with `TOPIC_NOT_FOUND` if the
+   * topic does not exist, and with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses the ConfigureTopicSchema RPC.
    *
    * @example
    * ```ts
@@ -152,25 +157,26 @@ export interface Schemas {
    */
   configureTopic(topic: string, options: TopicSchemaOptions): Promise<void>;
   /**
-   * Updates the validation settings of a topic, on every partition (UpdateTopicValidationPolicy). Rejects with
-   * `TOPIC_NOT_FOUND` if the topic does not exist, and with `SCHEMA_NOT_FOUND` if it has no subject.
+   * Updates the validation settings of a topic and all its partitions. Rejects with `TOPIC_NOT_FOUND` if the topic does
+   * not exist, and with `SCHEMA_NOT_FOUND` if the topic has no subject. Uses the UpdateTopicValidationPolicy RPC.
    */
   validationPolicy(topic: string, options: ValidationOptions): Promise<void>;
   /**
-   * Returns the schema of a topic, or `undefined` if it has none. This is the latest version of the topic's subject
-   * (GetTopicSchemaConfig, GetLatestSchema) or, before Danube 0.6, the schema stored with the topic (Discovery's
-   * GetSchema). Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
+   * Returns the schema of a topic, or `undefined` if the topic has none. Rejects with `TOPIC_NOT_FOUND` if the topic
+   * does not exist. With Danube 0.6 or later, the result is the latest version of the topic's subject, read with the
+   * GetTopicSchemaConfig and GetLatestSchema RPCs. With earlier brokers, the result is the schema stored with the
+   * topic, read with the GetSchema RPC of the Discovery service.
    */
   ofTopic(topic: string): Promise<TopicSchema | undefined>;
   /**
-   * Returns the subject and validation settings of a topic, or of its first partition (GetTopicSchemaConfig). Rejects
-   * with `TOPIC_NOT_FOUND` if the topic does not exist.
+   * Returns the subject and validation settings of a topic. For a partitioned topic, returns the settings of the first
+   * partition. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Uses the GetTopicSchemaConfig RPC.
    */
   topicConfig(topic: string): Promise<TopicSchemaConfig>;
 }
 
 /**
- * The compatibility mode of a subject, which determines the new versions that it accepts.
+ * The compatibility mode of a subject, which determines whether a new version is accepted.
  *
  * - `"backward"`: the new version can read data written with the latest version.
  * - `"forward"`: the latest version can read data written with the new version.
@@ -185,13 +191,13 @@ export type Compatibility = "none" | "backward" | "forward" | "full";
 export interface RegisteredSchema {
   /** The subject name. */
   subject: string;
-  /** The schema ID, shared by all versions of the subject. Messages carry it together with the version. */
+  /** The schema ID, shared by all versions of the subject. Each message carries this ID and a version number. */
   schemaId: bigint;
   /** The version number, starting at 1. */
   version: number;
   /** The schema type. */
   type: SchemaType;
-  /** The registered definition, or `""` for types that have none. */
+  /** The registered definition, or `""` for schema types that have no definition. */
   definition: string;
   /** Human-readable description of the version. */
   description: string;
@@ -236,8 +242,8 @@ export interface ValidationOptions {
    * Whether the broker also validates payloads against the schema definition and rejects invalid ones. Has no effect if
    * `policy` is `"none"`. Default `false`.
    *
-   * Danube 0.15.1 and earlier accept Avro only as object container files, validate every version against the first one
-   * that they saw, and crash on Protobuf.
+   * Danube 0.15.1 and earlier have limitations: they accept Avro payloads only as object container files, validate all
+   * payloads against the first schema version that they encountered, and crash on Protobuf payloads.
    */
   payloadValidation?: boolean | undefined;
 }

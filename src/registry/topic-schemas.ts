@@ -17,11 +17,14 @@ import { judgeRegistry, type TopicSchemaCall } from "./errors.ts";
 import type { Registry } from "./registry.ts";
 import type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "./schemas.ts";
 
-/** The calls that must be sent to a topic's owner. Writes to a partitioned topic go to every partition. */
+/**
+ * The schema registry calls that must be sent to a topic's owner. Settings for a partitioned topic are written to every
+ * partition.
+ */
 export interface TopicSchemas {
   configure(topic: string, options: ValidationOptions & { subject: string }, signal: AbortSignal): Promise<void>;
   validate(topic: string, options: ValidationOptions, signal: AbortSignal): Promise<void>;
-  /** Returns a topic's schema settings. Like `schemaOf`, reads the first partition of a partitioned topic. */
+  /** Returns a topic's schema settings. For a partitioned topic, returns the settings of the first partition. */
   config(topic: string, signal: AbortSignal): Promise<TopicSchemaConfig>;
   schemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined>;
 }
@@ -83,7 +86,8 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     async configure(topic, options, signal) {
       const request = { schemaSubject: options.subject, ...words(options) };
       const names = await namesOf(topic, signal);
-      // Fail fast for a missing subject. An owner's "not found" is retried, as the subject may still be propagating.
+      // Check the subject first to fail fast. A "not found" error from the topic's owner would be retried, because a
+      // new subject may still be propagating.
       await registry.latest(options.subject, signal);
       const rpc = configureTopicSchema;
       await Promise.all(names.map((topicName) => callOwner(rpc, topicName, { topicName, ...request }, signal)));

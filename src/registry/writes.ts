@@ -5,8 +5,8 @@ import { now } from "../lib/time.ts";
 import type { Definition, RegistrationNotes, Registry } from "./registry.ts";
 import type { Compatibility, Registration } from "./schemas.ts";
 
-// Writes go to the cluster leader, but each broker serves reads from its own replica, which can lag (up to 130 ms were
-// measured). For read-your-writes consistency, each write resolves only once the queried broker reflects it.
+// Writes go to the cluster leader, but each broker serves reads from its own replica, which can lag behind (by up to
+// 130 ms in measurements). For read-your-writes consistency, each write resolves only after a read returns the change.
 
 export interface RegistryWrites {
   register(subject: string, what: Definition, notes: RegistrationNotes, signal: AbortSignal): Promise<Registration>;
@@ -15,7 +15,7 @@ export interface RegistryWrites {
 }
 
 const pollMs = 20;
-/** Maximum time to wait for a write to become visible. It may never be, if another client has overwritten it. */
+/** Maximum time to wait for a write to become visible. A write that another client overwrites may never be visible. */
 const patienceMs = 2_000;
 
 export function createRegistryWrites(registry: Registry): RegistryWrites {
@@ -24,7 +24,8 @@ export function createRegistryWrites(registry: Registry): RegistryWrites {
       const registration = await registry.register(subject, what, notes, signal);
       const { schemaId, version, isNewVersion } = registration;
       if (isNewVersion) {
-        // Lookup by schema ID is the last to become consistent, but not every client has permission for it.
+        // The lookup by schema ID is the last read to reflect a write. Clients that lack the permission for that lookup
+        // list the versions instead.
         const isListed = async () => (await registry.versions(subject, signal)).some((one) => one.version === version);
         await untilSeen(() => exists(registry.get(schemaId, version, signal)).catch(isListed), signal);
       }
@@ -40,7 +41,8 @@ export function createRegistryWrites(registry: Registry): RegistryWrites {
       const isGone = async () => {
         return (await registry.versions(subject, signal)).every((one) => one.version !== version);
       };
-      // Deleting from a nonexistent subject also succeeds. Listing then fails, which ends the wait.
+      // Deleting a version of a nonexistent subject also succeeds. Listing the versions then fails, which ends the
+      // wait.
       await untilSeen(isGone, signal);
     },
   };

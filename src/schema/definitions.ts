@@ -4,8 +4,8 @@
 const decoder = /* @__PURE__ */ new TextDecoder();
 
 /**
- * Extracts the registered definition from a broker's response; `""` for types that have none. A response of any other
- * form is treated as the definition itself, as a broker without this bug would return it.
+ * Extracts the registered definition from the internal record that a broker returns. Returns `""` for schema types that
+ * have no definition. A response that is not such a record is returned unchanged.
  */
 export function unwrapDefinition(answer: Uint8Array): string {
   const text = decoder.decode(answer);

@@ -6,7 +6,10 @@ import type { Schema } from "./schema.ts";
 
 /** Encodes the values passed to `send`. */
 export type Codec<T = never> = Pick<Schema<T, unknown>, "subject" | "encode" | "decode"> & {
-  /** The schema ID and version to attach to already encoded messages. The topic need not have their subject. */
+  /**
+   * The schema ID and version to attach to messages that are already encoded. The schema may belong to a subject other
+   * than the topic's.
+   */
   readonly mark?: SchemaMark | undefined;
 };
 
@@ -16,7 +19,7 @@ export interface SchemaMark {
   readonly version: number;
 }
 
-/** The error for a value that fails client-side validation, and so was not sent. */
+/** Creates the error for a value that failed client-side validation and was therefore not sent. */
 export function rejected(subject: string | undefined, why: string, cause?: unknown): DanubeError {
   const what = subject === undefined ? "the schema" : `schema ${subject}`;
   return new DanubeError("SCHEMA_REJECTED", `the message does not match ${what}: ${why}`, {
@@ -57,7 +60,7 @@ export function encode<T>(schema: Codec<T>, payload: T): Uint8Array {
   return bytes;
 }
 
-/** Whether an error is passed to the user unwrapped. */
+/** Whether an error is rethrown as is, instead of being wrapped in a `DanubeError`. */
 function isTold(error: unknown): boolean {
   return isDanubeError(error) || isTypeError(error);
 }

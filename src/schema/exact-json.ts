@@ -1,4 +1,5 @@
-// Parses JSON while preserving the text of numbers, such as 1.0 and 9007199254740993, and serializes it as brokers do.
+// Parses JSON while preserving the source text of numbers, such as 1.0 and 9007199254740993. Serializes the result in
+// the same format as brokers.
 
 /** Prefix that marks a string as the source text of a number. It is a Unicode noncharacter. */
 const mark = "\uffff";
@@ -17,13 +18,15 @@ export function numeral(text: string): string {
   return mark + text;
 }
 
-/** The value of a numeral that is a non-negative integer; NaN for anything else. */
+/** Returns the value of a {@link numeral} that holds a non-negative integer, or NaN for any other input. */
 export function integerOf(value: unknown): number {
   const text = String(value);
   return text.startsWith(mark) && /^.\d+$/.test(text) ? Number(text.slice(1)) : Number.NaN;
 }
 
-/** Serializes like Rust's serde_json: members in byte order of their names, no whitespace, and its number format. */
+/**
+ * Serializes a value like Rust's serde_json, with keys sorted in byte order, no whitespace and the same number format.
+ */
 export function writeExact(value: unknown): string {
   if (Array.isArray(value)) {
     return `[${value.map(writeExact).join(",")}]`;

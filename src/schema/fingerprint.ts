@@ -3,9 +3,12 @@ import { readExact, writeExact } from "./exact-json.ts";
 import type { SchemaType } from "./schema.ts";
 
 // Brokers list the versions of a subject with fingerprints instead of definitions, and reading a definition requires a
-// cluster-wide schema permission. So a version is found by computing the same fingerprint as the broker.
+// cluster-wide schema permission. The client therefore finds a version by computing the same fingerprint as the broker.
 
-/** The brokers' fingerprint of a definition; `undefined` if it cannot be computed here. */
+/**
+ * Computes the fingerprint that brokers assign to a definition. Returns `undefined` if the definition is invalid or Web
+ * Crypto is unavailable.
+ */
 export async function fingerprintOf(type: SchemaType, definition: string): Promise<string | undefined> {
   // Browsers have no `crypto.subtle` on pages served without TLS.
   const { subtle } = crypto as { subtle?: SubtleCrypto };

@@ -1,11 +1,11 @@
 import { isError } from "../lib/cross-realm.ts";
 
-// Bounds on the time and memory that one message can take. docs/schemas.md lists them.
+// Limits on the time and memory spent on one message. They are documented in docs/schemas.md.
 
 /** Maximum nesting depth of Avro records, and of JSON objects and arrays under a recursive schema. */
 export const maxDepth = 500;
 
-/** Thrown when a message exceeds a limit. Unlike a mismatch, it ends the search for a matching union branch. */
+/** Thrown when a message exceeds a limit. Unlike a type mismatch, this error stops the search for a union branch. */
 export class LimitError extends Error {}
 
 export function tooDeep(): LimitError {
@@ -13,9 +13,10 @@ export function tooDeep(): LimitError {
 }
 
 /**
- * The error message for a stack overflow, which may occur before {@link maxDepth} because frame sizes vary by library.
+ * The error message for a stack overflow. The stack may overflow before {@link maxDepth} is reached, because stack
+ * frame sizes vary by library.
  */
-export const stackLimit: string = `nesting exceeds the limit of ${maxDepth} levels, or about 100 with a recursive JSON Schema`;
+export const stackLimit: string = `nesting exceeds the limit of ${maxDepth} levels (about 100 levels with a recursive JSON Schema)`;
 
 export function isStackOverflow(error: unknown): boolean {
   return isError(error) && /^(Maximum call stack size exceeded|too much recursion)/.test(String(error.message));
@@ -54,25 +55,28 @@ export class Budget {
   spend(amount: number): void {
     this.#left -= amount;
     if (this.#left < 0) {
-      throw new LimitError(`the message exceeds the limit of ${this.#limit} ${this.#unit} for its size`);
+      throw new LimitError(`the message exceeds the limit of ${this.#limit} ${this.#unit} allowed for its size`);
     }
   }
 }
 
 /**
- * Creates the budget of decoded values for an Avro message. Nulls, records and defaults occupy no bytes, so the message
- * size alone does not bound their number.
+ * Creates the budget that limits the number of values decoded from an Avro message. Nulls, records and defaults occupy
+ * no bytes, so the message size alone does not limit the number of values.
  */
 export function valueBudget(bytes: number): Budget {
   return new Budget(Math.min(100_000 + 16 * bytes, 5_000_000), "decoded values");
 }
 
-/** Creates the budget for validating `bytes` bytes of JSON. A recursive union can multiply the steps at every level. */
+/**
+ * Creates the step budget for validating a JSON payload of the given size. A budget is needed because a recursive union
+ * can multiply the number of steps at every nesting level.
+ */
 export function validationBudget(bytes: number): Budget {
   return new Budget(Math.min(50_000 + 32 * bytes, 5_000_000), "validation steps");
 }
 
-/** Creates a small budget for a validation that only produces a warning, and so must not delay the message. */
+/** Creates a small budget for a validation that only produces a warning. Such a validation must not delay delivery. */
 export function warningBudget(): Budget {
   return new Budget(5_000, "validation steps");
 }

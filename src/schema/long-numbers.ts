@@ -3,7 +3,7 @@ import { endOfString, parseJson } from "../lib/json.ts";
 // Parses JSON without losing the precision of long numbers. JSON.parse rounds them to doubles, and Node 20 does not
 // pass their source text to revivers.
 
-/** A number with a fraction or an exponent that a double may not hold exactly. */
+/** The source text of a number that has a fraction or an exponent and may lose precision as a double. */
 export class LongNumber {
   readonly text: string;
   /** Prevents an instance from being mistaken for an Avro record or map. */
@@ -16,15 +16,15 @@ export class LongNumber {
 
 const longDigits = /\d[\d.]{15}|\d[eE]\+?\d\d/;
 /**
- * Maximum length of a number that is parsed exactly. No integer or decimal type has more digits, and the time to parse
- * a bigint grows faster than its length.
+ * Maximum length of a number that is parsed exactly. No integer or decimal type has more digits, and parsing a bigint
+ * takes superlinear time.
  */
 const maxLength = 1_000;
 let marker: string | undefined;
 
 /**
- * Parses JSON. Integers beyond 2^53 become bigints, and other numbers with more than 15 digits go through `convert`.
- * Throws a `SyntaxError` that does not quote the text.
+ * Parses JSON. Integers beyond 2^53 become bigints, and other numbers with more than 15 digits are passed to `convert`.
+ * For invalid JSON, throws a `SyntaxError` whose message does not quote the input.
  */
 export function parseExact(text: string, convert: (text: string) => unknown = Number): unknown {
   const rounded = parseJson(text);

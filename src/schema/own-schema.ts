@@ -1,7 +1,8 @@
 import type { Schema } from "./schema.ts";
 
 /**
- * Declares a custom schema and infers its types. Optional: every entry point also accepts a plain {@link Schema}.
+ * Declares a custom schema and infers its types. Using this helper is optional, because every entry point also accepts
+ * a plain {@link Schema} object.
  *
  * @example
  * ```ts

@@ -9,12 +9,12 @@ import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.
 /** An `ArrayBuffer`, or any view of one, such as a `Uint8Array` or a `DataView`. */
 export type BinaryData = ArrayBufferLike | ArrayBufferView;
 
-// Invalid UTF-8 indicates a message of another schema, so it must fail rather than yield replacement characters.
+// Invalid UTF-8 suggests that the message uses another schema, so throw instead of returning replacement characters.
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Creates a schema that sends bytes unchanged. With a subject, it is registered with the type `bytes`, and messages
- * carry its schema ID. Without a subject, the registry is not used.
+ * Creates a schema that sends bytes unchanged. If `subject` is specified, the schema is registered with the type
+ * `bytes`, and messages carry its schema ID. Otherwise, the registry is not used.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *
@@ -64,8 +64,9 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
  * Creates a schema for signed 64-bit integers, registered with the type `number`. `send` accepts a bigint or a safe
  * integer, and consumers receive a bigint.
  *
- * Values are encoded as 8 bytes, big-endian; Danube 0.6 or later requires 4 or 8 bytes and defines no byte order. For
- * Danube 0.5 and earlier, the type is Int64 and values are sent as decimal text, which their consumers expect.
+ * Values are encoded as 8 bytes in big-endian order. Danube 0.6 or later requires 4 or 8 bytes but does not define a
+ * byte order. With Danube 0.5 and earlier, the schema type is Int64 and values are sent as decimal text, which is the
+ * format that consumers of those brokers expect.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *
@@ -119,7 +120,7 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
   };
 }
 
-/** The default for a producer without a schema: accepts bytes, or a string that it encodes as UTF-8. */
+/** The default schema of a producer. Accepts binary data or a string, and encodes strings as UTF-8. */
 export const anything: Schema<BinaryData | string, Uint8Array> = {
   subject: undefined,
   encode: (payload) => {

@@ -54,8 +54,8 @@ export interface SchemaOptions {
  */
 export interface Schema<T, Decoded = T> {
   /**
-   * The subject in the schema registry. If `undefined`, the registry is not used and messages carry no schema ID. Among
-   * the built-in schemas, only `bytes()` allows that.
+   * The subject in the schema registry. If `undefined`, the registry is not used and messages carry no schema ID.
+   * `bytes()` is the only built-in schema that can be used without a subject.
    */
   readonly subject: string | undefined;
   /**
@@ -67,7 +67,8 @@ export interface Schema<T, Decoded = T> {
   readonly decode?: ((bytes: Uint8Array) => Decoded) | undefined;
   /**
    * Creates a decoder for payloads written with another definition of the same subject. Only needed for formats that
-   * require the writer's schema, such as Avro. Consumers then fetch the definition of each version that they encounter.
+   * require the writer's schema, such as Avro. If this function is set, consumers fetch the definition of each schema
+   * version that they encounter.
    */
   readonly decodeWith?: ((definition: string) => (bytes: Uint8Array) => unknown) | undefined;
   /** The schema type in the registry. Default `"bytes"`. */
@@ -76,7 +77,8 @@ export interface Schema<T, Decoded = T> {
   readonly definition?: string | undefined;
   /**
    * Whether payloads can only be decoded with the writer's definition, as in Avro. If `true` and the subject does not
-   * have this definition, `createProducer` rejects with `SCHEMA_MISMATCH` instead of warning. Default `false`.
+   * have this definition, `createProducer` rejects with `SCHEMA_MISMATCH` instead of emitting a warning. Default
+   * `false`.
    */
   readonly exact?: boolean | undefined;
   /**
@@ -84,21 +86,25 @@ export interface Schema<T, Decoded = T> {
    * if the definitions cannot be compared.
    */
   readonly compare?: ((reader: string, writer: string) => string[] | undefined) | undefined;
-  /** Returns whether a registered definition is equivalent to this schema's. Default: compares as text or as JSON. */
+  /**
+   * Returns whether a registered definition is equivalent to the definition of this schema. By default, definitions are
+   * compared as text or as JSON.
+   */
   readonly isSame?: ((definition: string) => boolean) | undefined;
   /** See {@link SchemaOptions.version}. */
   readonly version?: SchemaVersion | undefined;
   /** See {@link SchemaOptions.register}. */
   readonly register?: Register | undefined;
   /**
-   * Loads any dependencies of `encode`. `createProducer` awaits it first. If it throws a `DanubeError` or a
-   * `TypeError`, `createProducer` rejects with that error; any other error becomes `UNSUPPORTED`.
+   * Loads any dependencies of `encode`. `createProducer` awaits this function before it creates the producer. If the
+   * function throws a `DanubeError` or a `TypeError`, `createProducer` rejects with that error. Any other error is
+   * wrapped in an `UNSUPPORTED` error.
    */
   readonly prepare?: (() => Promise<void>) | undefined;
   /**
-   * The type and encoding for Danube 0.5 and earlier, which only support Bytes, String, JSON and Int64. By default,
-   * string and JSON schemas keep their type, all others are sent as Bytes, and `encode` is used. Among the built-in
-   * schemas, only `int64()` overrides this.
+   * The schema type and encoding to use with Danube 0.5 and earlier, which only support the types Bytes, String, JSON
+   * and Int64. By default, string and JSON schemas keep their type, all other schemas use Bytes, and payloads are
+   * encoded with `encode`. `int64()` is the only built-in schema that sets this property.
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
   /** @deprecated Ignored. */
@@ -119,7 +125,7 @@ export type Warn = Parameters<NonNullable<Schema<never, unknown>["warning"]>>[1]
 export interface SchemaBeforeRegistry<T, Decoded = T> {
   /** The broker's integer type, whose values are encoded as decimal text. */
   readonly type: "Int64";
-  /** Encodes a value in the format that consumers of these brokers expect. */
+  /** Encodes a value in the format that consumers of Danube 0.5 and earlier expect. */
   readonly encode: (value: T) => Uint8Array;
   /** Decodes a payload produced by `encode`. */
   readonly decode?: ((bytes: Uint8Array) => Decoded) | undefined;
@@ -136,8 +142,8 @@ export function checkSchemaArguments(subject: unknown, options: SchemaOptions): 
 }
 
 /**
- * Validates a subject name. It must not start or end with a slash: brokers store subjects in a path, which drops the
- * slash, so topics would not find the subject.
+ * Validates a subject name. The name must not start or end with a slash, because brokers drop such a slash when they
+ * store the subject, and topics would then not find the subject.
  */
 export function checkSubject(subject: unknown): asserts subject is string {
   checkNonEmptyString("subject", subject);
@@ -179,7 +185,7 @@ export function checkSchema(schema: unknown): asserts schema is Schema<unknown, 
   checkGiven(checkFunction, { "schema.decode": decode, "schema.prepare": prepare });
 }
 
-/** Validates the members that describe a schema to the registry, or to brokers without one. Throws `TypeError`. */
+/** Validates the schema properties that are sent to the broker or its registry. Throws `TypeError`. */
 export function checkRegistered(schema: Schema<never, unknown>): void {
   const { subject, type, definition, version, register, exact, beforeRegistry } = schema;
   if (subject !== undefined) {

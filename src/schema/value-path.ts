@@ -1,4 +1,4 @@
-/** Prefixes a problem with its path. The root value has the path `""`. */
+/** Prefixes an error description with the path of the affected value. The root value has the path `""`. */
 export function at(path: string, fault: string): string {
   return path === "" ? fault : `${path}: ${fault}`;
 }

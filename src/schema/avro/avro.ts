@@ -31,13 +31,16 @@ export type AvroEncoding = "datum" | "container" | "json" | "plain-json";
 export interface AvroOptions extends SchemaOptions {
   /** The Avro schema, as an object or a JSON string. It is registered as the definition, and values must match it. */
   schema: object | string;
-  /** Schemas that define the named types used by `schema`, in any order. They are inlined into its definition. */
+  /**
+   * Schemas that define the named types used by `schema`, in any order. They are inlined into the registered
+   * definition.
+   */
   references?: readonly object[] | undefined;
   /** The wire format. Required, because producers and consumers must agree on it. */
   encoding: AvroEncoding;
   /**
-   * Whether to reject values with fields that are not in the schema. Default `false`: such fields are omitted, with
-   * the warning `FIELD_LEFT_OUT`.
+   * Whether to reject values with fields that are not in the schema. If `false`, such fields are omitted and a
+   * `FIELD_LEFT_OUT` warning is emitted. Default `false`.
    */
   strict?: boolean | undefined;
 }
@@ -55,12 +58,12 @@ export interface AvroOptions extends SchemaOptions {
  * - `decimal`: a number, a bigint, a string of digits or the underlying bytes.
  * - `uuid`: a string.
  *
- * `decode` returns the underlying numbers, bytes and strings of logical types. It returns a `long` as a number if that
- * is a safe integer, and otherwise as a bigint.
+ * `decode` returns logical types as their underlying numbers, bytes or strings. It returns a `long` as a number if the
+ * value is a safe integer, and otherwise as a bigint.
  *
- * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema. With `"datum"`, `createProducer` rejects
- * with `SCHEMA_MISMATCH` if the subject does not have this definition, because consumers could not read the messages.
- * `avsc` generates code at run time, which Cloudflare Workers do not allow.
+ * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema. With the `"datum"` encoding,
+ * `createProducer` rejects with `SCHEMA_MISMATCH` if the subject does not have this definition, because consumers could
+ * not read the messages. Avro schemas do not work in Cloudflare Workers, because `avsc` generates code at run time.
  *
  * @throws `TypeError` if the subject, the schema or an option is invalid.
  *

@@ -3,20 +3,23 @@ import { LimitError } from "../limits.ts";
 import type { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 
-// Avro's object container file (specification 1.12, "Object Container Files") with one block of one record. avsc only
-// writes containers as a stream, which yields its bytes after `send` has returned. The Avro schema of the header is
-// defined in the specification.
+// Implements Avro object container files that hold a single record (specification 1.12, "Object Container Files"). avsc
+// only writes containers as a stream, which would yield the bytes after `send` has returned. The Avro schema of the
+// header is defined in the specification.
 
-/** The exports of `avsc`. Passed in, because the embedded broker loads the package on demand. */
+/** The exports of `avsc`. They are passed as an argument, because the embedded broker loads the package on demand. */
 export type AvroLibrary = typeof avsc;
 
-/** Reads and writes containers. */
+/** Reads and writes Avro object container files. */
 export interface AvroContainers {
-  /** Builds a file from one encoded record. */
+  /** Builds a container file from one encoded record. */
   containerOf(definition: string, datum: Uint8Array): Uint8Array;
   /** Reads a file's first block. Throws `TypeError` if the file is invalid or truncated. */
   blockOf(file: Uint8Array): ContainerBlock;
-  /** Reads the record and its definition. Throws `TypeError` unless there is one record and the codec is supported. */
+  /**
+   * Reads the record and its schema definition. Throws a `TypeError` if the file does not have exactly one record or
+   * uses an unsupported codec.
+   */
   recordOf(file: Uint8Array): { definition: string; data: Uint8Array };
 }
 
@@ -35,7 +38,7 @@ interface ContainerBlock {
   isLast: boolean;
 }
 
-// Not a Buffer: in a browser, that class may be polyfilled after this module loads.
+// Uses a Uint8Array because, in a browser, `Buffer` may be polyfilled only after this module has loaded.
 const magic = Uint8Array.of(0x4f, 0x62, 0x6a, 1);
 
 const syncBytes = 16;
@@ -43,7 +46,7 @@ const syncBytes = 16;
 const mebibyte = 1024 * 1024;
 /** Maximum decompressed size of a block. A small block could otherwise inflate to gigabytes. */
 const maxInflatedBytes = 64 * mebibyte;
-/** Maximum size of an embedded schema, since each new one has to be compiled. */
+/** Maximum size of an embedded schema. The size is limited because every new schema has to be compiled. */
 const maxSchemaBytes = mebibyte;
 
 /** Whether the bytes begin like an object container file. */
@@ -54,7 +57,7 @@ export function isContainer(file: Uint8Array): boolean {
 type Zlib = { inflateRawSync(data: Uint8Array, options: object): Uint8Array };
 
 function inflate(codec: string, data: Uint8Array): Uint8Array {
-  // Not imported, because browser bundlers would require a polyfill.
+  // Load `node:zlib` at run time, because an import would make browser bundlers require a polyfill.
   const zlib = (globalThis as { process?: { getBuiltinModule?(name: string): unknown } }).process?.getBuiltinModule?.(
     "node:zlib",
   ) as Zlib | undefined;
@@ -71,7 +74,7 @@ function inflate(codec: string, data: Uint8Array): Uint8Array {
   }
 }
 
-/** Reads the header's metadata map. Does not use avsc, which trusts the item counts in the data. */
+/** Reads the header's metadata map. avsc is not used here, because it does not validate the item counts in the data. */
 function readMetadata(from: AvroCursor): { definition: string; codec: string } {
   const metadata = { definition: "", codec: "null" };
   for (let left = from.block(); left > 0; left = from.block()) {

@@ -112,7 +112,7 @@ export class AvroCursor {
     return short ?? this.#data.toString("utf8", start, this.at);
   }
 
-  /** Fast path for up to eight ASCII characters, where `toString` takes twice as long. */
+  /** Decodes strings of up to eight ASCII characters, about twice as fast as `Buffer.prototype.toString`. */
   #ascii(start: number, length: number): string | undefined {
     const data: ArrayLike<number | undefined> = this.#data;
     for (let i = start; i < start + length; i++) {

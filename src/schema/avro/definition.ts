@@ -31,7 +31,7 @@ const logicalTypes: Readonly<Record<string, readonly string[]>> = {
 
 export const logicalNames: readonly string[] = Object.keys(logicalTypes);
 
-/** A copy of the schema that avsc accepts. With `logical`, valid logical types are kept. */
+/** Returns a copy of the schema in a form that avsc accepts. If `logical` is set, valid logical types are kept. */
 export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
   const others = new Map<unknown, unknown>();
   const copy = (definition: unknown): unknown => {
@@ -113,7 +113,7 @@ const kinds: Record<string, string> = {
 
 const complex: readonly string[] = ["record", "error", "enum", "fixed", "array", "map"];
 
-/** Whether a JSON default can belong to the type, judging by the type's name alone. */
+/** Whether a JSON default value can be valid for a type, based only on the type's name. */
 function mayBe(type: unknown, initial: unknown): boolean {
   const name = typeof type === "object" && type !== null ? (type as AvroDefinition).type : type;
   const kind = initial === null ? "null" : typeof initial;

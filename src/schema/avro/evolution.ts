@@ -3,9 +3,9 @@ import { parseExact } from "../long-numbers.ts";
 import { at, inside } from "../value-path.ts";
 import { NamedLogicalType, type Writer, writerOf } from "./types.ts";
 
-// Finds violations of Avro's schema resolution rules. avsc would only report the first one, without its path.
+// Finds violations of Avro's schema resolution rules. avsc reports only the first violation, and omits its path.
 
-/** The incompatibilities between a reader's and a writer's definition, one line per path. */
+/** Lists the incompatibilities between a reader's and a writer's Avro schema, each prefixed with its path. */
 export function avroFaults(reader: string, writer: string): string[] {
   const [{ type: reading, defaults }, { type: written }] = [reader, writer].map((text) =>
     writerOf(parseExact(text)),

@@ -11,10 +11,13 @@ const logicalTypes: Record<string, string> = {
   "timestamp-millis": "long", "timestamp-micros": "long", "timestamp-nanos": "long",
   "local-timestamp-millis": "long", "local-timestamp-micros": "long", "local-timestamp-nanos": "long",
 };
-/** The attribute that defines each complex type. It belongs to the type even if that is written inline in a field. */
+/** The attribute that defines each complex type. The attribute belongs to the type even if it is written on a field. */
 const ownMember: Record<string, string> = { array: "items", map: "values", enum: "symbols", fixed: "size" };
 
-/** Normalizes an Avro schema, parsed by `readExact`, as the brokers' library (apache-avro) serializes it. */
+/**
+ * Normalizes an Avro schema to the form that the brokers' apache-avro library serializes. The schema must have been
+ * parsed with `readExact`.
+ */
 export function avroForm(schema: unknown, namespace: string | undefined): unknown {
   if (typeof schema === "string") {
     return primitives.includes(schema) ? schema : qualified(schema, namespace);

@@ -6,7 +6,7 @@ import { Buffer } from "./buffer.ts";
 import { decimalText } from "./logical.ts";
 import { type AvroType, defaultOf, Misfit, NamedLogicalType, placed } from "./types.ts";
 
-// Avro's JSON encoding. avsc implements it with JSON.stringify and JSON.parse, which lose longs and -0.
+// Implements Avro's JSON encoding. avsc uses JSON.stringify and JSON.parse, which round large longs and turn -0 into 0.
 
 const { ArrayType, BytesType, DoubleType, FixedType, FloatType, MapType, RecordType } = avsc.types;
 const { UnwrappedUnionType, WrappedUnionType } = avsc.types;
@@ -70,7 +70,10 @@ function isFloating(type: avsc.Type): boolean {
   return type instanceof DoubleType || type instanceof FloatType;
 }
 
-/** Parses Avro's JSON encoding into a value of `reader`. Throws a `TypeError` with the path of a mismatch. */
+/**
+ * Parses Avro's JSON encoding using the reader's schema. Throws a `TypeError` that includes the path of an invalid
+ * value.
+ */
 export function fromText(reader: AvroType, text: string): unknown {
   return read(reader.type, parseExact(text), { reader, depth: 0, values: valueBudget(text.length) });
 }

@@ -6,7 +6,10 @@ import type { NamedLogicalType } from "./types.ts";
 
 const { BytesType, FixedType } = avsc.types;
 
-/** Converts an application value to the underlying type. Returns anything else, such as a raw value, unchanged. */
+/**
+ * Converts an application value, such as a `Date`, to the underlying Avro type of a logical type. Values that cannot be
+ * converted, including values of the underlying type, are returned unchanged.
+ */
 export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
   const { logicalType, scale = 0 } = type.attributes;
   if (logicalType === "decimal") {
@@ -101,7 +104,7 @@ function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown
         : "";
   const [, sign = "", whole = "", fraction = "", exponent = "0"] =
     /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
-  // The number is `digits`, with `places` of them after the decimal point.
+  // The value consists of the digits in `digits`, the last `places` of which follow the decimal point.
   const digits = `${whole}${fraction}`.replace(/(?<!0)0+$/, "");
   const places = fraction.length - (`${whole}${fraction}`.length - digits.length) - Number(exponent);
   if (whole === "" || text.length > maxDigits || (digits !== "" && (places > scale || scale - places > maxDigits))) {
@@ -140,8 +143,8 @@ const writtenByPeople =
   /^(?:[-+(]?[$£¥]?[-+ ]?[\d.,' ]*\d(?:e[-+]?\d+)?[ ]?(?:[-%)$£¥]|[a-z]{3})?|#?n\/a|null|none|nan|)$/i;
 
 /**
- * Whether a JSON string can be treated as the bytes of a decimal, as in Avro's JSON encoding. Any short string is valid
- * as such bytes, so without this check `"N/A"` and `"$5"` would become amounts.
+ * Whether a JSON string can be treated as the bytes of a decimal, as in Avro's JSON encoding. Any short string is a
+ * valid byte sequence, so without this check `"N/A"` and `"$5"` would be decoded as arbitrary numbers.
  */
 export function mayBeDecimalBytes({ attributes }: NamedLogicalType, text: string): boolean {
   if (text.length > maxDigits || writtenByPeople.test(text)) {

@@ -5,16 +5,17 @@ import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 import { type AvroType, defaultOf, Misfit, placed, writtenType } from "./types.ts";
 
-// Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements that, but decides
-// once per schema: it rejects messages because of different namespaces, symbols and branches that they do not use, and
-// defaults of other branches. It also picks the first union branch that can hold a value, so bytes become a string.
+// Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements schema resolution,
+// but checks compatibility once per schema instead of per message. It therefore rejects messages because of differing
+// namespaces, enum symbols or union branches that the messages do not use, or defaults that belong to another branch.
+// avsc also picks the first union branch that can hold a value, which can turn bytes into a string.
 
 const { ArrayType, EnumType, FixedType, MapType, RecordType, UnwrappedUnionType, WrappedUnionType } = avsc.types;
 
 /** Reads a value and advances the cursor. */
 type Read = (from: AvroCursor) => unknown;
 
-/** Creates a decoder from the writer's definition to `reader`. */
+/** Creates a decoder that reads data written with the definition `written` and resolves it to the reader's schema. */
 export function decoderOf(reader: AvroType, written: string): (data: Buffer) => unknown {
   const read = createReadings(reader)(reader.type, writtenType(parseExact(written)));
   return (data) => {
@@ -71,7 +72,7 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
       : scalarReading(type, writer);
   }
 
-  /** Reads into the branch that equals the writer's type, or else the first that can hold the value. */
+  /** Reads a value into the union branch that equals the writer's type, or else the first branch that can hold it. */
   function branchReading(union: Union, writer: avsc.Type): Read {
     const isSame = (branch: avsc.Type) => branch.typeName === writer.typeName && branch.name === writer.name;
     const branches = union.types.filter((branch) => isAlike(branch, writer));
@@ -101,7 +102,8 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
         targetsBySource.set(source, [...(targetsBySource.get(source) ?? []), { field, i }]);
       }
     }
-    // Fields are read in the writer's order, and may fill several reader fields. Unused ones go to a spare last slot.
+    // Fields are read in the writer's order, and one writer field may fill several reader fields. Fields that the
+    // reader lacks are stored in an extra slot at the end, which is ignored.
     const steps = writer.fields.flatMap((source) => {
       const places = targetsBySource.get(source) ?? [{ field: source, i: length }];
       return places.map(({ field, i }, n) => {
@@ -162,7 +164,10 @@ function ahead(read: Read): Read {
   };
 }
 
-/** Budget charged for a failed union branch. Throwing an error costs about as much as decoding this many values. */
+/**
+ * The cost that a failed union branch adds to the budget. Throwing an error takes about as long as decoding this many
+ * values.
+ */
 const retryCost = 100;
 
 /** Tries each read function from the same position, and returns the first result that matches the data. */

@@ -12,7 +12,10 @@ const fullName = (name: string, namespace: string) =>
   name.includes(".") || !namespace ? name : `${namespace}.${name}`;
 const namespaceOf = (name: string) => name.slice(0, Math.max(0, name.lastIndexOf(".")));
 
-/** A copy that defines each named type at its first use. `defined` collects them; `find` resolves external names. */
+/**
+ * Returns a copy of an Avro schema in which each named type is defined at its first use. The definitions are collected
+ * in `defined`, and `find` resolves the names of external types.
+ */
 function define(
   schema: unknown,
   outer: string,
@@ -36,12 +39,15 @@ function define(
   if (defined.has(full)) {
     return full;
   }
-  // Pin the namespace, so that the type does not inherit another one where it is inlined.
+  // Set the namespace explicitly, so that the type does not inherit a different namespace when it is inlined.
   defined.set(full, { ...schema, namespace: namespaceOf(full) });
   return { ...schema, fields: fields?.map((field) => ({ ...field, type: inner(field.type, namespaceOf(full)) })) };
 }
 
-/** Inlines referenced types, since the registry stores one definition. `undefined` if none of `others` is needed. */
+/**
+ * Inlines the types that an Avro schema references, since the registry stores a single definition. Returns `undefined`
+ * if the schema uses no type from `others`.
+ */
 export function bundleAvro(schema: unknown, others: () => readonly unknown[]): unknown {
   let known: Map<string, Definition>[] | undefined;
   let isNeeded = false;

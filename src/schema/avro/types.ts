@@ -2,7 +2,7 @@ import avsc from "avsc";
 import { Buffer } from "./buffer.ts";
 import { type Defaults, forAvsc, logicalNames, otherDefaults } from "./definition.ts";
 
-// avsc's types, with full 64-bit longs.
+// Compiles Avro schemas to avsc types, with support for the full 64-bit range of longs.
 
 /** A long type that uses numbers for safe integers, and bigints for all other values. */
 const long = avsc.types.LongType.__with({
@@ -48,12 +48,12 @@ export class Misfit extends TypeError {
   }
 }
 
-/** Prepends a step to the path of a mismatch. */
+/** Prepends `step` to the path of a {@link Misfit} error. Returns other errors unchanged. */
 export function placed(error: unknown, step: string | number): unknown {
   return error instanceof Misfit ? new Misfit([step, ...error.path], error.what) : error;
 }
 
-/** A logical type that only keeps its attributes. Its values are those of the underlying type. */
+/** A logical type that stores its attributes but does not convert values from or to the underlying type. */
 export class NamedLogicalType extends avsc.types.LogicalType {
   readonly attributes: { readonly logicalType: string; readonly precision?: number; readonly scale?: number };
 
@@ -61,7 +61,7 @@ export class NamedLogicalType extends avsc.types.LogicalType {
     super(schema, options);
     this.attributes = schema as unknown as NamedLogicalType["attributes"];
     if (this.underlyingType.typeName === "long") {
-      // Replace avsc's built-in long type, which it uses for a definition in object form.
+      // avsc uses its built-in long type for a definition in object form, so substitute the 64-bit long type.
       Object.assign(this, { _underlyingType: long });
     }
   }
@@ -102,8 +102,8 @@ export function readerOf(schema: unknown): AvroType {
 }
 
 /**
- * Compiles a writer's schema without its defaults. They are never read, and avsc would expand nested ones without
- * bound.
+ * Compiles a writer's schema without its defaults. Decoding never uses the writer's defaults, and avsc would expand
+ * nested defaults without limit.
  */
 export function writtenType(schema: unknown): avsc.Type {
   const { plain } = forAvsc(withoutDefaults(schema), false);

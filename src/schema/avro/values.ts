@@ -21,11 +21,14 @@ export interface UnknownField {
 interface Taking {
   readonly defaults: Defaults;
   readonly strict: boolean;
-  /** Set if the value is parsed JSON, where bytes are strings of the characters 0 to 255. */
+  /** Set if the value is parsed JSON, in which bytes are represented as strings of code points 0 to 255. */
   readonly json: { readonly origin: JsonOrigin; readonly values: Budget } | undefined;
   /** Current nesting depth, in records. */
   depth: number;
-  /** Cached conversion attempts, by object and branch. A recursive union would otherwise repeat them at every level. */
+  /**
+   * Caches conversion attempts by object and union branch. Without the cache, a recursive union would repeat the
+   * attempts at every nesting level.
+   */
   attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
   readonly unknown: UnknownField[];
   /** Whether a conversion was lossy or ambiguous, such as a rounded number or a string parsed as a date. */
@@ -97,7 +100,7 @@ function fitted(type: avsc.Type, given: unknown, taking: Taking): unknown {
   return value;
 }
 
-/** Converts an item or member, and adds `step` to the path of its errors. */
+/** Converts an array item, map value or record field, and prepends `step` to the path of any mismatch error. */
 function fittedPart(type: avsc.Type, given: unknown, step: string | number, taking: Taking): unknown {
   try {
     return fitted(type, given, taking);
@@ -178,7 +181,7 @@ function fittedRecord(
   if (++taking.depth > maxDepth) {
     throw tooDeep();
   }
-  // Reading from the object itself includes class getters, which are not among the entries.
+  // Read from the object itself, because its entries do not include class getters.
   const members = classOf(given) === "Map" ? Object.fromEntries(entries) : (given as Record<string, unknown>);
   for (const [field, value] of entries) {
     // For a name such as `constructor`, avsc returns the member of `Object.prototype`.
@@ -205,9 +208,9 @@ function fittedRecord(
 }
 
 /**
- * Selects the first union branch that holds the value without loss, or else the first that holds it at all. A value may
- * name its branch, as in Avro's JSON encoding: `{ int: 5 }`. That takes priority over a lossy match, and over any match
- * if the branches are otherwise ambiguous.
+ * Selects the first union branch that can represent the value without loss, or else the first that can represent it at
+ * all. A value can also specify its branch, as in Avro's JSON encoding: `{ int: 5 }`. A specified branch takes priority
+ * over a lossy match. If the union is ambiguous, it also takes priority over a lossless match.
  */
 function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking: Taking): unknown {
   const named = namedBranch(union, given);
@@ -222,12 +225,12 @@ function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking
   }
   // A missing value becomes null if the union allows it.
   const value = given === undefined && union.types.some(isNull) ? null : given;
-  // Failed attempts are expensive, and most unions consist of null and one other type.
+  // Skip branches that cannot match: failed attempts are expensive, and most unions consist of null and one other type.
   const branches = union.types.filter((branch) => isNull(branch) === (value === null));
   const attempts = branches.map((branch) => attempt(branch, value, taking));
   const fits = attempts.filter((one) => one.value !== undefined);
   const exact = fits.find(({ unknown, isInexact }) => unknown.length === 0 && !isInexact);
-  // If the value names a branch, a match that omits fields is not what was intended.
+  // If the value specifies a branch, ignore other branches that would match only by omitting fields.
   const inexact = fits.find(({ unknown }) => unknown.length === 0) ?? (asNamed ? undefined : fits[0]);
   const best = exact ?? (asNamed?.value !== undefined ? asNamed : inexact);
   if (best) {
@@ -280,7 +283,7 @@ function convert(branch: avsc.Type, given: unknown, taking: Taking): ConversionA
   }
 }
 
-/** Returns the value of an attempt, and records its losses. */
+/** Returns the value of a conversion attempt, and records its omitted fields and any loss of precision. */
 function take({ value, unknown, isInexact }: ConversionAttempt, taking: Taking): unknown {
   for (const field of unknown) {
     taking.unknown.push(field);
@@ -289,7 +292,9 @@ function take({ value, unknown, isInexact }: ConversionAttempt, taking: Taking):
   return value;
 }
 
-/** The branch that a single-key object names. `isFull` is set if the name includes the namespace. */
+/**
+ * Returns the union branch that a single-key object specifies. `isFull` is set if the key is the branch's full name.
+ */
 function namedBranch(
   union: avsc.types.WrappedUnionType,
   given: unknown,
@@ -309,7 +314,7 @@ const kinds: Record<string, string> = {
   string: "string", enum: "string", bytes: "bytes", fixed: "bytes", map: "object", record: "object", error: "object",
 };
 
-/** Whether two branches have the same JavaScript type. avsc then returns values wrapped with the branch name. */
+/** Whether two branches of a union have the same JavaScript type. If so, avsc wraps values with the branch name. */
 function isAmbiguous({ types }: avsc.types.WrappedUnionType): boolean {
   const found = types.map((type) => {
     const { typeName } = type instanceof LogicalType ? type.underlyingType : type;

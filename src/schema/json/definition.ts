@@ -2,9 +2,9 @@ import type { Schema as Definition, SchemaDraft } from "@cfworker/json-schema";
 import { readable } from "./patterns.ts";
 import { uniqueItemsRule } from "./unique-items.ts";
 
-// Brokers validate with Rust's jsonschema. The validator used here differs: it applies keywords to drafts that lack
-// them, asserts every `format`, and does not support `$dynamicRef`. The schema is rewritten to compensate, so that the
-// client does not reject what brokers accept.
+// Brokers validate with Rust's jsonschema crate. The client's validator behaves differently: it applies keywords that
+// the schema's draft does not have, asserts every `format`, and does not support `$dynamicRef`. This module rewrites
+// the schema to compensate, so that the client does not reject values that brokers accept.
 
 type JsonSchemaNode = Readonly<Record<string, unknown>>;
 
@@ -12,11 +12,13 @@ type JsonSchemaNode = Readonly<Record<string, unknown>>;
 export interface ValidatorInput {
   readonly schema: Definition | boolean;
   readonly draft: SchemaDraft;
-  /** The array that all rewritten `uniqueItems` rules share, or `undefined` if the schema has none. */
+  /**
+   * The array that all rewritten `uniqueItems` rules share, or `undefined` if the schema does not use `uniqueItems`.
+   */
   readonly withDuplicates: unknown[] | undefined;
 }
 
-/** The first draft that has each keyword. */
+/** Maps each keyword to the JSON Schema draft that introduced it. */
 // biome-ignore format: a table
 const since: Record<string, number> = {
   const: 6, contains: 6, propertyNames: 6, if: 7,
@@ -24,7 +26,10 @@ const since: Record<string, number> = {
   minContains: 2019, maxContains: 2019, $recursiveRef: 2019, prefixItems: 2020,
 };
 
-/** The formats that brokers check, with the first draft of each. In 2019-09 or later, `format` is an annotation. */
+/**
+ * Maps each format that brokers check to the draft that introduced it. In draft 2019-09 or later, `format` is only an
+ * annotation.
+ */
 // biome-ignore format: a table
 const formats: Record<string, number> = {
   date: 4, "date-time": 4, time: 4, email: 4, hostname: 4, ipv4: 4, ipv6: 4, regex: 4, uri: 4,
@@ -42,7 +47,10 @@ const maps: readonly string[] = [
 /** Keywords whose values are data, even if they look like schemas. */
 const data: readonly string[] = ["const", "enum", "default", "examples"];
 
-/** Rewrites a schema so that the validator accepts the same values as brokers. Throws a `TypeError` if it cannot. */
+/**
+ * Rewrites a schema so that the validator accepts the same values as brokers. Throws a `TypeError` for unsupported
+ * patterns and references.
+ */
 export function forValidator(schema: unknown): ValidatorInput {
   const named = isObject(schema) ? String(schema["$schema"]) : "";
   const [, old, later] = /draft-0?(4|6|7)|draft\/(2019|2020)-/.exec(named) ?? [];
@@ -70,7 +78,7 @@ function copy(schema: unknown, year: number): unknown {
   });
 }
 
-/** An equivalent schema whose validation time is linear in the size of the value, as far as possible. */
+/** Returns an equivalent schema whose validation time is, as far as possible, linear in the size of the value. */
 function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
   const node = mapped(schema, (keyword, value) => {
     const changed = inside(keyword, value, (inner) => bounded(inner, withDuplicates));
@@ -84,8 +92,8 @@ function bounded(schema: unknown, withDuplicates: unknown[]): unknown {
 }
 
 /**
- * Moves `const` and `enum` properties first. The validator abandons a union branch at its first mismatch, so this
- * avoids descending into the recursive properties of the wrong branch.
+ * Moves `const` and `enum` properties to the front. The validator abandons a union branch at its first mismatch, so
+ * this order avoids descending into the recursive properties of the wrong branch.
  */
 function discriminatorsFirst(properties: JsonSchemaNode): JsonSchemaNode {
   const rank = (schema: unknown) => (isObject(schema) && ("const" in schema || "enum" in schema) ? 0 : 1);
@@ -134,8 +142,8 @@ interface Anchor {
 
 /**
  * Replaces each `$dynamicRef` with a `$ref`. A dynamic reference resolves to the outermost schema in the dynamic scope
- * that has the anchor, which is static if the root resource or only one schema has it. Otherwise the target depends on
- * the value, which the validator does not support, and this function throws.
+ * that has the anchor. The target is known statically if the root resource has the anchor, or if only one schema has
+ * it. Otherwise this function throws, because the validator does not support targets that depend on the value.
  */
 function withoutDynamicReferences(schema: unknown): unknown {
   const anchors: Anchor[] = [];
@@ -161,7 +169,7 @@ function withoutDynamicReferences(schema: unknown): unknown {
     return schema;
   }
 
-  // References in an embedded resource are relative to it, so only an absolute URL reaches the root.
+  // References in an embedded resource are relative to that resource, so only an absolute URL reaches the root.
   const root = new URL(String((schema as JsonSchemaNode)["$id"] ?? ""), "schema:/").href;
   const targetOf = (reference: string): string => {
     const name = reference.slice(reference.indexOf("#") + 1);

@@ -15,10 +15,13 @@ export interface Constraints {
   readonly [keyword: string]: unknown;
 }
 
-/** One alternative of a schema. A value matches it by meeting all of these constraints. */
+/** One alternative of a schema, as a list of constraints. A value matches the alternative if it meets all of them. */
 export type Form = readonly Constraints[];
 
-/** Maximum number of alternatives to expand a schema into. Each `anyOf` or `oneOf` multiplies their number. */
+/**
+ * Maximum number of alternatives to expand a schema into. Each `anyOf` or `oneOf` multiplies the number of
+ * alternatives.
+ */
 const maxForms = 100;
 /**
  * Maps each schema with a `$ref` to its target. `isAlone` is set for draft 7 and earlier, which ignore the keywords
@@ -26,13 +29,13 @@ const maxForms = 100;
  */
 const targets = new WeakMap<object, { schema: unknown; isAlone: boolean }>();
 
-/** Parses a definition, and drops the keywords that its draft does not have. */
+/** Parses a definition, and drops the keywords that its JSON Schema draft does not support. */
 export function schemaIn(text: string): unknown {
   let root: unknown = JSON.parse(text);
   try {
     root = forValidator(root).schema;
   } catch {
-    // Brokers accept patterns that JavaScript cannot parse. These are compared as text.
+    // Brokers accept some patterns that JavaScript cannot parse. Such patterns are compared as text.
   }
   const isAlone = isObject(root) && /draft-0?[467]/.test(String(root["$schema"]));
   const references = new JsonReferences().add(root, "schema:/");
@@ -135,7 +138,7 @@ function unevaluated(owner: Constraints, certain: Form, inner: (schema: unknown)
   return rules;
 }
 
-/** Collects the values of `keyword` from all constraints of a form. */
+/** Collects the values of `keyword` from all constraints of a schema alternative. */
 export function valuesOf<T = unknown>(form: Form, keyword: string): T[] {
   return form.map((one) => one[keyword] as T).filter((value) => value !== undefined);
 }

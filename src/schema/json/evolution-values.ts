@@ -28,7 +28,7 @@ export function named(form: Form): string {
   return valuesOf(form, "type").length === 0 ? "anything" : typesOf(form).join(" or ");
 }
 
-/** Returns the values that a form's `enum` keywords allow, or `undefined` if it has none. */
+/** Returns the values that the `enum` keywords of a schema alternative allow, or `undefined` if it has no `enum`. */
 export function listOf(form: Form): unknown[] | undefined {
   const [first, ...others] = valuesOf<unknown[]>(form, "enum");
   return first?.filter(
@@ -102,11 +102,11 @@ function limitFaults(reading: Constraints, writing: Form, type: string): string[
 export const unknownRule = (keyword: string): string =>
   `the reader has a "${keyword}" constraint that the writer may not satisfy`;
 
-/** Lists the reasons why `reading` may reject values of `type` that `writing` allows. */
+/** Lists the reasons why the reader's constraints may reject a value of the given type that the writer allows. */
 export function valueFaults(reading: Constraints, writing: Form, type: string): string[] {
   const known = listOf(writing) ?? (type === "null" ? [null] : type === "boolean" ? [true, false] : undefined);
   const { enum: readable, pattern, multipleOf } = reading;
-  // Rounds, because 0.3 / 0.1 is not exactly an integer in floating point.
+  // Round the quotient, because 0.3 / 0.1 is not exactly an integer in floating point.
   const isMultiple = (step: number) => Number.isInteger(Number((step / Number(multipleOf)).toPrecision(15)));
   const holds = {
     pattern: type !== "string" || known?.every((text) => matches(String(pattern), String(text))),

@@ -21,17 +21,17 @@ import {
   valueFaults,
 } from "./evolution-values.ts";
 
-// Finds values that one JSON Schema allows and another rejects. That is undecidable in general, so doubtful cases are
-// reported. Two assumptions apply: messages have no property that only the reader lists, and the branches of a oneOf
-// are mutually exclusive.
+// Finds values that the writer's JSON Schema allows and the reader's rejects. The problem is undecidable in general, so
+// uncertain cases are reported as incompatible. The check assumes that messages never contain a property that only the
+// reader's schema lists, and that the branches of a oneOf are mutually exclusive.
 
 type Fault = readonly [path: string, words: string];
-/** Lists the reasons why `reading` may reject a value that satisfies all schemas in `writing`. */
+/** Lists the reasons why the reader's schema may reject a value that satisfies all of the writer's schemas. */
 type Compare = (reading: unknown, writing: readonly unknown[], step?: string) => Fault[];
 
 const maxFaults = 50;
 
-/** The incompatibilities between a reader's and a writer's definition, one line per path. */
+/** Lists the incompatibilities between a reader's and a writer's JSON Schema, each prefixed with its path. */
 export function jsonFaults(reader: string, writer: string): string[] {
   const ids = new Map<unknown, number>();
   const idOf = (schema: unknown) => ids.get(schema) ?? ids.set(schema, ids.size).size - 1;
@@ -59,7 +59,10 @@ export function jsonFaults(reader: string, writer: string): string[] {
   return [...new Set(faults.map(([path, words]) => at(path.replace(/^\./, ""), words)))];
 }
 
-/** Compares one of the writer's alternatives with `forms`, the reader's alternatives, one of which must match. */
+/**
+ * Compares one alternative of the writer's schema with the reader's alternatives in `forms`. At least one of the
+ * reader's alternatives must match.
+ */
 function formFaults(compare: Compare, forms: readonly Form[], writing: Form): Fault[] {
   function ofType(type: string, form: Form): Fault[] {
     const faults = forms
@@ -129,8 +132,8 @@ function propertyFaults(compare: Compare, reading: Constraints, writing: Form): 
       );
     }
   }
-  // The writer's schemas for an unlisted property that matches no pattern in `but`. In each constraint, such a property
-  // satisfies either a pattern's schema or `additionalProperties`.
+  // Returns the writer's schemas for a property that is not listed and matches none of the patterns in the `but`
+  // argument. Within each constraint, such a property satisfies either a pattern's schema or `additionalProperties`.
   const unlisted = (pattern?: string, but: object = {}) =>
     writing.map(({ patternProperties: own = {}, additionalProperties = true }) => {
       const possible = Object.entries(own).flatMap(([one, schema]) => (one in but ? [] : [schema]));

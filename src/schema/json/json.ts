@@ -21,23 +21,25 @@ export interface JsonOptions extends SchemaOptions {
    * (default). `format` is checked in draft 7 and earlier, and ignored in later drafts. Every `$ref` must resolve
    * within the schema or `references`. Requires the package `@cfworker/json-schema`.
    *
-   * Alternatively, a [Standard Schema](https://standardschema.dev) from Zod, Valibot, ArkType or another library. That
-   * library then validates messages, and `@cfworker/json-schema` is not required.
+   * You can also pass a [Standard Schema](https://standardschema.dev) from Zod, Valibot, ArkType or another library.
+   * That library then validates messages, and `@cfworker/json-schema` is not required.
    *
-   * If omitted, any JSON value can be sent, and a missing subject is registered with a schema that allows everything.
+   * If this option is omitted, any JSON value can be sent. If the subject does not exist, it is registered with a
+   * schema that allows any value.
    */
   schema?: object | string | undefined;
   /** The documents that `$ref` refers to, keyed by relative path or URL. They are bundled into the definition. */
   references?: Readonly<Record<string, object>> | undefined;
   /**
-   * The JSON Schema to register when `schema` is a Standard Schema. Default: the JSON Schema that the library
-   * generates, if it supports that (as Zod 4.2 or later does).
+   * The JSON Schema to register when `schema` is a Standard Schema. By default, the schema's library generates the JSON
+   * Schema, provided that it supports the conversion (for example, Zod 4.2 or later).
    */
   jsonSchema?: object | string | undefined;
   /**
-   * Whether consumers reject messages that do not match `schema` with `SCHEMA_REJECTED`, as they do invalid JSON. If
-   * `false`, such messages are delivered, and the first one triggers the warning `MESSAGE_INVALID`. Producers always
-   * validate. Default: `true` for a Standard Schema, otherwise `false`.
+   * Whether consumers validate messages against `schema`. If `true`, a message that does not match is rejected with
+   * `SCHEMA_REJECTED`, like invalid JSON. If `false`, such messages are delivered, and the first one triggers a
+   * `MESSAGE_INVALID` warning. Producers always validate messages. Default: `true` for a Standard Schema, otherwise
+   * `false`.
    */
   validate?: boolean | undefined;
 }
@@ -59,7 +61,10 @@ export function json<In, Out>(
   subject: string,
   options: JsonOptions & { schema: StandardSchema<In, Out>; validate?: true | undefined },
 ): Schema<In, Out>;
-/** Creates a JSON schema from a Standard Schema that only validates on send. Consumers receive messages as sent. */
+/**
+ * Creates a JSON schema from a Standard Schema, with validation on the producer only. Consumers receive the parsed JSON
+ * without validation or transforms.
+ */
 export function json<In>(
   subject: string,
   options: JsonOptions & { schema: StandardSchema<In, unknown>; validate: false },
@@ -179,7 +184,9 @@ export function json(
   };
 }
 
-/** Validates a value for a warning only. Uses a small budget, and returns `undefined` if a limit is exceeded. */
+/**
+ * Validates a value in order to emit a warning. Uses a small budget, and returns `undefined` if a limit is exceeded.
+ */
 function quickComplaint(check: Check, value: unknown): string | undefined {
   try {
     return check(value, warningBudget()).complaint;
@@ -221,7 +228,10 @@ function parsedOrThrow(text: string): unknown {
   }
 }
 
-/** Serializes a value. With `allowsBigints`, bigints become digit strings, which a Standard Schema can convert back. */
+/**
+ * Serializes a value as JSON. If `allowsBigints` is set, bigints are written as strings of digits, which are converted
+ * back for a Standard Schema.
+ */
 function stringify(value: unknown, allowsBigints: boolean): string {
   let text: string | undefined;
   try {

@@ -1,4 +1,5 @@
-// Releases of Zod and other libraries generate different but equivalent JSON Schemas. This module normalizes them.
+// Different releases of a library such as Zod generate different but equivalent JSON Schemas. This module normalizes
+// schemas so that they can be compared.
 
 type Keywords = Record<string, unknown>;
 
@@ -7,7 +8,7 @@ const ofSchemas =
   /^(items|prefixItems|contains|additionalProperties|propertyNames|not|if|then|else|allOf|anyOf|oneOf)$/;
 const ofNamedSchemas = /^(properties|patternProperties|dependentSchemas|\$defs|definitions)$/;
 const unordered = /^(type|enum|required|allOf|anyOf|oneOf)$/;
-/** The value with which each keyword has no effect, as normalized JSON. */
+/** Maps each keyword to the value that imposes no constraint, as normalized JSON. */
 const neutral: Keywords = {
   $schema: '"https://json-schema.org/draft/2020-12/schema"',
   additionalProperties: "{}",
@@ -19,10 +20,10 @@ const neutral: Keywords = {
   minLength: "0",
 };
 
-/** Whether both schemas allow the same values. `false` if in doubt. */
+/** Whether two schemas allow the same values. Returns `false` if equivalence cannot be established. */
 export function sameMeaning(a: string, b: string): boolean {
   try {
-    // Next to `unevaluated*` keywords, even a schema that allows everything has an effect.
+    // With `unevaluated*` keywords, even a subschema that allows every value affects the result, so do not normalize.
     return !(a + b).includes('"unevaluated') && textOf(normal(JSON.parse(a))) === textOf(normal(JSON.parse(b)));
   } catch {
     return false;

@@ -1,4 +1,5 @@
-// Brokers use a Rust regex library. This module translates the syntax that JavaScript rejects or reads differently.
+// Brokers use a Rust regex library. This module translates Rust regex syntax that JavaScript rejects or interprets
+// differently.
 
 /** Rust syntax and its JavaScript equivalent. */
 // biome-ignore format: a table

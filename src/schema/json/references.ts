@@ -4,7 +4,7 @@ type Node = Record<string, unknown>;
 
 /** Indexes the schemas of one or more documents by the URLs that `$ref` can use. */
 export class JsonReferences {
-  /** Each schema, with the URL that its references are relative to. */
+  /** Maps each schema to the base URL of its references. */
   readonly bases: Map<Node, string> = new Map();
   readonly #places = new Map<string, { schema: unknown; pointer: string }>();
 
@@ -33,7 +33,7 @@ export class JsonReferences {
     return this;
   }
 
-  /** Resolves the `$ref` of a schema. Returns only `url` if the target document has not been added. */
+  /** Resolves the `$ref` of a schema. If the target document has not been added, the result contains only `url`. */
   follow(from: Node): { url: string; schema?: unknown; pointer?: string } {
     const [url, fragment] = resolve(from["$ref"], this.bases.get(from) as string);
     const path = fragment.startsWith("/") ? fragment : "";
@@ -55,8 +55,9 @@ function resolve(reference: unknown, base: string): [url: string, fragment: stri
 }
 
 /**
- * Bundles a document with those that it references, since the registry stores one definition. `undefined` if it needs
- * no others. `load` receives a URL and the root document's URL, and returns the document if it has one.
+ * Bundles a JSON Schema document with the documents that it references, since the registry stores a single definition.
+ * Returns `undefined` if no other document is needed. `load` receives the URL of a referenced document and the URL of
+ * the root document, and returns the referenced document if it is available.
  */
 export function bundleJson(
   document: unknown,

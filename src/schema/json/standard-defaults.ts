@@ -2,8 +2,9 @@ import { classOf, isPlain } from "../../lib/cross-realm.ts";
 import { textWithBigints } from "../../lib/json.ts";
 import { inside, isObject } from "./definition.ts";
 
-// Defaults of Standard Schemas. A generated one, such as a random ID or the current time, would change the definition
-// on each start, and a payload on each attempt. Libraries do not mark them as generated, so two results are compared.
+// Handles the default values of Standard Schemas. A generated default, such as a random ID or the current time, would
+// change the definition on every start and the decoded value on every delivery attempt. Libraries do not mark defaults
+// as generated, so this module evaluates the schema twice and compares the results.
 
 const dayMs = 86_400_000;
 
@@ -12,8 +13,8 @@ function isGenerated(first: unknown, second: unknown): boolean {
 }
 
 /**
- * Checks whether a value contains a time within a day of now. Comparing two results does not detect such a default,
- * because consecutive clock readings are often equal.
+ * Checks whether a value contains a timestamp within one day of the current time. Evaluating the schema twice does not
+ * reliably detect a default of the current time, because consecutive clock readings are often equal.
  */
 function hasCurrentTime(value: unknown): boolean {
   const isNow = (ms: number) => Math.abs(ms - Date.now()) < dayMs;
@@ -26,7 +27,7 @@ function hasCurrentTime(value: unknown): boolean {
   return typeof value === "object" && value !== null && Object.values(value).some(hasCurrentTime);
 }
 
-/** A JSON Schema without its generated defaults. `again` is the result of a second conversion. */
+/** Removes generated defaults from a JSON Schema. `again` is a second conversion of the same Standard Schema. */
 export function withoutGeneratedDefaults(schema: unknown, again: unknown): unknown {
   if (!isObject(schema) || !isObject(again)) {
     return schema;
@@ -44,7 +45,10 @@ function memberOf(parent: unknown, key: string | number): unknown {
   return (parent as Record<string, unknown> | null | undefined)?.[key];
 }
 
-/** Whether a JSON Schema has an optional property. If not, the extra pass that finds defaults can be skipped. */
+/**
+ * Whether a JSON Schema has an optional property. A schema without one has no defaults, so the search for them is
+ * skipped.
+ */
 export function mayHaveDefaults(schema: unknown): boolean {
   if (typeof schema !== "object" || schema === null) {
     return false;
@@ -87,10 +91,13 @@ function descend(input: Container, output: Container, key: string | number, onAd
   }
 }
 
-/** Copies the defaults in `output`. Schemas return the same object each time, and a handler may mutate it. */
+/**
+ * Replaces the default values in `output` with copies, because a schema returns the same default object for every
+ * message and a handler may mutate it.
+ */
 export function detachDefaults(input: unknown, output: unknown): void {
   forEachAdded(input, output, (_, parent, __, key) => {
-    // Unlike an assignment, this does not throw for the frozen results of `readonly()`.
+    // Unlike an assignment, `Reflect.set` does not throw for the frozen objects that `readonly()` schemas return.
     Reflect.set(parent, key, copyOf(parent[key], new Set()));
   });
 }
@@ -106,8 +113,8 @@ function copyOf(value: unknown, enclosing: ReadonlySet<unknown>): unknown {
 }
 
 /**
- * Returns `text` with the generated defaults of `output` added, so that every consumer and delivery attempt sees the
- * same ones. `outputOf` validates JSON text, and returns `undefined` if that fails.
+ * Adds the generated defaults of `output` to the JSON in `text`, so that every consumer and delivery attempt sees the
+ * same values. `outputOf` validates JSON text and returns the schema's output, or `undefined` if validation fails.
  */
 export function withGeneratedDefaults(
   text: string,
@@ -127,7 +134,7 @@ export function withGeneratedDefaults(
   if (!hasAdded) {
     return text;
   }
-  // Keep the original text if the output changes, as it does when a default would be transformed twice.
+  // Keep the original text if adding the defaults changes the output, as happens when a default is transformed twice.
   const completed = textWithBigints(input) as string;
   return textWithBigints(outputOf(completed)) === textWithBigints(output) ? completed : text;
 }

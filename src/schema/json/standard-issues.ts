@@ -18,7 +18,9 @@ export function describeIssues(issues: readonly Issue[]): string {
   return complaints.join("; ");
 }
 
-/** Removes the invalid value that Valibot and ArkType 2 quote. Keeps type names, as in "received undefined". */
+/**
+ * Removes the invalid value from a Valibot or ArkType 2 error message. Keeps type names, as in "received undefined".
+ */
 function withoutValue(message: string): string {
   return message.replace(/(?: but received|: Received| \(was) [-"\d[{].*| \(["\d].*\)(?= must be)/s, "");
 }
@@ -29,7 +31,8 @@ function pathOf({ path = [] }: Issue): string[] {
 }
 
 /**
- * Converts strings back to dates and bigints where `issues` show that the schema expects them, as `z.date()` does.
+ * Converts strings back to dates and bigints where `issues` show that the schema expects those types, as with
+ * `z.date()`.
  * Modifies `root.value` in place, and returns whether anything changed.
  */
 export function reviveExpected(

@@ -22,7 +22,7 @@ export type Check = (value: unknown, budget: Budget) => Checked;
 export interface StandardSchema<In = unknown, Out = In> {
   /** The properties defined by the Standard Schema specification. */
   readonly "~standard": {
-    /** Validates a value, and returns the output or the issues. */
+    /** Validates a value, and returns either the output value or the validation issues. */
     readonly validate: (value: unknown) => unknown;
     /** The input and output types. Used only for type inference. */
     readonly types?: { readonly input: In; readonly output: Out } | undefined;
@@ -41,8 +41,8 @@ interface WithJsonSchema {
 }
 
 /**
- * Per-library options that leave types unconstrained if JSON Schema cannot express them, such as dates. The Standard
- * Schema still validates those values.
+ * Conversion options for each library. They make the generated JSON Schema accept any value for types that it cannot
+ * express, such as dates. The Standard Schema still validates those values.
  */
 const lenientOptions: Readonly<Record<string, object>> = {
   zod: { unrepresentable: "any" },
@@ -85,7 +85,7 @@ function hasAsyncPart(part: unknown, seen: Set<unknown> = new Set()): boolean {
   }
   seen.add(part);
   const definition = (part as { _zod?: { def: object } })._zod?.def ?? part;
-  // Reading a default would call the user's function.
+  // Skip `defaultValue`, because reading it would call a user-supplied function.
   return Object.keys(definition).some(
     (key) => key !== "defaultValue" && hasAsyncPart(Reflect.get(definition, key), seen),
   );
@@ -101,7 +101,7 @@ function isAsync(schema: StandardSchema): boolean {
   }
 }
 
-/** Nesting depth above which a value is first validated with a budget, if the schema may be recursive. */
+/** If a schema may be recursive, values nested deeper than this limit are first validated with a step budget. */
 const maxUnmeteredDepth = 8;
 
 export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): Check {
@@ -134,7 +134,7 @@ function validate(schema: StandardSchema, value: unknown): Result & { thrown?: u
     if (!("then" in result)) {
       return result;
     }
-    // Zod returns a promise after any exception. Its synchronous `safeParse` throws the original error.
+    // Zod returns a promise whenever a check throws. Call the synchronous `safeParse` to obtain the original error.
     (schema as { safeParse?(value: unknown): unknown }).safeParse?.(value);
   } catch (thrown) {
     if (isStackOverflow(thrown)) {

@@ -1,11 +1,14 @@
 import type { Budget } from "../limits.ts";
 
-// The validator checks `uniqueItems` by comparing every pair of items, which takes hours for a large message. Long
-// arrays are hashed here instead, and the rewritten schema forbids the arrays that turn out to have duplicates.
+// The validator checks `uniqueItems` by comparing every pair of items, which takes hours for a large message. This
+// module finds duplicates in long arrays with a hash set instead, and the rewritten schema rejects the arrays found.
 
 const maxPairwise = 64;
 
-/** The replacement for `uniqueItems: true`. `withDuplicates` is filled for each value by {@link findDuplicates}. */
+/**
+ * Builds the rule that replaces `uniqueItems: true`. Before each validation, `withDuplicates` is filled with the result
+ * of {@link findDuplicates}.
+ */
 export function uniqueItemsRule(withDuplicates: unknown[]): object {
   const isLong = { type: "array", minItems: maxPairwise + 1 };
   // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
@@ -17,11 +20,11 @@ export function isDuplicateError(keywordLocation: string): boolean {
   return /\/allOf\/\d+\/then\/not$/.test(keywordLocation);
 }
 
-/** The long arrays in `json` that have duplicates. */
+/** Returns the long arrays in `json` that contain duplicate items. */
 export function findDuplicates(json: unknown, budget: Budget): unknown[] {
   const long = longArraysIn(json, []);
   const found = long.filter((array) => new Set(array.map(canonicalText)).size < array.length);
-  // The validator may compare each long array with each of these.
+  // The validator may compare every long array with every array that has duplicates.
   budget.spend(long.length * found.length);
   return found;
 }

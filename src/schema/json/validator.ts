@@ -7,7 +7,10 @@ import { findDuplicates, isDuplicateError } from "./unique-items.ts";
 /** The exports of `@cfworker/json-schema`. */
 export type JsonSchemaLibrary = typeof import("@cfworker/json-schema");
 
-/** Describes why a value is invalid; `undefined` if it is valid. Throws a `LimitError` if `budget` runs out. */
+/**
+ * Returns a description of why a value is invalid, or `undefined` if the value is valid. Throws a `LimitError` if
+ * `budget` is exhausted.
+ */
 export type JsonSchemaValidator = (value: unknown, budget: Budget) => string | undefined;
 
 /** Maximum number of reported errors. One invalid property can cause dozens. */
@@ -19,7 +22,10 @@ const containers: ReadonlySet<string> = new Set([
   "items", "prefixItems", "additionalItems", "unevaluatedItems", "allOf", "$ref", "$recursiveRef", "if",
 ]);
 
-/** Loads the optional package, which only `json()` with a JSON Schema needs. Rejects with `UNSUPPORTED` if missing. */
+/**
+ * Loads `@cfworker/json-schema`, an optional package that `json()` needs to validate against a JSON Schema. Rejects
+ * with `UNSUPPORTED` if the package is not installed.
+ */
 export async function loadJsonSchemaLibrary(): Promise<JsonSchemaLibrary> {
   // Bundlers need the literal name to include the package. They only tolerate a missing package if the `import()` is
   // directly inside a `try`.
@@ -31,7 +37,10 @@ export async function loadJsonSchemaLibrary(): Promise<JsonSchemaLibrary> {
   }
 }
 
-/** Creates a validator from a definition. It is an interpreter, so it works where code generation is forbidden. */
+/**
+ * Creates a validator from a definition. The validator does not generate code, so it works in runtimes that forbid
+ * `eval`.
+ */
 export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: string): JsonSchemaValidator {
   const { schema, draft, withDuplicates } = forValidator(JSON.parse(definition));
   const subschemas = library.dereference(schema);
@@ -40,13 +49,14 @@ export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: stri
     throw new Error(`cannot resolve $ref ${JSON.stringify(reference)}; external references are not fetched`);
   }
   let current = validationBudget(0);
-  // Only recursive schemas need a budget. Other schemas bound both the depth and the steps per part of a value.
+  // Only recursive schemas need a budget. A non-recursive schema limits both the validation depth and the number of
+  // steps for each nested value.
   const isRecursive = hasCycle(schema, subschemas);
   if (isRecursive) {
     onEachUse(Object.values(subschemas), () => current.spend(1));
   }
 
-  /** Collects all validation errors. Returns `undefined` if that exceeds the budget. */
+  /** Collects all validation errors. Returns `undefined` if collecting them exceeds the budget. */
   function allErrors(value: unknown): OutputUnit[] | undefined {
     try {
       return library.validate(value, schema, draft, subschemas, false).errors;
@@ -71,7 +81,7 @@ export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: stri
   };
 }
 
-/** Whether a subschema can lead back to itself. */
+/** Whether the schema is recursive, that is, whether any subschema directly or indirectly references itself. */
 function hasCycle(root: unknown, subschemas: Readonly<Record<string, unknown>>): boolean {
   const states = new Map<unknown, "open" | "done">();
   function visit(node: unknown): boolean {
@@ -88,8 +98,9 @@ function hasCycle(root: unknown, subschemas: Readonly<Record<string, unknown>>):
 }
 
 /**
- * Calls `listener` whenever the library applies a subschema. The library has no hook for this but always reads `type`,
- * so a getter is installed there. The subschemas are copies, and safe to modify.
+ * Calls `listener` whenever the library applies a subschema. The library has no hook for this, but it always reads the
+ * `type` property, so this function replaces that property with a getter. The subschemas are copies and are safe to
+ * modify.
  */
 function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () => void): void {
   for (const subschema of new Set(subschemas)) {
@@ -105,7 +116,7 @@ function onEachUse(subschemas: readonly (Definition | boolean)[], listener: () =
 }
 
 function describeErrors(errors: readonly OutputUnit[]): string {
-  // Each enclosing keyword repeats that something inside it failed. The innermost errors are the informative ones.
+  // Every enclosing keyword also reports a nested failure. Prefer the innermost errors, which are more informative.
   const telling = errors.filter(({ keyword }) => !containers.has(keyword));
   const told = (telling.length > 0 ? telling : errors).slice(0, maxComplaints);
   const complaints = told.map(({ instanceLocation, keywordLocation, error }) => {

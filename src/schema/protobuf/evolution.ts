@@ -23,7 +23,7 @@ export interface ProtobufField {
   readonly isRequired: boolean;
 }
 
-/** Messages by full name. `name` is relative to the package, and `fields` is keyed by field number. */
+/** Message types, keyed by full name. `name` is relative to the package, and `fields` is keyed by field number. */
 export type ProtobufMessages = Map<string, { name: string; fields: Map<number, ProtobufField> }>;
 
 /** Groups of wire-compatible types. */
@@ -34,10 +34,10 @@ const shortName = ({ type }: ProtobufField) => type.slice(type.lastIndexOf(".") 
 
 function shown(field: ProtobufField): string {
   const { key, isRepeated, kind } = field;
-  return `${key ? `map of ${key} and ` : isRepeated ? "repeated " : ""}${kind === "group" ? "delimited " : ""}${shortName(field)}`;
+  return `${key ? `map from ${key} to ` : isRepeated ? "repeated " : ""}${kind === "group" ? "delimited " : ""}${shortName(field)}`;
 }
 
-/** The key and value of a map, or the fields 1 and 2 of a list of messages. */
+/** Returns the key and value fields of a map, or fields 1 and 2 of the element type of a repeated message field. */
 function entryFields(field: ProtobufField, messages: ProtobufMessages): (ProtobufField | undefined)[] {
   if (field.key) {
     const value = { ...field, key: undefined, isRepeated: false };
@@ -47,7 +47,7 @@ function entryFields(field: ProtobufField, messages: ProtobufMessages): (Protobu
   return [entry?.get(1), entry?.get(2)];
 }
 
-/** The incompatibilities between a reader's and a writer's messages. */
+/** Lists the incompatibilities between a reader's and a writer's Protobuf message types. */
 export function messageFaults(readable: ProtobufMessages, written: ProtobufMessages): string[] {
   const pairs = new Set<string>();
   for (const [full, { name }] of written) {
@@ -79,7 +79,7 @@ export function messageFaults(readable: ProtobufMessages, written: ProtobufMessa
     if (readable.has(reading.type) && written.has(writing.type)) {
       pairs.add(`${reading.type} ${writing.type}`);
     } else if (reading.kind === "message" && writing.kind === "message") {
-      // For an import that is not available, only the name is known.
+      // If a type comes from an unavailable import, only its name can be compared.
       const [a, b] = [reading.type, writing.type].map((type) => `.${type.replace(/^\./, "")}`) as [string, string];
       if (!a.endsWith(b) && !b.endsWith(a)) {
         return false;

@@ -9,8 +9,8 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Converts a message's fields to the form that protobuf-es accepts, returning the same object if nothing changes.
- * Accepts oneof members by their own names, a Date for a Timestamp, and a Map for a map. Throws a `TypeError` with the
- * path of a mismatch.
+ * Oneof members can be set directly by name, a Timestamp field accepts a `Date`, and a map field accepts a `Map`.
+ * Throws a `TypeError` that includes the path of the invalid value.
  */
 export function fieldsOf(descriptor: DescMessage, given: Fields, path: string): Fields {
   let fields = given;
@@ -66,7 +66,7 @@ function chosen(group: DescOneof, given: unknown, path: string): unknown {
   return fitted === value ? given : { case: name, value: fitted };
 }
 
-/** Validates and converts a field's value. `path` and `name` are only joined when needed, because joining is slow. */
+/** Validates and converts a field's value. For performance, `path` and `name` are only concatenated when needed. */
 function fieldValue(field: DescField, given: unknown, path: string, name: string): unknown {
   if (field.fieldKind === "list") {
     // Typed arrays such as Int32Array are accepted too.
@@ -141,7 +141,7 @@ function isFields(given: unknown): given is Fields {
   );
 }
 
-/** Rejects the values that protobuf-es would silently coerce. It rejects other invalid values itself. */
+/** Rejects scalar values that protobuf-es would silently coerce. Other invalid values are rejected by protobuf-es. */
 function scalar(type: ScalarType, given: unknown, path: string, name: string): unknown {
   const bytes = type === ScalarType.BYTES ? bytesIn(given) : undefined;
   if (bytes) {

@@ -30,8 +30,8 @@ export interface ProtobufOptions extends SchemaOptions {
  * Creates a Protobuf schema from a protobuf-es message descriptor, registered with the type `protobuf`. `send` accepts
  * a message or a plain object with its fields.
  *
- * Keep the topic's payload validation disabled: in Danube 0.15.1 and earlier, it crashes the broker's handler for
- * Protobuf messages.
+ * Keep payload validation disabled on the topic. In Danube 0.15.1 and earlier, validating a Protobuf message crashes
+ * the broker's request handler.
  *
  * @throws `TypeError` if the subject, the descriptor or an option is invalid.
  *
@@ -78,8 +78,8 @@ export function protobuf<D extends DescMessage>(
 }
 
 /**
- * Validates and converts a payload. A value of another type or with other fields would otherwise silently become an
- * empty message.
+ * Validates and converts a payload. Without this check, a value with the wrong type or with unknown fields would
+ * silently be encoded as an empty message.
  */
 function fitted<D extends DescMessage>(descriptor: D, value: MessageInitShape<D>): MessageInitShape<D> {
   if (isMessage(value, descriptor)) {
