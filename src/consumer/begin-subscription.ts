@@ -4,16 +4,16 @@ import { endedMs } from "./partition/consumer-stream.ts";
 import type { Subscribe } from "./subscription.ts";
 
 /**
- * Time to wait for the eviction of a key-shared consumer, which takes 3 to 3.5 s after it disconnects on Danube 0.17
- * and earlier. Messages routed to its keys before then may be delayed until the next publish, even if another consumer
- * is connected.
+ * Time to wait for the broker to evict a disconnected key-shared consumer, which takes 3 to 3.5 s on Danube 0.17 and
+ * earlier. Until the eviction, messages for that consumer's keys may be delayed until the next publish, even if another
+ * consumer is connected.
  */
 const evictedMs = 4_000;
 
 /**
- * Connects and closes a consumer, because brokers retain messages only for a subscription that has had one. The
- * consumer uses the default name of `subscribe` and has disconnected when the promise resolves, so later consumers can
- * take over.
+ * Connects and closes a consumer, because brokers retain messages only for subscriptions that have had a consumer. The
+ * consumer uses the same default name as `subscribe` and is disconnected before the promise resolves, so later
+ * consumers can take over.
  */
 export async function beginSubscription(
   { subscribe }: { subscribe: Subscribe },

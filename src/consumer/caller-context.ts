@@ -3,7 +3,10 @@
 
 import { runtimeVersion } from "../lib/runtime-version.ts";
 
-/** Whether `AsyncLocalStorage.enterWith` is safe. Bun 1.3.14 crashes after a call in a top-level `for await` loop. */
+/**
+ * Whether `AsyncLocalStorage.enterWith` is safe to call. Bun 1.3.14 crashes if it is called in a top-level `for await`
+ * loop.
+ */
 export const canEnterContexts: boolean = !(runtimeVersion.Bun?.startsWith("1.3.14") ?? false);
 
 /** A handler invocation or a loop, and the messages that it is processing. */
@@ -29,7 +32,10 @@ const runtime = found?.versions?.node ? found : undefined;
 const hooks = runtime?.getBuiltinModule?.("node:async_hooks");
 const storage = hooks && new hooks.AsyncLocalStorage();
 const callers = () => storage?.getStore() ?? [];
-/** Appends a caller to the current ones, dropping finished loops. Callers nest if a handler reads a subscription. */
+/**
+ * Returns the current callers plus `caller`, omitting finished loops. There are several callers if a handler itself
+ * consumes a subscription.
+ */
 const and = (caller: Caller) => [...callers().filter(({ messages }) => messages.length > 0), caller];
 
 /** Calls a handler in a separate async context, so that any context it enters does not leak into the next handler. */
@@ -40,9 +46,9 @@ export function callAs<T>(caller: Caller, handler: () => T): T {
 }
 
 /**
- * An iterator result that enters the loop's async context when `value` is read. The function that contains the loop
- * reads `value`, whereas `next()` may be called by a wrapper. A class instance costs a tenth as much as an object
- * literal with a getter.
+ * An iterator result that enters the loop's async context when `value` is read. Entering the context in `next()` would
+ * not work, because a wrapper may call `next()` on behalf of the loop. This is a class because an object literal with a
+ * getter is ten times as expensive.
  */
 export class LoopResult<V> implements IteratorYieldResult<V> {
   readonly done = false;
@@ -67,9 +73,11 @@ export class LoopResult<V> implements IteratorYieldResult<V> {
 }
 
 /**
- * Returns the messages whose handlers may be awaiting the caller. Timer and event callbacks inherit the context of the
- * handler that registered them, but the handler does not await them. Scheduling order distinguishes the two cases:
- * ticks run before microtasks after a callback, but after them in a handler, which itself runs as a microtask.
+ * Returns the messages whose handlers may be awaiting the calling function.
+ *
+ * Timer and event callbacks inherit the context of the handler that registered them, but the handler does not await
+ * them. Scheduling order distinguishes such a callback from a handler: `nextTick` callbacks run before microtasks after
+ * a timer or event callback, but after microtasks in a handler, which itself runs as a microtask.
  */
 export function messagesOfCaller(): Promise<readonly object[]> {
   const messages = callers().flatMap((caller) => caller.messages);

@@ -7,8 +7,8 @@ export type ConsumerCall = "Subscribe" | "ReceiveMessages";
 
 const subscribe: readonly ConsumerCall[] = ["Subscribe"];
 
-// Most Subscribe failures are PERMISSION_DENIED "Not able to subscribe to the topic …". Their messages include
-// subscription and consumer names, which can be arbitrary strings.
+// Most Subscribe failures have the status PERMISSION_DENIED and the message "Not able to subscribe to the topic …". The
+// messages include subscription and consumer names, which can be arbitrary strings.
 // biome-ignore format: a table with one row per line
 const consumerRows: readonly Row<ConsumerCall>[] = [
   { calls: subscribe, status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC" },
@@ -18,9 +18,10 @@ const consumerRows: readonly Row<ConsumerCall>[] = [
   { calls: subscribe, status: PermissionDenied, text: /should not get here/i, code: "PROTOCOL", hint: "the broker does not support this subscription type" },
   // Metadata cannot be written while the topic is being unloaded or the brokers are electing a leader.
   { calls: subscribe, status: PermissionDenied, text: /not able to subscribe/i, code: "UNAVAILABLE", action: "locate" },
-  // No broker knows a topic while it moves between owners. The subscription has already checked that it exists.
+  // While a topic moves between owners, every broker reports it as not found. The subscription has already checked that
+  // the topic exists.
   { calls: subscribe, status: NotFound, code: "TOPIC_NOT_FOUND", action: "locate" },
-  // The consumer ID was lost with its broker or its topic.
+  // The broker no longer knows the consumer ID, because the broker restarted or the topic was unloaded.
   { calls: ["ReceiveMessages"], status: NotFound, code: "UNAVAILABLE", action: "locate" },
 ];
 

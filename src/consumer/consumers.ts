@@ -24,7 +24,10 @@ export interface Consumers {
   readonly open: Iterable<TrackedSubscription>;
   /** Pending `subscribe` calls. */
   readonly opening: Iterable<ResolvedSubscribeOptions>;
-  /** Rejects further calls of `subscribe`. Returns a promise only if there is something to wait for. */
+  /**
+   * Makes further `subscribe` calls fail and closes all subscriptions. Returns a promise only if there is work to wait
+   * for.
+   */
   close(options: CloseOptions): Promise<void> | undefined;
 }
 
@@ -50,7 +53,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
   const open = new Set<TrackedSubscription>();
   const opening = new Set<ResolvedSubscribeOptions>();
   const background = new Set<Promise<unknown>>();
-  // Aborted before the client's own signal: handlers keep running, and publishing, for a while.
+  // Aborted before the client's close signal, because running handlers may still publish during shutdown.
   const closing = new AbortController();
   let tasks: Tasks | undefined;
   const shared = {

@@ -20,9 +20,12 @@ export interface DeadLetters<T> {
   close?(): Promise<void>;
 }
 
-/** The subscription that retains dead letters. Brokers retain no messages for a subscription created later. */
+/** The name of the subscription that retains dead letters. It must exist before the first dead letter is published. */
 const readers = "dead-letters";
-/** The name of the consumer that creates the dead-letter subscription. Fixed, because brokers never remove names. */
+/**
+ * The name of the consumer that creates the dead-letter subscription. The name is constant because brokers never remove
+ * consumer names.
+ */
 const keeper = "danube-js";
 const countEveryMs = 60_000;
 

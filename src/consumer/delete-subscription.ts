@@ -12,7 +12,10 @@ export const deletion: NewFeature = {
   instead: 'alternatively, pass "admin" to subscribe()',
 };
 const limitMs = 2_000;
-/** Delay before the deletion, which brokers reject until they notice that the consumer has disconnected. */
+/**
+ * Delay before deleting a subscription. Brokers reject the deletion until they notice that the consumer has
+ * disconnected.
+ */
 const goneMs = 50;
 
 type Named = { topic: string; subscription: string; admin?: Admin | undefined };

@@ -11,14 +11,14 @@ export interface Delivery extends LinkedItem<Delivery> {
   readonly givenId: string | undefined;
   readonly message: DeliveredMessage;
   readonly source: DeliverySource;
-  /** When the broker last delivered the message, which starts its ack timeout. */
+  /** The time of the most recent delivery. The broker's ack timeout starts at this time. */
   readonly sentAt: number;
   readonly isHandled: boolean;
   /** Whether the message has been, or will be, reassigned to another consumer. */
   readonly isLost: boolean;
   /** Number of times the dispatcher has passed the message to the application. */
   attempts: number;
-  /** Arrival order in the receive queue. */
+  /** The message's position in the arrival order of the receive queue. */
   place: number;
 }
 
@@ -28,7 +28,7 @@ export interface DeliverySource {
   readonly topic: string;
   readonly partition: number | undefined;
   readonly subscription: string;
-  /** Whether the broker expects an acknowledgement from this consumer; `undefined` between streams. */
+  /** Whether the broker expects an acknowledgement from this consumer. Returns `undefined` while no stream is open. */
   holds(delivery: Delivery): boolean | undefined;
   /** Drops the message or aborts its handler, because the broker no longer expects an acknowledgement. */
   abandon(delivery: Delivery): void;

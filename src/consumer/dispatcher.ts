@@ -30,7 +30,10 @@ export interface DispatcherHost<T> {
   readonly tasks: Tasks;
   readonly options: { readonly topic: string; readonly ack: "auto" | "manual" };
   readonly deadLetters?: DeadLetters<T> | undefined;
-  /** Called when a reader starts, with `isAgain` set if it resumes after `stop()`. Throws if reading is not allowed. */
+  /**
+   * Called when a reader starts. `isAgain` is `true` if reading resumes after `stop()`. Throws if reading is not
+   * allowed.
+   */
   onBegin(isAgain: boolean): void;
 }
 
@@ -109,14 +112,15 @@ export class Dispatcher<T> implements InFlightListener<T> {
     return this.reader;
   }
 
-  /** Releases the current reader. Set `hasFailed` if it throws an error instead of reporting why it ended. */
+  /** Releases the current reader. Pass `hasFailed` if the reader ended with an error instead of a result. */
   end(hasFailed = false): void {
     const { reason, cleanups = [] } = this.reader ?? {};
     for (const cleanup of cleanups) {
       cleanup?.();
     }
     this.reader = undefined;
-    // A reader that ends for another reason does not report a stop(), so the next reader has to.
+    // A reader that ended for another reason has not reported the stop() call, so the stop stays pending for the next
+    // reader.
     if (this.#stop && !hasFailed && reason !== "time" && reason !== "signal") {
       this.#stop = "spent";
     }
@@ -174,13 +178,15 @@ export class Dispatcher<T> implements InFlightListener<T> {
   }
 
   /**
-   * Reports the error to the message's requester and dead-letters the message. Resolves with `"open"` if the message
-   * remains unhandled, or `"aborted"` if that is because `stop()`, `close()` or a takeover interrupted the attempt.
+   * Reports the error to the message's requester and dead-letters the message. Resolves with `"settled"` if the message
+   * was acknowledged, `"aborted"` if `stop()`, `close()` or a takeover interrupted the operation, and `"open"`
+   * otherwise.
    */
   async giveUp(one: InFlightMessage<T>, error: unknown): Promise<"settled" | "open" | "aborted"> {
     const { deadLetters, events, tasks } = this.host;
     const { delivery } = one;
-    // A new attempt with a new signal, because `handlerTimeoutMs` may have aborted the signal of `one`.
+    // Create a new attempt with a fresh signal, because `handlerTimeoutMs` may have aborted the failed attempt's
+    // signal.
     const last = new InFlightMessage(delivery, this, tasks);
     last.outcome = "failed";
     const { signal } = last.controller;
@@ -214,7 +220,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
     if (!delivery.isHandled) {
       this.counts[as]++;
-      // `Telemetry` identifies the acknowledged message by the identity of this object.
+      // `Telemetry` recognizes the acknowledged message by the identity of its attributes object.
       delivery.message.attributes = message.attributes;
       delivery.source.handled(delivery);
     }
@@ -228,12 +234,15 @@ export class Dispatcher<T> implements InFlightListener<T> {
       void this.#refused(one, one.outcome);
     }
     if (this.#whenIdle) {
-      // Deferred, because `run` may still dead-letter the message, and `idle` must wait for that too.
+      // Defer the check, because `run` may still dead-letter the message and `idle()` must wait for the dead-lettering.
       queueMicrotask(() => this.#look());
     }
   }
 
-  /** Ends the current reader. If none is active and the application requested the stop (`isAsked`), ends the next. */
+  /**
+   * Ends the current reader. If no reader is active and `isAsked` is set (the application requested the stop), the next
+   * reader ends immediately.
+   */
   stop(isAsked = true): void {
     this.#stop = isAsked || this.#stop !== "spent" ? "pending" : "spent";
     this.#stopping.end();
@@ -241,7 +250,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
     this.#look();
   }
 
-  /** Ends the reader when `last` has resolved and the queue is empty. */
+  /** Ends the reader once the given promise has resolved and the queue is empty. */
   drain(last: Promise<unknown>): void {
     this.#stop = "draining";
     void last.then(() => {
@@ -281,7 +290,10 @@ export class Dispatcher<T> implements InFlightListener<T> {
     });
   }
 
-  /** Excludes messages from `idle`, because their handlers are themselves waiting for the subscription to close. */
+  /**
+   * Stops `idle()` from waiting for the given messages. Their handlers are waiting for the subscription to close, so
+   * waiting for them would deadlock.
+   */
   exempt(messages: readonly object[]): void {
     this.#exempt = [...(this.#exempt ?? []), ...messages];
     this.#look();

@@ -4,13 +4,16 @@ import type { Delivery, DeliverySource } from "./delivery.ts";
 import { HandledIds } from "./handled-ids.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 
-/** Unhandled messages by deduplication key, with the owning subscription and those that hold duplicates. */
+/**
+ * Unhandled messages by deduplication key. Each entry records the subscription that is handling the message and the
+ * subscriptions that hold a duplicate of it.
+ */
 const claims = new Map<string, { delivery: Delivery; by: Duplicates; waiting: Duplicates[] }>();
 
 /**
  * Filters duplicates of messages sent with `deduplicate` or a `deduplicationId`, across all subscriptions of the same
- * name in this process. A duplicate of a handled message is acknowledged. A duplicate of a message that is still being
- * handled waits for the outcome.
+ * name in this process. A duplicate of a handled message is acknowledged. If the original is still being handled, the
+ * duplicate is held until the outcome is known.
  */
 export class Duplicates {
   /** Number of duplicates discarded. */
@@ -21,7 +24,10 @@ export class Duplicates {
   readonly #options: ResolvedSubscribeOptions;
   readonly #handled: HandledIds;
   readonly #deliver: (delivery: Delivery) => void;
-  /** Partitions held back to preserve order while a duplicate waits for their previous consumer. */
+  /**
+   * Partitions whose messages are held back to preserve order, because the previous consumer is still handling the
+   * original of a duplicate.
+   */
   #blocked: DeliverySource[] = [];
 
   constructor(options: ResolvedSubscribeOptions, cluster: string, deliver: (delivery: Delivery) => void) {
@@ -62,7 +68,10 @@ export class Duplicates {
     }
   }
 
-  /** Releases the claim on a message that was handled (possibly after a takeover) or will not be handled here. */
+  /**
+   * Releases the claim on a message that was handled (possibly after a takeover) or that this subscription will not
+   * handle.
+   */
   settle(delivery: Delivery): void {
     const id = this.#handled.keyOf(delivery);
     if (id && delivery.isHandled) {
@@ -77,7 +86,10 @@ export class Duplicates {
     }
   }
 
-  /** Releases the claims on messages not yet passed to the application, or all claims if `isClosed`. */
+  /**
+   * Releases the claims on messages that the application has not received yet. If `isClosed` is set, releases all
+   * claims.
+   */
   pause(isClosed: boolean): void {
     this.isPaused = true;
     this.#admitWaiting();

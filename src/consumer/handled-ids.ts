@@ -4,21 +4,27 @@ import type { Delivery } from "./delivery.ts";
 import { createSequenceSet } from "./sequence-set.ts";
 
 /**
- * Handled IDs assigned by `deduplicate`. Holds 16 million messages from one producer, or 1,000 each from 16,384
- * producers. Uses 2 MiB, plus as much for the keys.
+ * The IDs of handled messages that were sent with `deduplicate`. Holds 16 million IDs from one producer, or 1,000 IDs
+ * from each of 16,384 producers. Uses 2 MiB for the bitmaps and about 2 MiB for the keys.
  */
 const sentIds = createSequenceSet(16_384);
-/** Handled `deduplicationId` values. Keeps between 50,000 and 100,000 recent ones, or up to about 10 MiB of UUIDs. */
+/**
+ * The `deduplicationId` values of handled messages. Keeps the most recent 50,000 to 100,000 values, which take up to
+ * about 10 MiB if they are UUIDs.
+ */
 const givenIds = new RecentSet<string>(50_000);
 
-/** The deduplication IDs of messages that same-named subscriptions have handled in this process. */
+/** The deduplication IDs of the messages that this process has handled for one topic and subscription name. */
 export class HandledIds {
   readonly #topic: string;
   readonly #subscription: string;
   readonly #cluster: string;
   #epoch: number | undefined;
 
-  /** `cluster` scopes application-defined IDs, which unlike those of `deduplicate` are not unique across clusters. */
+  /**
+   * @param cluster Identifies the cluster. Unlike the IDs that `deduplicate` generates, application-defined IDs are
+   * not unique across clusters.
+   */
   constructor(topic: string, subscription: string, cluster: string) {
     this.#topic = topic;
     this.#subscription = subscription;

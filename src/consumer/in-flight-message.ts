@@ -10,7 +10,10 @@ export interface InFlightListener<T> extends Pick<Attempt<T>, "decode"> {
   onThrough(one: InFlightMessage<T>): void;
 }
 
-/** One attempt to process a message. The first `ack` or `nack` wins, whether from the application or the reader. */
+/**
+ * One attempt to process a message. Only the first `ack` or `nack` takes effect, whether the application or the reader
+ * calls it.
+ */
 export class InFlightMessage<T> implements Attempt<T> {
   readonly delivery: Delivery;
   readonly decode: Attempt<T>["decode"];
@@ -23,8 +26,8 @@ export class InFlightMessage<T> implements Attempt<T> {
    */
   outcome: "ack" | "left" | "failed" | NackOptions | undefined;
   /**
-   * When the application finished with the message, or 0 if the outcome was known by then. With `ack: "manual"`, the
-   * outcome may follow much later.
+   * The time at which the application finished with the message, or 0 if the outcome was already known at that time.
+   * With `ack: "manual"`, the application may ack or nack the message much later.
    */
   throughAt: number | undefined;
   readonly #listener: InFlightListener<T>;

@@ -9,7 +9,10 @@ interface ConsumerCode {
 /** The loaded code. The promise is not cached, because a Worker must not await a promise from another request. */
 let loaded: ConsumerCode | undefined;
 
-/** Loads the code behind `subscribe`. It is a third of the client, and scripts that only publish do not need it. */
+/**
+ * Loads the implementation of `subscribe` on demand. It makes up a third of the client's code, and publish-only scripts
+ * do not need it.
+ */
 export async function loadConsumer(): Promise<ConsumerCode> {
   if (!loaded) {
     const [{ OpenSubscription }, { createTasks }] = await Promise.all([

@@ -8,11 +8,14 @@ import type { Message } from "./message.ts";
 import { checkReadOptions, type Reader } from "./reader.ts";
 import type { BatchOptions, ReadOptions } from "./subscription.ts";
 
-/** Idle time after which a partial batch is yielded. Short, because brokers send available messages immediately. */
+/**
+ * Idle time after which a partial batch is yielded. A short time is enough, because brokers send available messages
+ * immediately.
+ */
 const quietMs = 25;
 /**
- * Matches callers that read ahead: `pipeline`, `Readable.from` and `ReadableStream.from`. Only the stack trace
- * distinguishes them from a loop.
+ * Matches the stack frames of callers that read ahead: `pipeline`, `Readable.from` and `ReadableStream.from`. Only the
+ * stack trace distinguishes these callers from a `for await` loop.
  */
 const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm)/;
 

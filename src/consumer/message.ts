@@ -17,8 +17,8 @@ export interface NackOptions {
  */
 export interface Message<T = Uint8Array> {
   /**
-   * The decoded payload. If decoding failed, reading this property throws `SCHEMA_REJECTED`, and copies of the message
-   * omit it.
+   * The decoded payload. If decoding failed, reading this property throws `SCHEMA_REJECTED`, and the property is not
+   * enumerable.
    */
   readonly payload: T;
   /** The raw payload bytes. */
@@ -41,7 +41,7 @@ export interface Message<T = Uint8Array> {
   readonly partition?: number | undefined;
   /**
    * The offset of the message in its topic or partition. Only reliable topics have offsets, although the first message
-   * from a non-reliable topic may report 0. Offsets can restart from 0 if the topic's broker is lost.
+   * from a non-reliable topic may report offset 0. Offsets can restart from 0 if the topic's broker fails.
    */
   readonly offset?: number | undefined;
   /** The name of the producer that sent the message. */
@@ -50,7 +50,7 @@ export interface Message<T = Uint8Array> {
   readonly publishedAt: Date;
   /**
    * The unique message ID, stable across redeliveries. Use it as an idempotency key. If the message was sent with a
-   * `deduplicationId`, this is that value.
+   * `deduplicationId`, that value is used as the ID.
    */
   readonly id: string;
   /** The attempt number, starting at 1. Attempts by other consumers or before a restart are not counted. */

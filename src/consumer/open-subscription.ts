@@ -74,7 +74,10 @@ function timeoutOf(name: string, options: StopSubscriptionOptions): number | und
   return options.timeoutMs;
 }
 
-/** An open subscription. Passes messages from its partitions through `Duplicates` to the `Dispatcher`. */
+/**
+ * An open subscription. Receives messages from its partitions, filters out duplicates and passes the remaining messages
+ * to the dispatcher.
+ */
 export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>, ProgressSource {
   readonly context: SubscriptionContext;
   readonly events: EventLog;
@@ -88,7 +91,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   #cancels: CancelWatch | undefined;
   #arrived = 0;
   #missed = 0;
-  /** Exists while the subscription is stopped. Aborted when the application resumes reading, or on close. */
+  /** Set while the subscription is stopped. Aborted when the application resumes reading or closes the subscription. */
   #pause: AbortController | undefined;
   #closed: Promise<void> | undefined;
 
@@ -123,7 +126,8 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
           await prepare(schema);
         }
         if (typeof deadLetter === "string" && !/^\/[\w-]+\/[\w-]+$/.test(deadLetter)) {
-          // Brokers before 0.17 reject such names. Fail now rather than on the first dead letter.
+          // Brokers before 0.17 reject topic names that are not of the form /namespace/topic. Look up the topic so that
+          // the error occurs now rather than on the first dead letter.
           await findShape(cluster, deadLetter, signal);
         }
         await this.#consumers.open(signal);
@@ -320,8 +324,8 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   }
 
   /**
-   * Lets the application handle a key-shared consumer's remaining messages, which no other consumer would receive, then
-   * disconnects before more arrive.
+   * Lets the application handle a key-shared consumer's remaining messages, because no other consumer would receive
+   * them. Then disconnects the consumer before more messages arrive.
    */
   async #drain(left: Promise<void>): Promise<void> {
     this.#consumers.following.end();
@@ -333,7 +337,10 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     await this.#consumers.close();
   }
 
-  /** Waits for handlers and acknowledgements, then ends the streams. Brokers ignore acknowledgements after that. */
+  /**
+   * Waits for handlers and acknowledgements, then ends the streams. Brokers ignore acknowledgements that arrive after a
+   * stream has ended.
+   */
   async #finish(timeoutMs: number): Promise<void> {
     const endsAt = now() + timeoutMs;
     const stopAborting = expireAfter(Math.max(timeoutMs - stepMs, 0.9 * timeoutMs), () => this.#dispatcher.abort());

@@ -20,7 +20,7 @@ import type { PayloadDecoder } from "../schema/schema.ts";
 import { checkDecoder } from "./decoding/payload-decoder.ts";
 import type { Message } from "./message.ts";
 
-/** Selects a subset of a topic's partitions for this process: those where `index % of === share`. */
+/** Selects a subset of a topic's partitions for this process. A partition is selected if `index % of === share`. */
 export interface PartitionShare {
   /** The index of this process, from 0 to `of - 1`. */
   readonly share: number;
@@ -53,9 +53,9 @@ export interface SubscribeOptions<T = Uint8Array> {
    */
   type?: SubscriptionType | undefined;
   /**
-   * The consumer name. For `"exclusive"` and `"failover"` it defaults to the subscription name, so that another process
-   * can take over. For other types it defaults to a unique name. Brokers never remove consumer names, so give each
-   * process a stable name if processes restart often.
+   * The consumer name. For `"exclusive"` and `"failover"` subscriptions, it defaults to the subscription name, so that
+   * another process can take over. For other types, it defaults to a unique name. Brokers never remove consumer names,
+   * so give each process a stable name if processes restart often.
    *
    * With `"key-shared"`, the client appends a random suffix, because Danube 0.17 and earlier deliver no messages to a
    * consumer that rejoins under the same name.
@@ -73,8 +73,8 @@ export interface SubscribeOptions<T = Uint8Array> {
    */
   partitions?: readonly number[] | PartitionShare | undefined;
   /**
-   * The schema used to decode payloads: the one passed to `createProducer`, or any object with a `decode` function. It
-   * is not registered with the broker. By default, payloads are raw bytes.
+   * The schema used to decode payloads. Pass the same schema as to `createProducer`, or any object with a `decode`
+   * function. The schema is not registered with the broker. By default, payloads are raw bytes.
    */
   schema?: PayloadDecoder<T> | undefined;
   /**
@@ -85,8 +85,8 @@ export interface SubscribeOptions<T = Uint8Array> {
   /**
    * The destination for messages that exhaust their retries in `run`, or that a loop nacks four times:
    *
-   * - A topic name: the client publishes the messages to that topic. Before the first one, it creates the topic if
-   *   needed, and a `"dead-letters"` subscription from which you can read them. See {@link Message.deadLetter}.
+   * - A topic name: the client publishes the messages to that topic. It first creates the topic, if needed, and a
+   *   `"dead-letters"` subscription from which you can read the messages. See {@link Message.deadLetter}.
    * - A function: the client calls it with the message and the last error.
    *
    * The original message is then acknowledged. By default, `run` parks failed messages (see {@link Subscription.run})
@@ -123,7 +123,10 @@ export interface SubscribeOptions<T = Uint8Array> {
     | undefined;
   /** The timeout for `subscribe`, in milliseconds. Default: the `createTimeoutMs` option of `connect`. */
   createTimeoutMs?: number | undefined;
-  /** Cancels a pending `subscribe` call, which then rejects with `CANCELED`. Has no effect after it resolves. */
+  /**
+   * Cancels a pending `subscribe` call, which then rejects with `CANCELED`. Has no effect once `subscribe` has
+   * resolved.
+   */
   signal?: AbortSignal | undefined;
 }
 

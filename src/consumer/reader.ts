@@ -10,7 +10,10 @@ export class Reader {
   reason: RunResult["reason"] | undefined;
   /** Cleanup functions for the reader's timers and listeners. The dispatcher calls them. */
   readonly cleanups: ((() => void) | undefined)[];
-  /** Returns the messages queued behind one with the same key while a handler slot is idle. Set only by `run`. */
+  /**
+   * While a handler slot is idle, returns the messages that are waiting for an earlier message with the same key. Set
+   * only by `run`.
+   */
   waitingForKey: (() => Delivery[]) | undefined;
   readonly #onEnd: () => void;
 

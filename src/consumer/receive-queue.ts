@@ -4,7 +4,7 @@ import type { Delivery } from "./delivery.ts";
 /** Messages from all partitions that are waiting for the reader, in arrival order. */
 export class ReceiveQueue {
   #arrived: ReturnType<typeof createLinkedList<Delivery>> | undefined;
-  /** Requeued messages, which precede all others. Usually few. */
+  /** Requeued messages, which are delivered before all other messages. This list is usually short. */
   readonly #returned: Delivery[] = [];
   #wake: (() => void) | undefined;
   #count = 0;
@@ -40,7 +40,7 @@ export class ReceiveQueue {
     }
   }
 
-  /** Removes and returns the messages that match `which`. */
+  /** Removes and returns the messages that match the predicate. */
   remove(which: (delivery: Delivery) => boolean): Delivery[] {
     const removed = [...this.#returned, ...(this.#arrived ?? [])].filter(which);
     for (const delivery of removed) {

@@ -11,13 +11,16 @@ import { checkReadOptions } from "./reader.ts";
 import type { Handler, RunOptions, RunResult } from "./subscription.ts";
 import { skipExpired } from "./tasks/deadlines.ts";
 
-/** Limits how many messages may wait for a handler while the run looks ahead for other keys. */
+/** Limits how many messages may wait for a handler while `run` reads ahead to find messages with other keys. */
 const maxWaiting = 1_000;
 
-/** A message that was taken for a handler. */
+/** A message that was taken from the queue to be passed to a handler. */
 type Task = InFlightItem & { readonly delivery: Delivery };
 
-/** Called after each message is taken, with the number of running handlers and the messages waiting for one. */
+/**
+ * Called after each message is taken from the queue, with the number of running handlers and the messages that are
+ * waiting for a handler.
+ */
 export type OnTaken = (running: number, waiting: ReadonlySet<Task>) => void;
 
 /** See `Subscription.run`. */
@@ -84,7 +87,7 @@ export async function run<T>(
         // The attempt was interrupted, so do not retry or dead-letter the message.
         break;
       }
-      // Another attempt would repeat the work, and fail at the same reply.
+      // Do not retry if the reply topic is unreachable: another attempt would repeat the work and fail to reply again.
       const delayMs = !one.tasks.replies.isUnreachable(delivery) && delayOf(retries, error, attempt);
       if (delayMs === false) {
         const outcome = await dispatcher.giveUp(one, error);
@@ -98,7 +101,10 @@ export async function run<T>(
     queue.putBack(delivery);
   }
 
-  /** Parks a message. It stays unacknowledged, so it is redelivered after a restart, while other messages continue. */
+  /**
+   * Parks a message so that other messages can be processed. The parked message stays unacknowledged and is redelivered
+   * after a restart.
+   */
   function putAside(delivery: Delivery, cause: unknown): void {
     const { source, attempts } = delivery;
     setAside.push(delivery);
@@ -116,7 +122,7 @@ export async function run<T>(
 
   const reader = dispatcher.begin(options, () => {
     over.abort();
-    // Requeue the messages that no handler has started, for the next reader.
+    // Requeue the messages whose handler has not started, so that the next reader receives them.
     for (const task of waiting) {
       if (window.remove(task) && waiting.delete(task)) {
         queue.putBack(task.delivery);

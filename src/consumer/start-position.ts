@@ -17,9 +17,9 @@ const feature: NewFeature = {
 };
 
 /**
- * Positions a new subscription at `from` in one partition. This precedes the first Subscribe, so that a crash in
- * between cannot leave the cursor at the wrong position. Replicas that start together may both seek, in which case the
- * first one resubscribes.
+ * Moves the cursor of a new subscription to the `from` position in one partition. This happens before the first
+ * Subscribe, so that a crash between the two calls cannot leave the cursor at the wrong position. Two replicas that
+ * start together may both seek, in which case the first replica resubscribes.
  */
 export async function setStartPosition(
   cluster: Cluster,
@@ -56,7 +56,7 @@ export async function setStartPosition(
 
 /**
  * Starts a running subscription at the beginning of a newly added partition. Does nothing if the broker version or the
- * permissions do not allow that. The producer that adds the partition warns in that case.
+ * client's permissions do not allow seeking. In that case, the producer that adds the partition emits a warning.
  */
 export async function startAtBeginning(
   cluster: Cluster,
@@ -87,6 +87,6 @@ async function isCertainlyNew(ask: Ask, topic: string, subscription: string): Pr
     return !hasPolicy;
   }
   // The subscription has had no consumer. Either a seek gave it a cursor, or the listed entry belongs to a deleted
-  // subscription or one with a longer name.
+  // subscription or to a subscription whose longer name the broker truncated.
   return !(await hasStoredCursor(ask, topic, subscription));
 }

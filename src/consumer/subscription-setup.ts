@@ -27,7 +27,10 @@ export interface SubscriptionSetupContext extends ClientContext {
   readonly subscribe: Subscribe;
 }
 
-/** Creates the error for a shared subscription on brokers before 0.10, which retain no messages without a consumer. */
+/**
+ * Creates the error for a shared subscription on Danube versions before 0.10, which retain no messages while the
+ * subscription has no consumer.
+ */
 export function keepsNothing(subscription: string): DanubeError {
   const message = `Danube versions before 0.10 do not retain messages for shared subscription ${subscription} while it has no consumer; use type "exclusive"`;
   return new DanubeError("UNSUPPORTED", message);
@@ -39,9 +42,9 @@ const pollMs = 100;
 const lookup: NewFeature = { name: '"subscriptions"', instead: 'alternatively, pass "admin" to createProducer()' };
 
 /**
- * Checks that the requested subscriptions can be created. Rejects if the client may not consume or the brokers would
- * retain no messages. Resolves with the subscriptions found on the seed broker, which has some only if it serves the
- * topic.
+ * Checks that the requested subscriptions can be created. Rejects if the client lacks permission to consume or the
+ * brokers would retain no messages. Resolves with the subscriptions found on the seed broker. The result is empty
+ * unless that broker serves the topic.
  */
 export async function checkSubscriptionSupport(
   { cluster, closing }: SubscriptionSetupContext,
@@ -76,8 +79,9 @@ export async function checkSubscriptionSupport(
 }
 
 /**
- * Creates missing subscriptions. This requires a consumer, which could take messages from a running one or lock it out.
- * A subscription is therefore created only if the topic is new or the admin API confirms that it does not exist.
+ * Creates missing subscriptions. Creating a subscription requires connecting a consumer, which could take messages from
+ * a running consumer or lock it out. A subscription is therefore created only if the topic is new or the admin API
+ * confirms that the subscription does not exist.
  */
 export async function createMissingSubscriptions(
   { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
@@ -93,7 +97,10 @@ export async function createMissingSubscriptions(
   }
   const names = namesAtBrokers(topic, partitions);
 
-  /** Checks whether the subscription is missing from a topic or partition. Resolves with `undefined` if unknown. */
+  /**
+   * Checks whether the subscription is missing from a topic or partition. Resolves with `undefined` if the check is
+   * inconclusive.
+   */
   async function isMissing(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
     const ask = <T>(question: (target: Target) => Promise<T>) =>
       atOwner(cluster, {
@@ -153,7 +160,10 @@ export async function createMissingSubscriptions(
   await Promise.all(subscriptions.filter(({ name }) => !isConfirmed(name)).map(prepare));
 }
 
-/** Whether a subscription that the owner has not loaded has a cursor. A failure policy alone keeps no messages. */
+/**
+ * Whether a cursor is stored for a subscription that the owner has not loaded. A subscription that has only a failure
+ * policy retains no messages.
+ */
 async function keepsMessages(ask: Ask, topic: string, subscription: string): Promise<boolean> {
   const { subscriptions } = await ask(listSubscriptions, { name: topic });
   const listed = isListed(subscriptions, subscription);
@@ -165,7 +175,7 @@ async function keepsMessages(ask: Ask, topic: string, subscription: string): Pro
 
 function mayBeMissing(topic: string, subscription: string, type: SubscriptionType): string {
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
-  return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; if it is missing, no messages are retained for it; run \`${command}\` or pass "admin" to createProducer() to create it if needed`;
+  return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; no messages are retained for a missing subscription; to create the subscription, run \`${command}\` or pass "admin" to createProducer()`;
 }
 
 /** Ignores `EXCLUSIVE_CONSUMER`: another consumer is already connected, so the subscription exists. */

@@ -65,7 +65,7 @@ export interface RunOptions extends ReadOptions {
   /**
    * Determines which messages are handled sequentially. Default: `"key"`.
    *
-   * - `"key"`: messages with the same key in the same partition. Messages without a key are treated as sharing one.
+   * - `"key"`: messages with the same key in the same partition. All messages without a key count as one key.
    * - `"partition"`: messages in the same partition.
    * - `"none"`: no ordering.
    *
@@ -95,7 +95,10 @@ export interface RunResult {
   handled: number;
   /** Number of messages that failed every attempt, including parked and dead-lettered messages. */
   failed: number;
-  /** Why the run ended: the `limit`, `forMs` (`"time"`) or `signal` option, or a call to `stop()` or `close()`. */
+  /**
+   * Why the run ended: `"limit"`, `"time"` or `"signal"` if the `limit`, `forMs` or `signal` option ended it, and
+   * `"stopped"` after a call to `stop()` or `close()`.
+   */
   reason: "limit" | "time" | "signal" | "stopped";
 }
 
@@ -160,8 +163,8 @@ export interface SubscriptionStatus {
   /** Number of received messages that were skipped because their time to live had expired. */
   expired: number;
   /**
-   * Number of messages that the broker skipped, as reported by the `MESSAGES_MISSED` warning. Detected from offset
-   * gaps, so only exclusive and failover subscriptions count them.
+   * Number of messages that the broker skipped, as reported by the `MESSAGES_MISSED` warning. Skipped messages are
+   * detected from offset gaps, so only exclusive and failover subscriptions count them.
    */
   missed: number;
   /** Number of duplicates discarded. See the `deduplicate` option of `createProducer`. */
@@ -173,8 +176,8 @@ export interface Explanation {
   /** Human-readable causes, with suggested fixes. */
   reasons: string[];
   /**
-   * The status of each partition, with the broker's diagnosis in `broker`. That diagnosis requires Danube 0.17 or later
-   * and the `ManageTopic` permission.
+   * The status of each partition, including the broker's diagnosis. The diagnosis requires Danube 0.17 or later and the
+   * `ManageTopic` permission.
    */
   partitions: (SubscribedPartition & { broker: BrokerDiagnosis | undefined })[];
 }
@@ -197,8 +200,8 @@ export interface Explanation {
 export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> {
   /**
    * Returns an async iterator over the messages. With automatic acknowledgement, each message is acknowledged when the
-   * loop requests the next one. The last one is acknowledged if the loop ends because of `limit`, `forMs`, `signal` or
-   * `stop()`.
+   * loop requests the next one. The last message is acknowledged if the loop ends because of `limit`, `forMs`, `signal`
+   * or `stop()`.
    *
    * A `break` or an exception leaves the current message unacknowledged, and the next loop receives it first. If you
    * have handled the message, call `message.ack()` before `break`.
@@ -237,12 +240,12 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   readonly readable: (options?: ReadOptions) => ReadableStream<Message<T>>;
   /**
    * Calls `handler` for each message. With automatic acknowledgement, the message is acknowledged when the handler
-   * resolves. A failed message is retried according to {@link RunOptions.retries}, then passed to
-   * {@link SubscribeOptions.deadLetter}. Without that option the message is parked: it stays unacknowledged until the
-   * next `run` or a restart. Failed requests from a requester are acknowledged instead of parked.
+   * resolves. A failed message is retried according to {@link RunOptions.retries}, then passed to {@link
+   * SubscribeOptions.deadLetter}. Without that option, the message is parked: it stays unacknowledged until the next
+   * `run` or a restart. A failed message that was sent with `request()` is acknowledged instead of parked.
    *
-   * Rejects with `HANDLER_FAILED` when parked messages fill half of a partition's delivery window, and with the
-   * subscription's error if it fails permanently.
+   * Rejects with `HANDLER_FAILED` when parked messages fill half of a partition's delivery window. If the subscription
+   * fails permanently, rejects with the error that caused the failure.
    *
    * @example
    * ```ts
@@ -251,12 +254,13 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    */
   readonly run: (handler: Handler<T>, options?: RunOptions) => Promise<RunResult>;
   /**
-   * Stops consuming. The active loop or `run` receives no more messages and ends after finishing its current ones.
-   * Starting another loop or `run` resumes consumption. If none was active, or it had already ended because of `forMs`
-   * or `signal`, the next one ends immediately.
+   * Stops consuming. The active loop or `run` receives no more messages and ends after it finishes its current
+   * messages. Starting another loop or `run` resumes consumption. If no loop or `run` was active, or it had already
+   * ended because of `forMs` or `signal`, the next loop or `run` ends immediately.
    *
-   * A shared subscription releases its queued messages to other consumers. A key-shared subscription first delivers
-   * the messages already assigned to it, because no other consumer would receive them, and cannot be resumed.
+   * A shared subscription releases its queued messages to other consumers. A key-shared subscription first delivers the
+   * messages already assigned to this consumer, because no other consumer would receive them. A stopped key-shared
+   * subscription cannot be resumed.
    *
    * @example
    * ```ts
@@ -275,8 +279,9 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    * Stops consuming, waits for the messages being handled to be acknowledged, and disconnects the consumer. Messages
    * still unacknowledged after the timeout are left for the broker to redeliver. Idempotent.
    *
-   * When called from a handler or a loop, it does not wait for that caller's message. This relies on
-   * `AsyncLocalStorage`: in browsers, and in loops on Workers or Bun 1.3.14, the call waits until the timeout instead.
+   * When called from a handler or a loop, `close()` does not wait for the message that the caller is processing.
+   * Detecting the caller requires `AsyncLocalStorage`. In browsers, and in loops on Workers or Bun 1.3.14, `close()`
+   * waits until the timeout instead.
    *
    * @example
    * ```ts

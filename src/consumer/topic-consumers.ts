@@ -19,11 +19,20 @@ import type { TemporarySubscription } from "./temporary-subscription.ts";
 const missingPollMs = 500;
 /** How often a subscription checks for added partitions. */
 const partitionsPollMs = 60_000;
-/** How long a topic must be missing before that is trusted. A broker that just started may not know its topics yet. */
+/**
+ * How long a topic must be reported missing before the client treats it as missing. A broker that has just started may
+ * not know its topics yet.
+ */
 const sureAfterMs = 1_000;
-/** The fraction of the timeout allowed for topic creation. Below 1, so that the caller learns why creation failed. */
+/**
+ * The fraction of the timeout allowed for topic creation. The value is below 1 so that the caller receives the creation
+ * error instead of a generic timeout.
+ */
 const createShare = 0.95;
-/** Maximum number of concurrent topic creations. With 1,000, a three-broker cluster leaves some topics unassigned. */
+/**
+ * Maximum number of concurrent topic creations. With 1,000 concurrent creations, a three-broker cluster leaves some
+ * topics unassigned.
+ */
 const maxCreations = 20;
 let creations = 0;
 
@@ -58,7 +67,10 @@ export class TopicConsumers {
     }
   }
 
-  /** Called when a consumer cannot reconnect. Recreates a topic lost with its broker, or waits for a deleted one. */
+  /**
+   * Called when a consumer cannot reconnect. Recreates the topic if it was lost in a broker failure, or waits for it to
+   * reappear if it was deleted.
+   */
   async restore({ cause }: DanubeError): Promise<void> {
     const { kind } = (cause ?? {}) as Partial<CallFailure>;
     if (kind === "unreachable" || kind === "lost") {
@@ -123,7 +135,7 @@ export class TopicConsumers {
     let missingSince: number | undefined;
     do {
       const shape = await findShape(cluster, topic, signal).catch((error: DanubeError) => {
-        // If the deadline interrupts a poll, report the topic as missing, as the previous poll found.
+        // If the deadline interrupts a poll, report the result of the previous poll: the topic is missing.
         if (missingSince === undefined || !signal.aborted || error.retryable) {
           throw error;
         }
@@ -159,7 +171,7 @@ export class TopicConsumers {
     });
   }
 
-  /** Creates and returns consumers for the selected partitions that have none yet. */
+  /** Creates and returns a consumer for each selected partition that does not have one yet. */
   #add(shape: TopicShape): PartitionConsumer[] {
     const known = new Set(this.#consumers.map(({ partition }) => partition));
     const added = wantedOf(shape, this.#host.options)
@@ -170,7 +182,7 @@ export class TopicConsumers {
   }
 }
 
-/** Returns the selected partitions. Throws if one does not exist, instead of waiting for it silently. */
+/** Returns the selected partitions. Throws if a selected partition does not exist. */
 function wantedOf(shape: TopicShape, { topic, partitions }: ResolvedSubscribeOptions): (number | undefined)[] {
   if (shape.kind !== "partitioned") {
     if (partitions) {

@@ -4,12 +4,15 @@ import { setNewest } from "../lib/bounded-map.ts";
 import { subscriptionsOf } from "../protocol/subscription-queries.ts";
 
 /**
- * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for them
- * but do not deliver those to later subscriptions, so the first send raises a warning.
+ * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for such a
+ * topic but do not deliver them to subscriptions created later, so the first send emits a warning.
  */
 export interface UnsubscribedTopics {
   add(topic: string, partitions: number): void;
-  /** Stops tracking a topic. Call when it has a subscription, which persists even after its consumer is closed. */
+  /**
+   * Stops tracking a topic. Call this once the topic has a subscription. A subscription persists even after its
+   * consumer is closed.
+   */
   delete(topic: string): void;
   onSend(topic: string): void;
 }
@@ -26,14 +29,14 @@ export function watchUnsubscribedTopics(
   const topics = new Map<string, string>();
 
   async function warnUnlessSubscribed(topic: string, first: string): Promise<void> {
-    // Another client may have subscribed, which Danube 0.17 and later report.
+    // Another client may have subscribed. Danube 0.17 or later can list the topic's subscriptions.
     const listed = await ownership
       .owner(first)
       .then(({ target }) => subscriptionsOf(brokers, target, first, { timeoutMs: listTimeoutMs }))
       .catch(() => undefined);
     if (!listed?.length) {
       const apiHint = " or createProducer({ subscriptions: [{ name }] })";
-      const fix = `create one before publishing, with \`danube subscriptions create ${topic} NAME\`${apiHint}`;
+      const fix = `create a subscription before publishing, with \`danube subscriptions create ${topic} NAME\`${apiHint}`;
       const message = `new topic ${topic} has no known subscriptions, and subscriptions created later will not receive messages published now; ${fix}`;
       events.warn("SUBSCRIPTION_MISSING", message, { apiHint });
     }

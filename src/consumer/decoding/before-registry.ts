@@ -6,8 +6,9 @@ import { hasRegistry } from "../../protocol/has-registry.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
 
 /**
- * Returns the decoder that matches the broker version. Before Danube 0.6 some schemas use a different encoding, which
- * messages do not indicate. For those schemas, this queries a broker and retries until `signal` aborts.
+ * Returns the decoder that matches the broker version. Before Danube 0.6, some schemas use a different encoding, and
+ * messages do not indicate which encoding they use. For those schemas, this function queries a broker, retrying until
+ * `signal` aborts.
  */
 export async function schemaAsWritten(
   { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs }: Cluster,

@@ -8,7 +8,9 @@ import type { WriterSchemas } from "./writer-schemas.ts";
 /** Decodes a payload. `id` identifies the message in errors and warnings. */
 export type DecodePayload<T> = (id: string, message: DeliveredMessage, bytes: Uint8Array) => T;
 
-/** Creates a decoder that throws `SCHEMA_REJECTED` for undecodable payloads. Returns `undefined` without a schema. */
+/**
+ * Creates a decoder that throws `SCHEMA_REJECTED` for undecodable payloads. Returns `undefined` if there is no schema.
+ */
 export function createPayloadDecoder<T>(
   schema: PayloadDecoder<unknown> | undefined,
   writers: WriterSchemas | undefined,

@@ -9,7 +9,7 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 type Decode = (bytes: Uint8Array) => unknown;
 
-/** Fetches and caches writer schemas, for formats that cannot be decoded without them. */
+/** Fetches and caches writer schemas, for formats that need the writer schema to decode a payload. */
 export interface WriterSchemas {
   /**
    * Calls `then` once the message's writer schema has loaded or failed to load, synchronously if possible. Callbacks

@@ -22,8 +22,8 @@ export async function checkDispatch(cluster: Cluster, topic: string, topicName: 
 }
 
 /**
- * Returns a callback that warns when keyless messages limit concurrency. With the default `order` of `"key"`, they are
- * handled one at a time per partition.
+ * Returns a callback that warns when messages without a key limit concurrency. With the default `order: "key"`, such
+ * messages are handled one at a time per partition.
  */
 export function watchKeys(events: EventLog, partitions: number, options: RunOptions | undefined): OnTaken {
   const concurrency = options?.concurrency ?? 1;

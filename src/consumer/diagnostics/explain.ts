@@ -46,7 +46,7 @@ export function adviceOf(topic: string, { status, backlog, consumers, open, diag
     unknown: `could not be diagnosed. ${diagnosis}`,
     caught_up: "has no backlog; if messages are missing, check that producers publish to this topic",
     no_active_consumers: `has a backlog of up to ${backlog} and no active consumer; start a consumer`,
-    backlogged_or_stalled: `has a backlog of up to ${backlog} (Danube 0.17 includes the most recently acknowledged messages), about ${open} unacknowledged, and ${consumers} consumer(s). If this persists, either a consumer is not acknowledging (call its explain() for details) or a message that failed too often is blocking the subscription (unblock it with admin.subscriptions.seek())`,
+    backlogged_or_stalled: `has a backlog of up to ${backlog} (on Danube 0.17, this count includes recently acknowledged messages), about ${open} unacknowledged message(s), and ${consumers} consumer(s). If this persists, either a consumer is not acknowledging (call its explain() for details) or a message that failed too often is blocking the subscription (unblock it with admin.subscriptions.seek())`,
   };
   return `${topic} ${advice[status] ?? `has status ${status}: ${diagnosis}`}`;
 }

@@ -5,7 +5,10 @@ import type { PartitionConsumer } from "../partition/ports.ts";
 
 /** A client-side reason why the application is not receiving messages. */
 export interface Finding {
-  /** The severity. `health()` reports `"standby"` and `"degraded"` without failing, and omits `"note"`. */
+  /**
+   * The severity. `health()` reports `"standby"` and `"degraded"` findings without failing, and omits `"note"`
+   * findings.
+   */
   readonly level: "dead" | "unready" | "degraded" | "standby" | "note";
   readonly text: string;
 }
@@ -40,7 +43,7 @@ export function findingsOf<T>(
   const waiting = partitions.reduce((sum, one) => sum + one.unacknowledged, 0) - inFlight.size;
   if (oldest) {
     const ms = Math.round(now() - oldest.handedAt);
-    const words = `a handler or loop has been processing message ${oldest.message.id} for ${ms} ms, with ${Math.max(0, waiting)} more unacknowledged`;
+    const words = `a handler or loop has been processing message ${oldest.message.id} for ${ms} ms, with ${Math.max(0, waiting)} other message(s) unacknowledged`;
     add(
       ms >= stuckAfterMs ? "dead" : "note",
       `${words}; if it is stuck, add a timeout to the operation it awaits; if it is slow, increase "concurrency"`,

@@ -7,7 +7,10 @@ import type { PartitionConsumer } from "../partition/ports.ts";
 
 type Found = Pick<StallReport, "code" | "level" | "message">;
 
-/** Returns the stalls of a subscription, with at most one per code across its partitions. */
+/**
+ * Returns the stall reports for a subscription. Each code is reported at most once, even if it affects several
+ * partitions.
+ */
 export function stallsOf<T>(
   dispatcher: Dispatcher<T>,
   consumers: readonly PartitionConsumer[],
@@ -51,7 +54,8 @@ function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
   );
   for (const source of new Set(left.map(({ delivery }) => delivery.source))) {
     const count = left.filter(({ delivery }) => delivery.source === source).length;
-    // The application may already have acknowledged the newest message, whose Ack is always sent last.
+    // Allow for one message fewer: the client holds back the Ack of the newest message, even if the application has
+    // acknowledged that message.
     if (count >= source.window() - 1 && source.isReliable()) {
       const problem = `${count} messages from ${source.topic} are waiting for message.ack(), so the delivery window is full or nearly full`;
       const message = `${problem}; call ack() or nack() for every message, including skipped ones`;
@@ -61,7 +65,10 @@ function missingAcks<T>({ inFlight, host }: Dispatcher<T>): Found | undefined {
   return undefined;
 }
 
-/** Detects a delivery window blocked by retries or a stuck key. Long-running jobs also fill it, but are not a stall. */
+/**
+ * Detects a delivery window that is blocked by retries or by a stuck key. A window that is filled by long-running jobs
+ * is not reported.
+ */
 function blockedWindow<T>(
   dispatcher: Dispatcher<T>,
   consumer: PartitionConsumer,
@@ -78,7 +85,7 @@ function blockedWindow<T>(
 
 function retriesIn<T>({ failedAt, inFlight, queue }: Dispatcher<T>, blocking: readonly Delivery[]): string | undefined {
   const failed = blocking.filter((delivery) => failedAt?.has(delivery));
-  // While a handler is running, a message that has failed once may just be queued behind it.
+  // A message that has failed only once may just be queued behind a running handler.
   const keepsFailing = (delivery: Delivery) =>
     delivery.attempts > 1 && now() - (failedAt?.get(delivery) ?? 0) < stalledAfterMs;
   const culprit = failed.find(keepsFailing) ?? (inFlight.size + queue.size() === 0 ? failed[0] : undefined);

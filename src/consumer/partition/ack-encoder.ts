@@ -5,10 +5,10 @@ import { prefixed } from "../../transport/grpc/messages.ts";
 import { varintLength, writeVarint } from "../../wire/bytes.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
-// A specialized encoder for Ack requests. Every message needs one, and generic encoding would dominate the cost. A unit
-// test compares the output with protobuf-es.
+// A specialized encoder for Ack requests. Every message needs an Ack request, and the generic encoder would dominate
+// the cost per message. A unit test compares the output with that of protobuf-es.
 
-/** The `msg_id` fields that a producer's messages share: all except the offset. */
+/** The `msg_id` fields that are the same for all messages from one producer. Only the offset differs. */
 interface Origin {
   readonly topicName: string;
   readonly brokerAddr: string;

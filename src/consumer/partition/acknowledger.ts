@@ -42,7 +42,8 @@ export class Acknowledger {
     call.number = ++this.#count;
     call.onEnd = onEnd;
     this.#underWay++;
-    // Deferred to batch writes: a loop takes several microtasks per message, so each Ack would be written separately.
+    // Defer sending so that writes are batched. A loop takes several microtasks per message, so each Ack would
+    // otherwise be written separately.
     if (this.#unsent.push(call) === 1) {
       endOfTurn(() => {
         for (const ack of this.#unsent.splice(0)) {
@@ -78,8 +79,8 @@ export class Acknowledger {
   };
 
   /**
-   * Whether a retry may succeed. Most error responses mean that the broker has nothing to acknowledge. In that case,
-   * and after a topic move, the message is redelivered.
+   * Whether retrying the Ack may succeed. Most error responses mean that the broker is not waiting for the Ack. No
+   * retry is needed in that case or after a topic move, because the message is redelivered.
    */
   #mayPass({ target, since }: AckCall, reason: unknown): boolean {
     const isUnanswered = reason instanceof CallFailure && (reason.kind !== "status" || reason.status === Unavailable);

@@ -16,9 +16,9 @@ export type StreamEnd =
   | { why: "moved" }
   /** The same consumer should open a new stream. */
   | { why: "renew" }
-  /** The consumer should resubscribe, immediately or when `after` aborts. */
+  /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */
   | { why: "resubscribe"; after?: AbortSignal }
-  /** A standby had to resubscribe, and yields the stream to the active consumer. */
+  /** A standby consumer had to resubscribe and is yielding the stream to the active consumer. */
   | { why: "offered" };
 
 /** Identifies a consumer on its broker. */
@@ -43,7 +43,10 @@ export interface ConsumerStreamListener {
   onOver?(stream: ConsumerStream, end: StreamEnd): void;
 }
 
-/** Calls ReceiveMessages. This ends the consumer's previous stream, even if it belongs to another process. */
+/**
+ * Opens a ReceiveMessages stream. The broker ends the consumer's previous stream, even if another process opened that
+ * stream.
+ */
 export function openConsumerStream(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   { owner, consumerId }: ConsumerRef,

@@ -6,11 +6,14 @@ import { endedMs } from "./consumer-stream.ts";
 import type { SessionView } from "./ports.ts";
 
 /**
- * Polling interval, and delay before the first release. Most applications close the subscription within this time,
- * which releases all messages together and in order.
+ * The polling interval, which is also the delay before any message is released. Most applications close the
+ * subscription within this time, and closing releases all messages together and in order.
  */
 const lookMs = 250;
-/** Redelivery delays for the first, second and third Nack. The strictest built-in broker policy allows no more. */
+/**
+ * Redelivery delays for the first, second and third Nack of a message. The strictest built-in broker policy allows only
+ * three Nacks.
+ */
 const delaysMs = [1_000, 2_000, 4_000];
 
 /**
@@ -43,8 +46,8 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
 
   /**
    * Nacks messages in rounds, because the broker dispatches round-robin and returns some of them to this consumer. The
-   * newest message must be released last (`redelivery-waits-for-publish`): either alone, or after the most recently
-   * returned message, whose next delivery goes to another consumer.
+   * newest message must be released last (see `redelivery-waits-for-publish`). It is nacked either alone or after the
+   * most recently returned message, which the broker will deliver to another consumer next.
    */
   async function refuseInRounds(rest: Delivery[]): Promise<void> {
     const { stream } = session;
@@ -61,7 +64,8 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
       await sleep(endedMs, resumed);
       const back = waiting().filter(({ id }) => nacks.has(id));
       if (back.length >= round.length && (round.length > 1 || isLastBack) && !resumed.aborted) {
-        // No other consumer is connected. Nack the rest too, so that the next reader receives everything in order.
+        // No other consumer is connected. Nack the remaining messages too, so that the next reader receives all
+        // messages in order.
         return refuse(fresh(), 1_000);
       }
       isLastBack = back.at(-1)?.id === round.at(-1)?.id;
@@ -72,7 +76,8 @@ export function giveBack(session: SessionView, resumed: AbortSignal, isBusy: () 
 
   async function watch(): Promise<void> {
     let hasNack: boolean | undefined;
-    // Excludes later arrivals, which may have been released by another consumer that is stopping.
+    // The messages that were queued at the first poll. Later arrivals may have been released by another consumer that
+    // is stopping.
     let first: Delivery[] | undefined;
     // Brokers without Nack retain no messages for a shared subscription that has no stream.
     for (await sleep(lookMs, resumed); hasNack !== false && !resumed.aborted; await sleep(lookMs, resumed)) {

@@ -3,9 +3,10 @@ import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
 import type { Delivery } from "../delivery.ts";
 
 /**
- * Extends the ack timeout of long-running messages. When that timeout (30 s by default) expires, the broker redelivers
- * the message and counts a failure. Danube 0.17 or later can extend it per message. Support is detected from the first
- * response and cached per stream, because an upgrade or a proxy may put a different broker behind a URL.
+ * Extends the ack timeout of messages that take a long time to process. When the timeout (30 s by default) expires, the
+ * broker redelivers the message and counts a failure. Danube 0.17 or later can extend the timeout per message. Support
+ * is detected from the first response and cached only per stream, because an upgrade or a proxy may put a different
+ * broker behind the same URL.
  */
 export interface Leases {
   /**
@@ -28,9 +29,9 @@ export interface LeasesOptions {
 }
 
 /**
- * The extension schedule, in fractions of the ack timeout. With 30 s, the first extension is requested after 20 s, and
- * further ones at intervals of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request, which
- * leaves time for retries. A lease with 5 s left counts as expiring.
+ * The extension schedule, in fractions of the ack timeout. With a 30 s timeout, the first extension is requested after
+ * 20 s, and further ones at intervals of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request,
+ * which leaves time for retries. A lease with 5 s left counts as expiring.
  */
 const firstAfter = 2 / 3;
 const longestInterval = 4;
@@ -90,8 +91,8 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
     const answer = await extend(delivery, extensionMs, Math.ceil((spare * ackTimeoutMs) / 3)).catch(() => undefined);
     calls--;
     if (answer === "extended") {
-      // Danube 0.17 adds the extension to the remaining time. Later versions may count from now, so assume the earlier
-      // end. An expired lease stays expired.
+      // Danube 0.17 adds the extension to the remaining time, but later versions may count it from the time of the
+      // request. Assume the earlier of the two deadlines. An expired lease stays expired.
       if (at < lease.endsAt) {
         lease.endsAt = Math.max(lease.endsAt, at + extensionMs);
       }
@@ -122,7 +123,7 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
       );
       stream.due = open.filter((delivery) => at >= leaseOf(delivery).askAt).values();
       askNext();
-      // After the whole process was paused, the first response may still be in flight.
+      // If the whole process was paused, the response to the first extension request may still be in flight.
       const { isSupported, firstAskedAt = at } = stream;
       return isExpiring && (isSupported !== undefined || at - firstAskedAt >= atLast * ackTimeoutMs);
     },

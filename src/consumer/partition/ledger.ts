@@ -10,11 +10,11 @@ export interface LedgerListener {
   onDelivery(delivery: Delivery): void;
   /** Called when a message has been handled or discarded. */
   onSettled?(delivery: Delivery): void;
-  /** Whether the acknowledgement must be delayed. Re-evaluated after each change. */
+  /** Whether the message's acknowledgement must be delayed. Called again whenever the ledger changes. */
   holdsAck?(delivery: Delivery): boolean;
-  /** Sends the acknowledgement. Returns whether it was sent before the lease expired. */
+  /** Sends the acknowledgement. Returns whether it was sent before the message's lease expired. */
   acknowledge?(delivery: Delivery): boolean;
-  /** Whether the message's lease is still valid; `undefined` between streams. */
+  /** Whether the message's lease is still valid. Returns `undefined` while no stream is open. */
   isLeased?(delivery: Delivery): boolean | undefined;
   onAbandoned?(delivery: Delivery): void;
   /** Grants the broker more flow-control credit. */
@@ -22,8 +22,8 @@ export interface LedgerListener {
 }
 
 /**
- * A ledger entry. Implemented as a class because V8 pretenures all later objects from an object literal once some of
- * them survive a garbage collection.
+ * A ledger entry. This is a class rather than an object literal: once some objects from a literal survive a garbage
+ * collection, V8 allocates all later ones in the old generation.
  */
 class Entry implements Delivery {
   readonly id: string;
@@ -34,7 +34,10 @@ class Entry implements Delivery {
   sentAt: number = Number.NaN;
   isHandled = false;
   isLost = false;
-  /** Whether the message arrived on the current stream. If not, the broker runs no ack timeout and ignores its Ack. */
+  /**
+   * Whether the message arrived on the current stream. For other messages, the broker runs no ack timeout and ignores
+   * acknowledgements.
+   */
   isCurrent = true;
   /** Whether the message arrived with a new highest offset, right after an acknowledgement freed a window slot. */
   isRefill = false;
@@ -55,17 +58,23 @@ class Entry implements Delivery {
 
 /** The broker's default limit on unacknowledged messages. */
 const usualWindow = 10;
-/** Maximum bytes of unhandled messages. Reading is eager up to this limit, because pausing blocks other clients. */
+/**
+ * Maximum total size of unhandled messages, in bytes. The client reads eagerly up to this limit, because a paused
+ * stream blocks other clients.
+ */
 const maxHeldBytes = 64 * 1024 * 1024;
-/** The maximum expected delay between a publish, or a window slot becoming free, and the resulting delivery. */
+/**
+ * The maximum expected delay before the broker delivers a message, once the message is published or a window slot
+ * becomes free.
+ */
 const promptMs = 1_000;
 
 /**
  * Tracks the messages of one partition from arrival to acknowledgement. Performs no I/O.
  *
  * A broker redelivers unacknowledged messages on every new stream and when their ack timeout expires. The ledger drops
- * a redelivery of a message that it still holds, and acknowledges a redelivery of one that was handled. An
- * acknowledgement that becomes due between streams waits for the redelivery.
+ * a redelivery of a message that it still holds, and acknowledges a redelivery of a message that was handled. If a
+ * message is handled while no stream is open, it is acknowledged when it is redelivered.
  */
 export class Ledger implements DeliverySource {
   readonly topic: string;
@@ -79,14 +88,15 @@ export class Ledger implements DeliverySource {
   readonly #held: Entry[] = [];
   readonly #acknowledged = new RecentSet<string>(1_000);
   /**
-   * IDs of messages whose acknowledgement the broker may have missed or ignored. Sized for the largest window, because
-   * redeliveries may follow many other messages.
+   * IDs of messages whose acknowledgement the broker may have missed or ignored. The capacity matches the largest
+   * delivery window, because a redelivery may arrive after many other messages.
    */
   readonly #uncertain = new RecentSet<string>(10_000);
   #acknowledgedAt = Number.NEGATIVE_INFINITY;
   #receivedAt = Number.NEGATIVE_INFINITY;
   #window = usualWindow;
-  // Only reliable topics have offsets, starting at 0. Two messages with offset 0 on one stream mean non-reliable.
+  // Only reliable topics have offsets, starting at 0. If two messages on one stream have offset 0, the topic is
+  // non-reliable.
   #highest = 0;
   #first: string | undefined;
   #isReliable = true;
@@ -125,7 +135,10 @@ export class Ledger implements DeliverySource {
     }
   }
 
-  /** Switches to a new stream. `keepsOpen` means that the broker still expects earlier Acks and will not redeliver. */
+  /**
+   * Switches to a new stream. If `keepsOpen` is set, the broker still expects Acks for the messages of the previous
+   * stream and will not redeliver them.
+   */
   nextStream(keepsOpen: boolean): void {
     this.#first = undefined;
     this.#owedBytes = 0;
@@ -168,7 +181,7 @@ export class Ledger implements DeliverySource {
 
   /** Sends any acknowledgements and flow-control credit that no longer need to be delayed. */
   release(): void {
-    // Iterate in reverse, because earlier acknowledgements were waiting for the latest one.
+    // Iterate in reverse, because older acknowledgements may have been waiting for the most recent one.
     for (let i = this.#held.length - 1; i >= 0; i--) {
       const entry = this.#held[i] as Entry;
       if (!this.#isReliable || !this.#listener.holdsAck?.(entry)) {
@@ -196,7 +209,10 @@ export class Ledger implements DeliverySource {
     return this.#highest > 0;
   }
 
-  /** Whether this is the message's first delivery. Brokers do not report that, so it is inferred from timing. */
+  /**
+   * Whether this is the message's first delivery. Brokers do not report a delivery count, so the result is inferred
+   * from timing.
+   */
   isFirstDelivery(delivery: Delivery): boolean {
     const { isRefill, sentAt, message } = delivery as Entry;
     return isRefill || Math.abs(Date.now() - (now() - sentAt) - message.publishTime) < promptMs;

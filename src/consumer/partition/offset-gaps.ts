@@ -5,7 +5,7 @@ const lateMs = 1_000;
 
 /** Detects missed messages from gaps in the offsets. Valid only for a consumer that receives all messages. */
 export class OffsetGaps {
-  /** The offset after the newest message, if any. */
+  /** The offset that follows the newest received message, or `undefined` if no message has been received. */
   next: number | undefined;
   readonly #open = new Set<{ first: number; last: number; missed: number }>();
   readonly #onMissed: (count: number, first: number, last: number) => void;
@@ -28,11 +28,14 @@ export class OffsetGaps {
       this.#open.add(gap);
       delay(() => this.#open.delete(gap) && gap.missed > 0 && this.#onMissed(gap.missed, gap.first, gap.last), lateMs);
     }
-    // Offsets restart from 0 after the broker is lost.
+    // Offsets restart from 0 after a broker failure.
     this.next = Math.max(offset + 1, offset === 0 ? 0 : (this.next ?? 0));
   }
 
-  /** Resets after a takeover: another consumer receives any late messages, and the next offset is unpredictable. */
+  /**
+   * Resets the state after a takeover, because another consumer receives any late messages and the next offset is
+   * unpredictable.
+   */
   forget(): void {
     this.#open.clear();
     this.next = undefined;

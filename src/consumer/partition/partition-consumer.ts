@@ -40,7 +40,7 @@ class BrokerDriver implements Driver {
   readonly #cluster: Cluster;
   readonly #stopNeeding: () => void;
   #acknowledger: Acknowledger | undefined;
-  /** The call in flight, which the error table needs to classify a failure. */
+  /** The name of the call in flight, which is needed to classify a failure. */
   #call: ConsumerCall = "Subscribe";
 
   constructor(cluster: Cluster, options: PartitionOptions) {
@@ -58,10 +58,11 @@ class BrokerDriver implements Driver {
       if (!owner.assigned) {
         throw new CallFailure("refused", `no broker currently serves ${topic}`);
       }
-      // Older brokers reject the type only for a new subscription. An existing one would silently behave as shared.
+      // Older brokers reject the key-shared type only for a new subscription. An existing subscription would silently
+      // behave as a shared one.
       if (type === "key-shared" && !(await knowsKeyShared(brokers, owner.target, this.#limits(signal)))) {
         const words = `${owner.target.url} does not support key-shared subscriptions (requires Danube 0.12 or later)`;
-        const message = `${words}; set "type" to exclusive and use "partitions" to give each process a share`;
+        const message = `${words}; set "type" to exclusive and use "partitions" to divide the partitions among processes`;
         throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["type", "partitions"] });
       }
       return work(owner);

@@ -30,7 +30,10 @@ export interface PartitionConsumer {
   suspicions(): Suspicion[];
   /** Resolves when pending acknowledgements have completed. */
   flush(): Promise<void>;
-  /** Signals a pause in reading until `resumed` aborts. Resolves when no more messages are expected. Never rejects. */
+  /**
+   * Notifies the consumer that reading is paused until the `resumed` signal aborts. Resolves when no more messages are
+   * expected. Never rejects.
+   */
   leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
   /** Ends the stream. The next consumer gets the messages that were not acknowledged. */
   close(): Promise<void>;
@@ -50,10 +53,10 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   name: string;
   /** Whether the consumer name is guaranteed to be unique. */
   isNameUnique?: boolean;
-  /** Whether the caller replaces the subscription with a new one if it fails with `isStranded`. */
+  /** Whether the caller replaces the subscription when it fails with an error that is marked `isStranded`. */
   isDisposable?: boolean | undefined;
   keys?: readonly string[] | undefined;
-  /** Serializes stream opening among a client's consumers that share a name. */
+  /** Ensures that a client's consumers with the same name open their streams one at a time. */
   lock: KeyedLock;
   clientClosing: AbortSignal;
   /** The broker's ack timeout, if known. */
@@ -72,7 +75,10 @@ export type PartitionEvent =
   | { type: "lost"; source: DeliverySource; isCertain: boolean }
   /** The broker skipped messages. */
   | { type: "missed"; count: number }
-  /** An attempt to open a stream failed. `"retry"` is transient, and `"failed"` is permanent. */
+  /**
+   * An attempt to open a stream failed. The type is `"retry"` for a transient failure and `"failed"` for a permanent
+   * one.
+   */
   | { type: "retry" | "failed"; error: DanubeError };
 
 /** The two calls that a consumer makes to open a stream. */
@@ -84,20 +90,35 @@ export interface JoinCalls {
 /** Performs all I/O for a session. Queries reject if no broker responds. */
 export interface Driver extends JoinCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
-  /** Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry`. */
+  /**
+   * Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry` before
+   * each retry.
+   */
   atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal): Promise<T>;
   isOwner(owner: Owner, signal: AbortSignal): Promise<boolean>;
   forgetOwner(owner: Owner, error: DanubeError): void;
   /** Whether HealthCheck reports OK for the consumer. */
   isAlive(consumer: ConsumerRef, signal: AbortSignal): Promise<boolean>;
-  /** Whether any consumer of the subscription has a stream; `undefined` if this client cannot query that. */
+  /**
+   * Whether any consumer of the subscription has an open stream. Resolves with `undefined` if this client cannot query
+   * the broker for that information.
+   */
   isConnected(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
-  /** Whether the owner has had a consumer of the subscription since it loaded the topic; `undefined` before 0.10. */
+  /**
+   * Whether the subscription has had a consumer since the owner loaded the topic. Resolves with `undefined` on Danube
+   * versions before 0.10.
+   */
   isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
-  /** The next offset to be written, and the backlog; `undefined` if this client cannot query them. */
+  /**
+   * Fetches the topic's next offset and the subscription's backlog. Resolves with `undefined` if this client cannot
+   * query them.
+   */
   position(owner: Owner, signal: AbortSignal): Promise<{ end: number; backlog: number | undefined } | undefined>;
-  /** Whether the broker supports the call. Nack requires Danube 0.10 or later, ExtendVisibility 0.17 or later. */
+  /**
+   * Whether the broker supports the call. Nack requires Danube 0.10 or later, and ExtendVisibility requires 0.17 or
+   * later.
+   */
   knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
   extend(owner: Owner, message: DeliveredMessage, ms: number, limits: Partial<CallOptions>): Promise<LeaseAnswer>;
   nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;

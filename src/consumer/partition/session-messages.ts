@@ -20,7 +20,7 @@ export function createMessages(session: SessionView, rules: readonly Rule[]): Me
     const words = `the broker skipped ${count} message(s) on ${topicName} (offsets ${from} to ${to})`;
     const older = "a disconnected or lagging consumer";
     const newer = "expired and cancelled messages";
-    const why = `Danube 0.16 and earlier retain only the newest 256 for ${older}, and 0.17 or later skips ${newer}`;
+    const why = `Danube 0.16 and earlier retain only the newest 256 messages for ${older}, and later versions skip ${newer}`;
     driver.events.warn("MESSAGES_MISSED", `${words}; ${why}`);
     listener.onEvent?.({ type: "missed", count });
   }

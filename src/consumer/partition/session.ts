@@ -16,15 +16,15 @@ import type { Rule } from "./rules/rule.ts";
 import { createMessages } from "./session-messages.ts";
 import { type Contest, onceSettled, standBy } from "./standby.ts";
 
-/** Stream lifetime below which a loss is attributed to a competing consumer. */
+/** If a stream is lost within this time after it opens, a competing consumer is assumed to have taken it. */
 const contestedMs = 1_000;
 /** Time that the broker needs to redeliver all unacknowledged messages after a stream opens. */
 const copiesMs = 500;
 
 /**
- * Keeps a stream open for one partition, across owners, until it is closed. Performs no I/O: it reacts to events
- * (`onOpen`, `onMessage`, `onOver`, `onRetry`, `tick`, `check`) and instructs its driver. `#after` decides what happens
- * when a stream ends.
+ * Keeps a stream open for one partition until the session is closed, following the partition from broker to broker. The
+ * session performs no I/O: it reacts to events (`onOpen`, `onMessage`, `onOver`, `onRetry`, `tick`, `check`) and
+ * instructs its driver. `#after` decides what happens when a stream ends.
  */
 export class Session implements PartitionConsumer, SessionView {
   readonly options: PartitionOptions;
@@ -84,7 +84,8 @@ export class Session implements PartitionConsumer, SessionView {
 
   async flush(): Promise<void> {
     await Promise.all([this.driver.flush(), this.#giveBackRest?.()]);
-    // Acknowledgements between streams are ignored. The ledger resends them on redelivery over the next stream.
+    // The broker ignores acknowledgements while no stream is open. The ledger resends them when the next stream
+    // redelivers the messages.
     while (this.messages && this.#state === "attached" && !this.closing.isOver && this.#awaitsCopies()) {
       await sleep(endedMs);
       await this.driver.flush();
@@ -156,7 +157,10 @@ export class Session implements PartitionConsumer, SessionView {
     }
   }
 
-  /** Checks the stream's health. It may stay open after a topic move (`moved-stream-stays-open`) or connection loss. */
+  /**
+   * Checks the health of the stream, which may stay open even after a topic move (`moved-stream-stays-open`) or a
+   * connection loss.
+   */
   async check(): Promise<void> {
     const kept = this.#kept as ConsumerStream;
     const isAlive = await this.isAlive(kept);
@@ -254,7 +258,8 @@ export class Session implements PartitionConsumer, SessionView {
       }
       this.driver.events.emit({ type: "attached", topic, subscription, url });
     }
-    // A topic may be loaded again so quickly that no attempt fails. It needs the same checks as after a retry.
+    // A topic may be reloaded so quickly that no attempt fails. The subscription then needs the same checks as after a
+    // retry.
     if (isAttaching || (this.#state === "attached" && isNewConsumer)) {
       listener.onEvent?.({ type: "attached" });
     }
@@ -292,8 +297,8 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (end.why === "renew") {
       await sleep(endedMs, signal);
-      // If the consumer is still alive, the broker has not noticed the end or another consumer has subscribed. A new
-      // stream would not receive its messages.
+      // If the consumer is still alive, either the broker has not noticed that the stream ended or another consumer has
+      // subscribed. In both cases, a new stream would not receive the consumer's messages without a new Subscribe.
       const reopen = async () =>
         (await this.isAlive(before)) ? "subscribe" : this.driver.receive(before, this, signal);
       return this.#named<Sequel>(signal, reopen).catch(() => "moved");
@@ -305,7 +310,8 @@ export class Session implements PartitionConsumer, SessionView {
     if (end.why !== "ended" || this.#state !== "attached" || signal.aborted) {
       return "moved";
     }
-    // If the topic is still here, the other consumer held the stream only briefly, so the application is not notified.
+    // If this broker still serves the topic, the other consumer held the stream only briefly, so the application is not
+    // notified.
     const again = isKnown && (await contest.take(onceSettled(this)));
     return again || ((await this.driver.isOwner(before.owner, signal).catch(() => false)) ? "subscribe" : "moved");
   }

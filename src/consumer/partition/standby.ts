@@ -1,6 +1,6 @@
-// Several consumers can share a name. The broker delivers to the one that opened its stream last and ends the previous
-// stream. The displaced consumer must check that the other one is really reading: that client may have died after its
-// Subscribe, or its call may have arrived late.
+// Several consumers can share a name. The broker delivers to the consumer that opened its stream last and ends the
+// previous stream. The displaced consumer must check that the other consumer is really reading: the other client may
+// have died after its Subscribe, or its call may have arrived late.
 
 import { untilAborted } from "../../lib/on-abort.ts";
 import { delay, sleep } from "../../lib/sleep.ts";
@@ -23,8 +23,8 @@ export interface Contest {
   /** Number of consecutive streams lost shortly after opening, including this one. */
   readonly losses: number;
   /**
-   * Opens the stream, or resolves with `undefined` on failure. An active consumer reclaims it immediately, without
-   * interrupting its handlers.
+   * Opens the stream, or resolves with `undefined` on failure. If another consumer is active, that consumer reclaims
+   * the stream immediately, without interrupting its handlers.
    */
   take(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
   /** Yields to another consumer that is, or appears to be, active. */
@@ -36,13 +36,17 @@ const pollMs = 500;
 const returnMs = 2_000;
 /** How long another consumer may hold the stream when it is only probing for an active reader. */
 export const borrowedMs = 1_000;
-/** Time without an open stream after which a standby takes over. Longer than a probe lasts. */
+/**
+ * Time without an open stream after which a standby takes over. This is longer than a probe by another standby lasts.
+ */
 const goneMs = 3_000;
 /** Random jitter, so that standbys do not all take over together. */
 const spreadMs = 2_000;
 const about = (ms: number) => ms * (0.5 + Math.random());
 
-/** Waits until the session should reopen its stream. Resolves with whether the broker knew its consumer. */
+/**
+ * Waits until the session should reopen its stream. Resolves with whether the broker still knew the session's consumer.
+ */
 export async function standBy(driver: Driver, contest: Contest): Promise<boolean> {
   const { consumer, signal } = contest;
   const isConnected = () => driver.isConnected(consumer.owner, signal);
@@ -51,15 +55,17 @@ export async function standBy(driver: Driver, contest: Contest): Promise<boolean
   if (answer === "none" || !((await isKnown()) || contest.isStandby)) {
     return false;
   }
-  // Without a response, the other consumer may still be active. Stop waiting only if the broker no longer knows ours.
+  // If the query fails, the other consumer may still be active. Stop waiting only if the broker no longer knows this
+  // session's consumer.
   const isOpen = async () => (await isConnected().catch(() => undefined)) ?? (await isKnown());
   await (answer === undefined ? claim(driver, contest, isKnown) : watch(contest, isOpen));
   return true;
 }
 
 /**
- * Stands by while the broker reports an open stream. `isRead` verifies that report for brokers that can get it wrong.
- * It receives how long the stream was previously reported closed, and whether the session has conceded with certainty.
+ * Waits on standby while the broker reports an open stream. For brokers whose report may be wrong, the `isRead`
+ * callback verifies that a consumer is really reading. The callback receives how long the stream was previously
+ * reported closed, and whether the session has conceded with certainty.
  */
 export async function watch(
   { isStandby, mayBeTaken, concede, signal }: Contest,
@@ -90,7 +96,7 @@ export async function watch(
       }
       closedMs = 0;
     } else if (now() - since >= goneMs) {
-      // If the network drops packets, the broker considers a dead stream open until it next writes to it.
+      // If the network drops packets, the broker considers a dead stream open until the next write to that stream.
       return;
     }
     // Poll frequently at first, because a probing consumer holds the stream only briefly.
@@ -100,7 +106,8 @@ export async function watch(
 
 /**
  * How many times a consumer reclaims its stream before it concedes. Consumers younger than `newMs` try more often, so
- * the newest one wins. The last attempt is slightly delayed, so that standbys that probe simultaneously do not win.
+ * that the newest consumer wins. The last attempt is slightly delayed, so that standbys that probe simultaneously do
+ * not win.
  */
 const claims = 2;
 const claimsOfNew = 4;
@@ -111,10 +118,16 @@ const askFirstMs = 5_000;
 const askEveryMs = 60_000;
 /** How long a probing standby waits for the active consumer to reclaim the stream. */
 const answerMs = 4_000;
-/** Probe interval during a long-running message. Each probe counts as two deliveries of unacknowledged messages. */
+/**
+ * Probe interval while the active consumer is processing a long-running job. Each probe adds two to the delivery count
+ * of every unacknowledged message.
+ */
 const askPatientlyMs = 300_000;
 
-/** Standby logic for clients without the ManageTopic permission, which can only query whether the consumer exists. */
+/**
+ * Standby logic for clients that lack the ManageTopic permission. Such clients can only query whether the consumer
+ * exists.
+ */
 async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<boolean>): Promise<void> {
   const { consumer, isStandby, mayBeTaken, ageMs, losses, concede, take, signal } = contest;
   if (!isStandby) {
@@ -130,7 +143,8 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
   let askAt = now() + about(askFirstMs);
   let seen: DeliveredMessage | undefined;
   const goneAfterMs = goneMs + spreadMs * Math.random();
-  // If the consumer stays unknown, the topic has moved and the active consumer has followed it.
+  // If the broker still does not know the consumer after `goneAfterMs`, the topic has moved and the active consumer has
+  // followed it.
   for (let unknownMs = 0; unknownMs < goneAfterMs && !signal.aborted; ) {
     await sleep(pollMs, signal);
     unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;
@@ -159,7 +173,10 @@ async function claim(driver: Driver, contest: Contest, isKnown: () => Promise<bo
 /** The time a newer consumer needs to reclaim its stream. */
 const settledMs = 300;
 
-/** Buffers a reclaimed stream's messages until it is stable, because another consumer may receive the same ones. */
+/**
+ * Buffers the messages of a reclaimed stream until the stream is stable, because another consumer may receive the same
+ * messages.
+ */
 export function onceSettled(listener: Required<ConsumerStreamListener>): ConsumerStreamListener {
   const held: [message: DeliveredMessage, bytes: number][] = [];
   let stopWaiting: (() => void) | undefined;

@@ -9,13 +9,14 @@ const answerMs = 3_000;
 
 /**
  * Recreates a subscription that no longer processes commands, such as one whose cursor is past the end of the log on
- * Danube 0.16 and earlier. This must precede Subscribe: the broker would never respond to that call, but would count it
- * as a consumer, which prevents the deletion.
+ * Danube 0.16 and earlier. Call this before Subscribe. The broker would never respond to the Subscribe call but would
+ * still register a consumer, which prevents the subscription from being deleted.
  */
 export async function unblock(context: RepairContext, signal: AbortSignal): Promise<void> {
   const { admin } = context;
   const { topicName: topic, subscription } = context.options;
-  // A broker that responds to another call between two timeouts is not merely slow.
+  // If the broker responds to another call between two timeouts, the subscription is blocked and the broker is not
+  // merely slow.
   const isBlocked =
     (await isUnanswered(context, signal)) &&
     (await needsRepairs(context, signal)) &&

@@ -13,7 +13,7 @@ export interface RepairContext {
 
 /**
  * Checks whether the broker runs Danube 0.16 or earlier. Later versions skip expired and cancelled messages, so neither
- * an offset gap nor a probe proves a loss there.
+ * an offset gap nor a probe proves that those versions have lost a message.
  */
 export async function needsRepairs({ cluster, options }: RepairContext, signal: AbortSignal): Promise<boolean> {
   const { target } = await cluster.ownership.owner(options.topicName, signal);

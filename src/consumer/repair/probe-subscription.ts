@@ -12,11 +12,14 @@ import type { RepairContext } from "./context.ts";
 /** The subscription that a probe is compared with. */
 export interface Probed {
   hasCome(id: string): boolean;
-  /** How long the subscription has been able to receive a message without receiving one. */
+  /** How long the subscription has been idle while it was ready to receive a message. */
   quietMs(): number;
   /** Resolves when the broker has received all of the consumer's calls. Rejects if the broker is unreachable. */
   sync(): Promise<unknown>;
-  /** Called on a stall. The probe runs until this resolves. `missing` returns the messages that only it received. */
+  /**
+   * Called when the subscription has stalled. The probe runs until the returned promise resolves. `missing` returns the
+   * messages that only the probe has received.
+   */
   onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
@@ -31,13 +34,16 @@ const enough = 50;
 /** Maximum number of messages that the probe buffers. A slow consumer receives them long after the probe does. */
 const maxKept = 10_000;
 const maxKeptBytes = 16 * 1024 * 1024;
-/** Missing messages needed to detect a stall in a shared subscription, where other consumers may take one or two. */
+/**
+ * Number of missing messages needed to detect a stall in a shared subscription, where other consumers may receive one
+ * or two messages.
+ */
 const fewestOfShared = 3;
 /** Maximum number of deletion attempts. Brokers take a moment to notice that a consumer has disconnected. */
 const deleteTries = 20;
 const deleteWaitMs = 100;
 
-/** Reads the topic through a second subscription until it is clear whether the first one is working. */
+/** Reads the topic through a second subscription until it is clear whether the probed subscription is working. */
 export async function probe(context: RepairContext, probed: Probed, signal: AbortSignal): Promise<void> {
   const { cluster, options, admin, failed } = context;
   const { topic, partition, topicName, lock, clientClosing } = options;
@@ -45,7 +51,7 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
   const name = `${prefix}${crypto.randomUUID()}`;
   let unseen: Delivery[] = [];
   let seen = 0;
-  /** Number of messages evicted from the buffer that arrived while the probed subscription was idle. */
+  /** Number of messages that arrived while the probed subscription was idle and were later evicted from the buffer. */
   let discarded = 0;
 
   function missing(): Delivery[] {
@@ -85,7 +91,8 @@ export async function probe(context: RepairContext, probed: Probed, signal: Abor
     unseen.push(delivery);
   }
 
-  // Remove probes left by processes that crashed. Brokers refuse to delete those that are still in use.
+  // Remove probe subscriptions left by processes that crashed. Brokers refuse to delete subscriptions that are still in
+  // use.
   const left = (await admin.subscriptions.list(topicName)).filter((one) => one.startsWith(prefix));
   await Promise.allSettled(left.map((one) => admin.subscriptions.unsubscribe(topicName, one)));
   // The probe is internal, so its events are not reported to the application.

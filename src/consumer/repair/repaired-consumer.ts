@@ -20,7 +20,7 @@ import { createSubscriptionWatcher } from "./subscription-watcher.ts";
 import { topicMover } from "./topic-mover.ts";
 
 const remembered = 10_000;
-/** Idle time after which the probe is considered caught up. The broker sends its messages in a single burst. */
+/** Idle time after which the probe is considered caught up. The broker sends the probe's backlog in a single burst. */
 const settleMs = 100;
 /** The time limit for recreating a deleted subscription while the application is shutting down. */
 const lastMs = 5_000;
@@ -47,7 +47,10 @@ export function createRepairedConsumer(
   const backfill = new Ledger(options, listener);
   /** Messages from the recreated subscription, held until the backfill has been delivered. */
   let early: Delivery[] | undefined;
-  /** The offset after the latest delivery. It can decrease, because delivery restarts at the cursor after a move. */
+  /**
+   * The offset that follows the latest delivery. It can decrease, because delivery restarts at the cursor after a topic
+   * move.
+   */
   let nextOffset: number | undefined;
   const onSettled = (delivery: Delivery) => backfilled.has(delivery.id) || listener.onSettled?.(delivery);
   const own: PartitionOptions = { ...options, listener: { onDelivery, onSettled, onEvent } };
@@ -76,7 +79,7 @@ export function createRepairedConsumer(
     } else if (event.type === "missed" && sharedStorage) {
       move().catch((error) => failed("move the topic to recover missed messages", error));
     }
-    // A key-shared consumer legitimately receives nothing while no message matches its keys.
+    // Do not watch a key-shared consumer, which legitimately receives nothing while no message matches its keys.
     if (event.type === "attached" && !closing.signal.aborted && options.type !== "key-shared") {
       watcher.start();
     }
@@ -84,8 +87,8 @@ export function createRepairedConsumer(
   }
 
   async function renew(missing: () => Delivery[]): Promise<void> {
-    // The policy is deleted with the subscription. Read it first, while failing is still safe: a broker may not let a
-    // closed consumer rejoin a stalled subscription.
+    // The failure policy is deleted with the subscription. Read the policy before closing the consumer, while an error
+    // is still harmless: a broker may not let a closed consumer rejoin a stalled subscription.
     const policy = await admin.subscriptions.failurePolicy(topic, subscription);
     await consumer.close();
     // If the broker does not respond, the subscription may still have been deleted.
@@ -135,7 +138,7 @@ export function createRepairedConsumer(
   }
 
   /**
-   * Opens a new consumer and resolves with whether that succeeded. If the subscription was deleted (`isGone`), it is
+   * Opens a new consumer and resolves with whether it opened. If `isGone` is set, the subscription was deleted and is
    * recreated even during shutdown, because the application would otherwise miss all messages until its next start.
    */
   async function reopen(isGone: boolean): Promise<boolean> {

@@ -4,13 +4,13 @@ import type { RepairContext } from "./context.ts";
 
 /**
  * The failure policy for new subscriptions. By default, in all Danube releases, the sixth failed delivery of a message
- * stops its subscription. On 0.16 and earlier, long-running handlers exhaust those deliveries.
+ * stops its subscription. On 0.16 and earlier, a long-running handler can cause a message to reach that limit.
  */
 const patient = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
 
 /**
- * Sets the failure policy of a new subscription, which brokers read when its first consumer connects. Returns the ack
- * timeout, or `undefined` for a non-reliable topic.
+ * Sets the failure policy of a new subscription. Brokers read the policy when the first consumer connects. Returns the
+ * ack timeout, or `undefined` for a non-reliable topic.
  */
 export async function setPolicy(
   { admin, options }: RepairContext,

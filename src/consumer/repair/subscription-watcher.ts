@@ -13,8 +13,8 @@ const rememberedIds = 10_000;
 /** The minimum interval between repair attempts while other consumers prevent the subscription's deletion. */
 const tryAgainMs = 60_000;
 /**
- * Idle time before the next probe. Messages published between a stall and that probe are lost, but each probe costs the
- * brokers two writes.
+ * Idle time before the next probe. A shorter time loses fewer messages after a stall, but each probe costs the brokers
+ * two writes.
  */
 const probeAgainMs = 2_000;
 
@@ -30,7 +30,10 @@ interface WatchedSubscription {
 
 /** Probes a subscription whenever it may have stopped delivering. */
 export interface SubscriptionWatcher {
-  /** Reads the failure policy, or sets one. Resolves with whether the subscription existed before. */
+  /**
+   * Reads the subscription's failure policy, or sets a policy if one is needed. Resolves with whether the subscription
+   * already existed.
+   */
   prepare(signal: AbortSignal): Promise<boolean>;
   /** Starts or restarts watching. Call when the consumer has attached to a broker. */
   start(): void;
@@ -87,7 +90,10 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     }
   }
 
-  /** Probes the subscription. One that resumed after a move can stall at any time, so it is reprobed whenever idle. */
+  /**
+   * Probes the subscription. A subscription that resumed after a topic move can stall at any time, so it is probed
+   * again whenever it is idle.
+   */
   async function watch(signal: AbortSignal): Promise<void> {
     if (!isPrepared) {
       await unlessAborted(prepare(signal), signal);
@@ -155,7 +161,7 @@ export function createSubscriptionWatcher(context: RepairContext, watched: Watch
     suspicions() {
       if (isBeyondRepair) {
         const problem = `subscription ${subscription} is not receiving the messages published to ${topic} and could not be recreated`;
-        const fix = "stop all of its consumers, then start one";
+        const fix = "stop all of its consumers, then start one consumer";
         return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
       }
       // An active probe detects stalls more reliably than the session, so suppress the session's suspicion.

@@ -11,7 +11,10 @@ import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
 const askEveryMs = 2_000;
 const maxCalls = 64;
 
-/** Detects cancelled tasks by polling each task message with a zero-length extension. Brokers send no notification. */
+/**
+ * Detects cancelled tasks by periodically requesting a zero-length lease extension for each task message. Brokers do
+ * not notify consumers of cancellations.
+ */
 export class CancelWatch {
   readonly #client: ClientContext;
   /** The watched messages, each mapped to whether the broker reported it as gone in the previous poll. */
@@ -46,7 +49,7 @@ export class CancelWatch {
   }
 
   async #askAll(): Promise<void> {
-    // Newest first, so that aborting a handler does not start the next message of the same task.
+    // Check the newest messages first, so that aborting a handler does not start the next message of the same task.
     for (const left = [...this.#open.keys()]; left.length > 0; ) {
       const some = left.splice(-maxCalls);
       const answers = await Promise.all(some.map((one) => this.#isGone(one).catch(() => false)));

@@ -30,7 +30,10 @@ const feature: NewFeature = {
 const copiesMs = 3_000;
 const lookMs = 50;
 
-/** Checkpoints that no broker stores, oldest first. Shared with subscriptions that this process opens later. */
+/**
+ * Checkpoints that could not be stored on a broker, oldest first. Subscriptions that this process opens later can also
+ * read them.
+ */
 const inProcess = new Map<string, string>();
 const maxInProcess = 1_000;
 const keyOf = ({ id, source }: Delivery) => `${epochOf(source.topic, source.subscription)} ${id}`;
@@ -53,7 +56,10 @@ export function forgetCheckpoint(delivery: Delivery): void {
   }
 }
 
-/** Whether the topic is non-reliable. Queries the broker for offset 0, which looks the same on both kinds of topic. */
+/**
+ * Whether the topic is non-reliable. If the message has offset 0, queries the broker, because offset 0 occurs on both
+ * reliable and non-reliable topics.
+ */
 export async function isUnkept(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   target: Target,
@@ -69,7 +75,8 @@ export async function isUnkept(
 type Unkept = "unsupported" | "blocked" | "expired";
 
 /**
- * Minimum interval between checkpoints sent to a blocked subscription, which queues only 32 commands, including Acks.
+ * Minimum interval between checkpoints sent to a blocked subscription. The broker queues only 32 commands per
+ * subscription, including Acks.
  */
 const blockedRetryMs = 10_000;
 
@@ -107,7 +114,10 @@ export function createCheckpoints({
     }).catch((error) => (isDanubeError(error) && error.code === "UNSUPPORTED" ? "unsupported" : Promise.reject(error)));
   }
 
-  /** Resolves with whether the broker accepted the checkpoint. Checks ownership first, because brokers do not. */
+  /**
+   * Sends the checkpoint and resolves with whether the broker accepted it. First checks that this consumer owns the
+   * message, because brokers do not check ownership.
+   */
   async function offer(
     delivery: Delivery,
     checkpoint: Uint8Array,
@@ -185,7 +195,10 @@ export function createCheckpoints({
   };
 }
 
-/** Whether this consumer owns the message, allowing time for redelivery. `undefined` if no stream opened in time. */
+/**
+ * Whether this consumer owns the message. Waits briefly for a redelivery if necessary. Resolves with `undefined` if no
+ * stream opens in time.
+ */
 async function isOwn(delivery: Delivery, signal: AbortSignal): Promise<boolean | undefined> {
   let missingMs = 0;
   let detachedMs = 0;

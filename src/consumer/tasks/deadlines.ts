@@ -7,7 +7,7 @@ import { checkpointOf } from "./checkpoint.ts";
 /** How far the local clock may be ahead of the producer's clock. */
 const skewMs = 2_000;
 
-/** Milliseconds until the deadline of a message has certainly passed. */
+/** Returns the time until a message's deadline, in milliseconds, allowing for clock skew. */
 export function remainingMs({ message: { attributes, publishTime }, sentAt }: Delivery): number {
   const deadline = attributes[attribute.deadline];
   if (deadline === undefined || !/^\d+$/.test(deadline)) {
@@ -16,13 +16,13 @@ export function remainingMs({ message: { attributes, publishTime }, sentAt }: De
   // A message that has spent its whole time to live in this process has expired, regardless of clock skew.
   const byStay = Number(deadline) - publishTime - (now() - sentAt);
   const byClock = Number(deadline) + skewMs - Date.now();
-  // A reply's deadline was set by a different clock than its publish time, so the two cannot be compared.
+  // A reply's deadline and publish time come from different clocks, so they cannot be compared.
   return isReply(attributes) ? byClock : Math.min(byClock, byStay);
 }
 
 const isReply = (attributes: object) => attribute.correlation in attributes && !(attribute.replyTo in attributes);
 
-/** Acknowledges an expired message, unless work on it has begun. Returns whether it did. */
+/** Acknowledges an expired message, unless processing has already begun. Returns whether the message was skipped. */
 export function skipExpired(delivery: Delivery, events: EventLog, counts: { expired: number }): boolean {
   if (delivery.attempts > 0 || remainingMs(delivery) > 0 || checkpointOf(delivery)) {
     return false;
@@ -30,7 +30,10 @@ export function skipExpired(delivery: Delivery, events: EventLog, counts: { expi
   const { source, message } = delivery;
   if (counts.expired++ === 0 && !isReply(message.attributes)) {
     const words = `skipping messages from ${source.topic} whose time to live has expired (see status().expired)`;
-    events.warn("MESSAGES_EXPIRED", `${words}; if they are recent, check for clock skew between producer and consumer`);
+    events.warn(
+      "MESSAGES_EXPIRED",
+      `${words}; if the messages are recent, check for clock skew between producer and consumer`,
+    );
   }
   source.handled(delivery);
   return true;

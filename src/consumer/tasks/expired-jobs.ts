@@ -4,13 +4,13 @@ import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 
 // Danube 0.17 or later drops every expired unacknowledged message when any task on the topic is cancelled, and after a
-// topic move. No other consumer receives such a message, so its handler has to finish it.
+// topic move. No other consumer will receive a dropped message, so the running handler must be allowed to finish.
 
 /** How far the local clock may be behind the broker's clock. */
 const skewMs = 2_000;
 const dropped = new WeakSet<Delivery>();
 
-/** Whether the broker dropped the message because it expired, while its handler continues. */
+/** Whether the broker dropped the message as expired while its handler was still running. */
 export function isExpiredJob(delivery: Delivery): boolean {
   return dropped.has(delivery) && !wasCancelledHere(delivery.message);
 }
@@ -24,7 +24,7 @@ export function continuesExpired(delivery: Delivery, events: Pick<EventLog, "war
     dropped.add(delivery);
     const problem = `the broker dropped message ${publicId(delivery)} because its time to live expired`;
     const doubt = tasksOf(attributes).length > 0 ? " even if another process has cancelled its task" : "";
-    const effect = `its handler continues${doubt}, but the broker will not redeliver it or store its checkpoints`;
+    const effect = `the handler continues${doubt}, but the broker will not redeliver it or store its checkpoints`;
     events.warn("JOB_EXPIRED", `${problem}; ${effect}; set "ttlMs" long enough to cover processing`);
   }
   return isExpiredJob(delivery);

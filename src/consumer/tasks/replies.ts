@@ -22,8 +22,8 @@ export interface Replies {
   /** See `Message.reply`. */
   send<R>(request: Delivery, signal: AbortSignal, payload: R, options?: ReplyOptions<R>): Promise<void>;
   /**
-   * Reports a permanent handler failure to the requester, if it accepts errors. Resolves with `undefined` if no
-   * requester is waiting.
+   * Reports a permanent handler failure to the requester, if the requester accepts error replies. Resolves with
+   * `undefined` if no requester is waiting.
    */
   fail(request: Delivery, signal: AbortSignal, error: unknown): Promise<"notified" | "unanswered" | undefined>;
   /** Whether a reply to the request has failed permanently because of its reply topic. */
@@ -106,7 +106,7 @@ export function createReplies(createProducer: CreateProducer): Replies {
     if (unreachable.has(request)) {
       return "unanswered";
     }
-    // A failure after the reply concerns the handler's remaining work, so the message must not be dropped.
+    // If the handler failed after replying, its remaining work is unfinished, so the message must not be dropped.
     if (!attributes[attribute.replyTo] || answered.has(request)) {
       return undefined;
     }
@@ -128,7 +128,10 @@ export function createReplies(createProducer: CreateProducer): Replies {
   return { send, fail, isUnreachable: (request) => unreachable.has(request) };
 }
 
-/** Builds a reply's attributes. If `given` forwards the request's attributes, omits its reply address and task. */
+/**
+ * Builds a reply's attributes. If the caller forwards the request's attributes, the request's reply address and task
+ * attributes are omitted.
+ */
 function replyAttributes({ message }: Delivery, given: Readonly<Record<string, string>> = {}): Record<string, string> {
   const { [attribute.correlation]: id, [attribute.deadline]: deadline } = message.attributes;
   const own = Object.entries(given).filter(

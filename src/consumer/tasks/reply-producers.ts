@@ -6,7 +6,7 @@ const maxProducers = 100;
 
 type WithProducer = <T>(topic: string, signal: AbortSignal, use: (producer: Producer) => Promise<T>) => Promise<T>;
 
-/** Keeps a producer for each of the most recently used reply topics. It never creates a topic. */
+/** Caches a producer for each of the most recently used reply topics. The producers never create their topics. */
 export function replyProducers(createProducer: CreateProducer): WithProducer {
   /** Producers by reply topic, ordered from least to most recently used. */
   const entries = new Map<string, { readonly producer: Promise<Producer>; users: number }>();

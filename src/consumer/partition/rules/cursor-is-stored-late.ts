@@ -10,16 +10,23 @@ import { lossReportedMs, type Rule } from "./rule.ts";
 
 /** Idle time after a failover before the subscription is reported as possibly stalled. */
 const quietMs = 15_000;
-/** Age at which a subscription may have a stored cursor. Brokers first store it after 10 s, or on topic unload. */
+/**
+ * Age at which a subscription may have a stored cursor. Brokers first store the cursor after 10 s, or when they unload
+ * the topic.
+ */
 const firstStoredMs = 8_000;
-/** Minimum offset that indicates a skip in a new log. Other consumers may have received the first few messages. */
+/**
+ * The lowest starting offset in a new log that indicates skipped messages. Other consumers may have received the first
+ * few messages.
+ */
 const minSkipped = 10;
 const ownerLost: readonly string[] = ["unreachable", "lost", "silent", "deadline"];
 
 /**
  * Danube 0.17 and earlier start a new log after a failover but keep the stored cursor. The subscription receives
- * nothing until the log reaches that cursor, and on 0.15 and earlier it also blocks its topic. The session reports that
- * it may be stranded. A disposable session fails before it resubscribes, so that it can be replaced.
+ * nothing until the log reaches that cursor. On 0.15 and earlier, the subscription also blocks its topic. The session
+ * reports that the subscription may be stalled. A disposable session fails instead of resubscribing, so that the caller
+ * can replace the subscription.
  */
 export class CursorIsStoredLate implements Rule {
   suspicion: Suspicion | undefined;
@@ -46,7 +53,7 @@ export class CursorIsStoredLate implements Rule {
 
   async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
     const isAtRisk = this.#isDisposable && this.#mayHaveCursor && this.#ownerLostAt !== undefined;
-    // An owner that still has the subscription was only unreachable.
+    // If the owner still has the subscription, the broker was only unreachable and no failover occurred.
     if (
       isAtRisk &&
       !(await session.driver.isLoaded(owner, signal)) &&
@@ -107,7 +114,7 @@ export class CursorIsStoredLate implements Rule {
 
   /**
    * Checks whether the cursor may be past the end of the log. Danube 0.17 is indistinguishable from later versions, so
-   * on those brokers the end offset is used to determine whether the log survived.
+   * on 0.17 or later this method uses the end offset to determine whether the log survived the failover.
    */
   async #mayBeStranded({ driver, messages }: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
     if (!messages?.ledger.hasOffsets() && !(await driver.isReliable(owner, signal))) {
@@ -129,7 +136,7 @@ function stranded({ topicName, subscription }: SessionView["options"]): Suspicio
 }
 
 function skipped({ topicName, subscription }: SessionView["options"], count: number): Suspicion {
-  const problem = `subscription ${subscription} may have lost its backlog and the next ${count} messages from ${topicName}`;
+  const problem = `subscription ${subscription} may have lost its backlog and ${count} newer messages from ${topicName}`;
   const cause = "the log restarted after a broker failover";
   return {
     code: "BACKLOG_SUSPECT",

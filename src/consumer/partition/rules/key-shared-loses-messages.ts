@@ -6,17 +6,21 @@ import { endedMs } from "../consumer-stream.ts";
 import type { SessionView } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
-/** Initial delay before an idle consumer resubscribes: roughly when the broker may have started to drop messages. */
+/**
+ * Initial delay before an idle consumer resubscribes. After roughly this time, the broker may start to drop messages.
+ */
 const firstMs = 4_000;
 const longestMs = 60_000;
 /** How long a departing consumer waits for a message that it can leave unacknowledged. */
 const lastMessageMs = 1_000;
 
 /**
- * Danube 0.18 and earlier do not reassign the unacknowledged messages of a key-shared consumer that disconnects. If it
- * had none, the broker drops later messages for its keys until any consumer subscribes. An idle consumer therefore
- * resubscribes, and a departing one leaves one handled message unacknowledged. It acknowledges the others after the
- * stream ends, because the broker would otherwise send it the next messages for their keys.
+ * Danube 0.18 and earlier do not reassign the unacknowledged messages of a key-shared consumer that disconnects. If the
+ * consumer had no unacknowledged messages, the broker drops later messages for its keys until any consumer subscribes.
+ *
+ * An idle consumer therefore resubscribes, and a departing consumer leaves one handled message unacknowledged. The
+ * departing consumer acknowledges its other messages only after the stream ends, because the broker would otherwise
+ * send it the next messages for their keys.
  */
 export class KeySharedLosesMessages implements Rule {
   #waitMs = firstMs;
@@ -35,7 +39,8 @@ export class KeySharedLosesMessages implements Rule {
     if (!this.#hasWarned && offsetOf(message) > 0) {
       this.#hasWarned = true;
       const words = `key-shared subscription ${options.subscription} on reliable topic ${options.topic} can lose or delay messages on Danube 0.18 and earlier`;
-      const how = 'for per-key ordering, set "type" to exclusive and use "partitions" to give each process a share';
+      const how =
+        'for per-key ordering, set "type" to exclusive and use "partitions" to divide the partitions among processes';
       driver.events.warn("KEY_SHARED_UNRELIABLE", `${words}; ${how}`, { options: ["type", "partitions"] });
     }
   }

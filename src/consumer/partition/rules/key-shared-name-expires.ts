@@ -4,9 +4,9 @@ import type { Rule } from "./rule.ts";
 const keptMs = 2_000;
 
 /**
- * Danube 0.17 and earlier never deliver again to a key-shared consumer that was disconnected for 3 s. The consumer
- * therefore rejoins under a new name, and each process uses a different one. After a shorter gap it must keep its name,
- * or its in-flight messages are lost.
+ * Danube 0.17 and earlier deliver no more messages to a key-shared consumer that was disconnected for 3 s. The consumer
+ * therefore rejoins under a new name, which is unique to the process. After a shorter disconnection, the consumer must
+ * keep its name, or its in-flight messages are lost.
  */
 export class KeySharedNameExpires implements Rule {
   #suffix = "";

@@ -7,31 +7,34 @@ import { lossReportedMs, type Rule } from "./rule.ts";
 
 /** The lag range that matches the broker's 256-message limit, with tolerance for other consumers and latency. */
 const keptLag = { min: 251, max: 290 };
-/** The smallest offset jump that other consumers of a shared subscription do not explain. */
+/** The smallest offset jump that is too large to be caused by other consumers of a shared subscription. */
 const largeJump = 32;
-/** Number of consecutive measurements at the lag limit that are required to report a small jump. */
+/**
+ * Number of consecutive measurements that must be at the lag limit before a small offset jump is reported as a loss.
+ */
 const pinnedTimes = 3;
 /** Idle time after which a consumer is considered caught up. */
 const caughtUpMs = 2_000;
 /**
- * Idle time that ends a measurement below the lag limit. Long, so that a process or broker pause cannot hide a loss.
+ * Idle time after which a measurement that is below the lag limit ends. The time is long so that a pause of the process
+ * or the broker cannot hide a loss.
  */
 const longestPauseMs = 15_000;
 
-/** Measures how many messages from `offset` onward had been published at wall-clock time `at`. */
+/** Measures how many messages, starting at `offset`, had been published when the measurement began. */
 interface LagMeasurement {
   readonly after: "start" | "small jump" | "large jump";
   readonly offset: number;
   readonly at: number;
-  /** The newest message seen so far that was published by `at`. */
+  /** The offset of the newest received message that was published before the measurement began. */
   lastOffset: number;
   lastPublishTime: number;
 }
 
 /**
  * Danube 0.16 and earlier keep the newest 256 messages for a lagging subscription and skip the rest. Offset gaps do not
- * reveal this at the start of a stream or in a shared subscription. However, delivery then resumes 256 messages behind
- * the newest one, which publish times do reveal. The session reports that the backlog may be lost.
+ * reveal the loss at the start of a stream or in a shared subscription. However, publish times show that delivery has
+ * resumed 256 messages behind the newest message. The session then reports that the backlog may be lost.
  */
 export class LagIsLost implements Rule {
   suspicion: Suspicion | undefined;
@@ -55,7 +58,7 @@ export class LagIsLost implements Rule {
     if (this.#measurement) {
       this.#measure(session, this.#measurement, offset, message.publishTime);
     }
-    // A consumer that gets all messages sees later jumps as gaps, and reports them with certainty.
+    // A consumer that receives all messages detects later jumps as offset gaps and reports them as confirmed losses.
     if (jump <= 0 || (!isFirst && getsAll(session.options.type))) {
       return;
     }
@@ -90,7 +93,8 @@ export class LagIsLost implements Rule {
       measurement.lastPublishTime = publishTime;
       return;
     }
-    // The messages in between were not delivered here. Assume that they were published at an even rate.
+    // This consumer did not receive the messages between the two offsets. Assume that they were published at an even
+    // rate.
     const share = lastPublishTime < at ? (at - lastPublishTime) / (publishTime - lastPublishTime) : 0;
     this.#conclude(session, measurement, lastOffset + share * (offset - lastOffset - 1));
   }
@@ -107,7 +111,7 @@ export class LagIsLost implements Rule {
   async #report({ driver, stream, options }: SessionView, offset: number, signal: AbortSignal): Promise<void> {
     if (stream && !(await driver.knows(stream.owner, "ExtendVisibility", signal))) {
       const problem = `subscription ${options.subscription} may have lost messages from ${options.topicName} before offset ${offset}`;
-      const cause = "it was 256 messages behind, the most that Danube 0.16 and earlier retain";
+      const cause = "the subscription was 256 messages behind, which is the most that Danube 0.16 and earlier retain";
       const fix =
         "keep consumers running and caught up, increase max_unacked_messages, or upgrade to Danube 0.18 or later";
       this.suspicion = { code: "BACKLOG_SUSPECT", message: `${problem}: ${cause}; ${fix}` };

@@ -4,15 +4,18 @@ import { offsetOf } from "../../delivery.ts";
 import type { SessionView, Suspicion } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
-/** Minimum offset span that triggers a check. Slightly below 256, because other consumers may get the last messages. */
+/**
+ * Minimum range of received offsets that triggers a check. The value is slightly below 256, because other consumers may
+ * receive the last messages.
+ */
 const minOffsets = 240;
 /** Idle time before the first check. The interval doubles after each check. */
 const quietMs = 15_000;
 
 /**
- * Danube 0.17 and earlier cannot serve a subscription that is more than 256 messages behind. Where 0.16 skips ahead,
- * 0.17 delivers 256 messages and then stops. A session that goes idle after that many checks whether the log has newer
- * messages, and reports it.
+ * Danube 0.17 and earlier cannot serve a subscription that is more than 256 messages behind. Version 0.16 skips ahead,
+ * whereas 0.17 delivers 256 messages and then stops. If a session goes idle after about 256 messages, it checks whether
+ * the log has newer messages and, if so, reports a possible stall.
  */
 export class LagStopsSubscription implements Rule {
   suspicion: Suspicion | undefined;
@@ -47,9 +50,9 @@ export class LagStopsSubscription implements Rule {
     }
     const ahead = position.end - 1 - this.#highest;
     const ofOthers = getsAll(options.type) ? 0 : 2 * messages.ledger.window();
-    // Later versions skip expired messages too, but report no backlog then.
+    // Versions after 0.17 can also be ahead because they skip expired messages, but they then report no backlog.
     if (ahead > ofOthers && position.backlog !== 0) {
-      const problem = `subscription ${options.subscription} may be stalled: it is receiving no messages although ${options.topicName} has ${ahead} newer ones`;
+      const problem = `subscription ${options.subscription} may be stalled: it is receiving no messages although ${options.topicName} has ${ahead} newer message(s)`;
       const cause = "Danube 0.17 stops delivering to subscriptions that are more than 256 messages behind";
       const fix = "unload the topic (danube topics unload), or upgrade to Danube 0.18 or later";
       this.suspicion = { code: "SUBSCRIPTION_SUSPECT", message: `${problem} (${cause}); ${fix}` };

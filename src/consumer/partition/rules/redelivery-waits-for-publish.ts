@@ -4,8 +4,9 @@ import type { Ledger } from "../ledger.ts";
 import type { Rule } from "./rule.ts";
 
 /**
- * In all releases of Danube, if the newest message of an idle topic is acknowledged before an older one, the broker
- * stops redelivering the older one, even if the consumer disconnects. The newest is therefore acknowledged last.
+ * In all releases of Danube, if the newest message of an idle topic is acknowledged before an older message, the broker
+ * stops redelivering the older message, even if the consumer disconnects. The client therefore acknowledges the newest
+ * message last.
  */
 export class RedeliveryWaitsForPublish implements Rule {
   #newest = -1;

@@ -5,9 +5,9 @@ import type { Rule } from "./rule.ts";
 
 /**
  * Danube 0.16 and earlier replay unacknowledged messages only to the first stream after a Subscribe. If another
- * consumer of the same name opens that stream, the next one starts with newer messages and the older ones arrive 30 s
- * later. The session therefore resubscribes if a stream starts at too high an offset. If the second stream does too,
- * the broker has lost the messages.
+ * consumer of the same name opens that stream, the next stream starts with newer messages, and the older messages
+ * arrive 30 s later. The session therefore resubscribes if a stream starts at a higher offset than expected. If the
+ * second stream also starts too high, the broker has lost the messages.
  */
 export class ReplayGoesToFirstStream implements Rule {
   /** The highest offset that the stream may begin with. */

@@ -9,24 +9,30 @@ import type { Contest } from "../standby.ts";
 
 export type Attach = (calls: JoinCalls, signal: AbortSignal) => Promise<ConsumerStream>;
 
-/** How long a possible loss is reported as a stall. It expires because no later event can clear it. */
+/**
+ * How long a possible message loss is reported as a stall. The report has to expire, because no later event can clear
+ * it.
+ */
 export const lossReportedMs = 300_000;
 
 /** A workaround for one broker bug. Sessions do not depend on any rule being present. */
 export interface Rule {
-  /** The stall or loss that the bug may have caused, while it is worth reporting. */
+  /** The stall or message loss that the bug may have caused, or `undefined` if there is currently nothing to report. */
   readonly suspicion?: Suspicion | undefined;
   /** Returns the consumer name to subscribe with. */
   name?(given: string): string;
-  /** Wraps `attach`, which opens the session's stream. At most one rule may define this. */
+  /** Wraps the function that opens the session's stream. At most one rule may define this hook. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
-  /** Called before each Subscribe, which it can prevent by rejecting. At most one rule may define this. */
+  /** Called before each Subscribe. A rejection prevents the Subscribe. At most one rule may define this hook. */
   beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
-  /** Overrides the standby logic, and resolves with whether it did so. At most one rule may define this. */
+  /**
+   * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one rule may define
+   * this hook.
+   */
   standBy?(session: SessionView, contest: Contest): Promise<boolean>;
   onRetry?(session: SessionView, error: DanubeError): void;
   onOpen?(session: SessionView): void;
-  /** Called when the consumer is known to have existed on the broker at time `at`. */
+  /** Called with a time at which the consumer is known to have existed on the broker. */
   onAlive?(at: number): void;
   /** Called before the ledger receives the message. Returning `"skip"` discards it. */
   onMessage?(session: SessionView, message: DeliveredMessage): "skip" | undefined;

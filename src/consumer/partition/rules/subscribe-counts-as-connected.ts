@@ -11,16 +11,18 @@ import type { Rule } from "./rule.ts";
 const takeAfterMs = 3_000;
 /** Delay before a standby takes the stream, following a period in which no consumer had it. */
 const takeAgainMs = 10_000;
-/** How long a Subscribe without a response may still reach the broker. */
+/** How long an unanswered Subscribe request may still take to reach the broker. */
 const lateMs = 60_000;
-/** How often the session checks for such a late Subscribe. */
+/** How often the session checks whether a late Subscribe request has revived a consumer. */
 const lookMs = 1_000;
 
 /**
  * On Danube 0.16 and earlier, HealthCheck shows whether a stream is open, but it also reports OK indefinitely for a
  * client that subscribed and then died. The session therefore takes the stream briefly to see whether another consumer
- * reclaims it. A Subscribe that arrives after its consumer has left also revives that consumer. In that case the
- * session opens and ends its stream, provided that no other consumer can have the same name.
+ * reclaims it.
+ *
+ * A Subscribe request that arrives after its consumer has disconnected also revives that consumer. In that case, the
+ * session opens and immediately ends a stream for the revived consumer, provided that the consumer's name is unique.
  */
 export class SubscribeCountsAsConnected implements Rule {
   /** The consumers that a late Subscribe may revive, by ID. */
@@ -29,7 +31,7 @@ export class SubscribeCountsAsConnected implements Rule {
   async standBy(session: SessionView, contest: Contest): Promise<boolean> {
     const { consumer, isStandby, signal } = contest;
     const isOpen = () => session.isAlive(consumer);
-    // Run both concurrently, because standbys assume that a consumer that is slow to reconnect has died.
+    // Run both queries concurrently, because standbys assume that a consumer that is slow to reconnect has died.
     const asked = session.driver.knows(consumer.owner, "ExtendVisibility", signal).catch(() => undefined);
     const [isNewer, wasOpen] = await Promise.all([asked, isOpen()]);
     if (isNewer === false && (wasOpen || isStandby)) {

@@ -16,8 +16,8 @@ const entitled = new WeakSet<object>();
 
 /**
  * On Danube 0.15 and earlier, a topic that has a consumer without a stream stops accepting messages, and soon stops
- * responding to Subscribe. Only opening a stream unblocks it. Every Subscribe that may have reached the broker is
- * therefore followed by a stream, even if the caller has cancelled.
+ * responding to Subscribe. Only opening a stream unblocks the topic. The client therefore opens a stream after every
+ * Subscribe that may have reached the broker, even if the caller has cancelled.
  */
 export class UnreadStreamBlocksTopic implements Rule {
   #released: Promise<unknown> | undefined;
@@ -42,7 +42,10 @@ export class UnreadStreamBlocksTopic implements Rule {
 
 function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { mayBlock(): boolean } {
   const keyOf = ({ target }: Owner, name: string) => `${targetKey(target)} ${name}`;
-  /** A consumer that may exist on the broker without a stream. `answer` is the Subscribe result, unless it failed. */
+  /**
+   * A consumer that may exist on the broker without a stream. `answer` is the result of its Subscribe call, and is
+   * absent if that call failed.
+   */
   let streamless: { key: string; name: string; answer?: Promise<ConsumerRef>; isTried?: boolean } | undefined;
   /** Consumer IDs by broker and name. A consumer that resubscribes under the same name keeps its ID. */
   const ids = new Map(stream && [[keyOf(stream.owner, options.name), stream.consumerId]]);
@@ -59,7 +62,10 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
     }
   };
 
-  /** Opens and ends the stream, if the broker knows the consumer. The next Subscribe redelivers its messages. */
+  /**
+   * Opens and immediately ends a stream, if the broker knows the consumer. Any messages sent on that stream are
+   * redelivered after the next Subscribe.
+   */
   async function free(consumer: ConsumerRef, signal: AbortSignal): Promise<void> {
     try {
       (await receive(consumer, {}, signal)).end({ why: "ended" });
@@ -76,7 +82,8 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
     const consumerId = ids.get(key);
     if (streamless?.key === key && consumerId !== undefined) {
       if (streamless.isTried || (!streamless.answer && isHeard)) {
-        // The broker may have opened a stream whose response was lost, or it responds to other calls but not Subscribe.
+        // Either the broker opened a stream and the response was lost, or the broker responds to every call except
+        // Subscribe.
         await free({ owner, consumerId }, signal);
       } else if (!streamless.answer) {
         // First confirm that the broker responds, because another process may be about to open its stream.
@@ -84,7 +91,8 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
         isHeard = true;
       }
     }
-    // No signal: a cancelled Subscribe may leave a partial consumer that has no ID and blocks the topic permanently.
+    // Do not pass a signal: a cancelled Subscribe may leave a partially created consumer that has no ID and blocks the
+    // topic permanently.
     const answer = (streamless?.key === key && streamless.answer) || driver.subscribe(owner, name);
     streamless = { key, name, answer };
     answer.catch((reason) => {
@@ -103,7 +111,8 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
   return {
     async subscribe(owner, name, signal: AbortSignal) {
       if (!entitled.has(options.listener)) {
-        // Subscribe requires a topic permission, but ReceiveMessages a cluster permission. No consumer has ID 0.
+        // Subscribe requires a topic permission, but ReceiveMessages requires a cluster permission. Check the cluster
+        // permission first, using ID 0, which no consumer has.
         await free({ owner, consumerId: 0n }, signal);
         entitled.add(options.listener);
       }
