@@ -16,7 +16,7 @@ import { noteCancelled } from "../protocol/cancelled-tasks.ts";
 export interface CancelOptions {
   /** All topics that contain messages of the task. Must not be empty. */
   topics: readonly string[];
-  /** The ID of the task to cancel: the `task` option passed to `send`, or the `id` of its `parent` option. */
+  /** The ID of the task to cancel. This is the `task` or `parent.id` option that was passed to `send`. */
   task: string;
 }
 

@@ -22,7 +22,10 @@ interface PendingRequest {
 interface InboxOptions {
   readonly topic: string;
   readonly subscription: string;
-  /** Whether the application chose the name, in which case it expects no additional subscriptions. */
+  /**
+   * Whether the application chose the subscription name. If it did, the inbox does not create extra subscriptions to
+   * skip a backlog.
+   */
   readonly isNamed: boolean;
   /** Settles when a previous inbox with the same name has closed and deleted its subscription. */
   readonly before: Promise<unknown>;
@@ -50,7 +53,7 @@ export class ReplyInbox {
   #current: ReplyReader;
   /** The subscription that was replaced to skip its backlog, and the requests whose replies may still be in it. */
   #previous: { reader: ReplyReader; requests: Set<string>; removed?: Promise<unknown> } | undefined;
-  /** Pending until the subscription that skips the backlog is open. */
+  /** Set while the inbox is opening a new subscription to skip the backlog. */
   #skipping: Promise<unknown> | undefined;
   #maySkip: boolean;
   #failure: unknown;
@@ -97,7 +100,7 @@ export class ReplyInbox {
       return;
     }
     if (detailsOf(error).isStranded && !this.#closing.signal.aborted) {
-      // Its pending acknowledgements target a broker that was lost, so do not wait for them.
+      // The subscription's pending acknowledgements target a broker that has failed, so do not wait for them.
       reader.opened.then(({ close }) => close({ timeoutMs: 0 })).catch(() => {});
       this.#current = this.#read(this.#open());
       return;
@@ -140,7 +143,11 @@ export class ReplyInbox {
     }
   }
 
-  /** Whether replies for other clients may have delayed or displaced ours since `foreignReplies` was `before`. */
+  /**
+   * Whether replies for other clients may have delayed or displaced this client's replies.
+   *
+   * @param before The value of `foreignReplies` when the request started.
+   */
   isCrowded(before: number): boolean {
     return this.#current.lag.isBehind() || this.#previous !== undefined || this.foreignReplies - before >= maxBacklog;
   }
@@ -172,7 +179,7 @@ export class ReplyInbox {
     const previous = this.#previous;
     if (previous?.requests.size === 0) {
       previous.removed ??= this.#remove(previous.reader).then((failure) => {
-        // Each further skip would leave one more subscription behind.
+        // If the deletion failed, stop skipping backlogs, because each skip would leave another subscription behind.
         this.#maySkip &&= !failure;
         this.#previous = undefined;
       });

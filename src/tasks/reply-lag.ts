@@ -1,6 +1,9 @@
 import { now } from "../lib/time.ts";
 
-/** Backlog thresholds: the number of consecutive replies for other clients, and the lag over the baseline. */
+/**
+ * A subscription is behind if it has received this many consecutive replies for other clients, and their age exceeds
+ * the baseline by at least `minLagMs`.
+ */
 const minStreak = 20;
 const minLagMs = 1_000;
 
@@ -20,7 +23,7 @@ export class ReplyLag {
     this.#readAt = now();
   }
 
-  /** Whether the subscription has a backlog. One that has received nothing recently counts as caught up. */
+  /** Whether the subscription has a backlog. A subscription that has received nothing recently counts as caught up. */
   isBehind(): boolean {
     return this.#streak >= minStreak && this.#lagMs >= minLagMs && now() - this.#readAt < minLagMs;
   }

@@ -1,8 +1,10 @@
-// Danube 0.17 and earlier lose messages when a subscription lags by more than 256, so in-flight requests are limited.
-// Requests to an unavailable service hold their slots until they time out. The later tiers reserve capacity for others.
+// Limits in-flight requests, because Danube 0.17 and earlier lose messages when a subscription lags by more than 256
+// messages. Requests to an unavailable service hold their slots until they time out, so the second and third tiers
+// reserve capacity for requests to other services.
 
 /**
- * Concurrency tiers. A request may start if, in any tier, its topic is below `ofTopic` and the sum is below `total`.
+ * Concurrency tiers. A request may start if, in any tier, its topic has fewer than `ofTopic` requests in flight and all
+ * topics together have fewer than `total`.
  */
 const tiers = [
   { ofTopic: 200, total: 200 },

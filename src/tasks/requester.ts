@@ -14,8 +14,8 @@ export interface RequesterOptions<T = unknown, R = Uint8Array> {
   /** The schema used to decode replies. It is not registered with the broker. By default, payloads are raw bytes. */
   replySchema?: PayloadDecoder<R> | undefined;
   /**
-   * The topic to receive replies on. Every client that uses this topic reads all of its replies. Default: `_replies` in
-   * the namespace of `topic`.
+   * The topic to receive replies on. Every client that uses this topic reads all replies on it, including those for
+   * other clients. Default: `_replies` in the namespace of `topic`.
    */
   replyTopic?: string | undefined;
   /**

@@ -16,7 +16,10 @@ import type { Requester, RequesterOptions } from "./requester.ts";
 
 const anyValue: Schema<unknown, unknown> = { subject: undefined, encode: (value) => bytesOf("request", value) };
 
-/** Chooses the reply topic. Clusters look up owners by substring, so neither topic name may contain the other. */
+/**
+ * Chooses the reply topic. Clusters look up topic owners by substring, so the names of the request topic and the reply
+ * topic must not contain each other.
+ */
 function replyTopicOf({ topic, replyTopic }: Pick<RequesterOptions, "topic" | "replyTopic">): string {
   const usual = ["_replies", "0-replies"].map((name) => `/${topic.split("/")[1]}/${name}`);
   const found = (replyTopic === undefined ? usual : [replyTopic]).find((name) => {
