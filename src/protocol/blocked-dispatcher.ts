@@ -16,8 +16,8 @@ export interface DispatcherCall {
 }
 
 /**
- * Runs a subscription command with a short timeout. Resolves with `"blocked"` if it times out while the broker still
- * responds to other calls.
+ * Runs a subscription command with a short timeout. Resolves with `"blocked"` if the command times out while the broker
+ * still responds to other calls.
  */
 export async function unlessBlocked<T>(
   { brokers, attemptTimeoutMs }: Cluster,
@@ -36,7 +36,10 @@ export async function unlessBlocked<T>(
   }
 }
 
-/** Whether a call timed out. Also checks the status, because the broker may enforce the deadline before the client. */
+/**
+ * Whether a call timed out. Also checks the gRPC status, because the broker may enforce the deadline before the client
+ * does.
+ */
 export function isTimeout(reason: unknown): boolean {
   return (
     reason instanceof CallFailure &&

@@ -2,7 +2,7 @@ import { RecentSet } from "../lib/recent-set.ts";
 import { attribute } from "../wire/attributes.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 
-/** Tasks recently cancelled by this process. The capacity matches the broker's. */
+/** Tasks recently cancelled by this process. The set holds as many tasks as a broker remembers. */
 const cancelled = /* @__PURE__ */ new RecentSet<string>(10_000);
 
 /** Records a task that this process has cancelled in a topic or partition. Brokers do not report cancelled tasks. */

@@ -24,7 +24,9 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
   const { dialects, protocolState = { generation: newest }, brokers, events, attemptTimeoutMs } = options;
   const inquiries = singleFlight<string, boolean>();
 
-  /** The versions that a broker may have. 0.4 and 0.5 can only be distinguished by trying both. */
+  /**
+   * Returns the protocol versions that a broker may use. Versions 0.4 and 0.5 can only be distinguished by trying both.
+   */
   async function possible(target: Target, signal: AbortSignal): Promise<readonly Generation[]> {
     const current = await inquiries(
       targetKey(target),
@@ -77,7 +79,7 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
         generation = protocolState.generation;
       }
       if (generation === undefined) {
-        // The failure of the assumed version is the most relevant.
+        // Throw the error from the initially assumed version, which is the most relevant.
         throw failures[0];
       }
     }

@@ -5,7 +5,7 @@ import type { Codec, SchemaMark } from "../schema/encode.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import type { Generation } from "../wire/generation.ts";
 
-/** The retention of a reliable topic, for brokers that accept it in CreateProducer. */
+/** The retention settings of a reliable topic, for brokers that accept them in CreateProducer. */
 export interface Retention {
   readonly segmentSizeMb: number;
   readonly retention: "until-acknowledged" | "until-expired";
@@ -21,18 +21,21 @@ export interface WantedProducer {
   readonly name: string;
   readonly access: "shared" | "exclusive";
   readonly dispatch: "reliable" | "non-reliable";
-  /** Whether the topic is known to have this dispatch, so that no detection is needed. */
+  /** Whether the topic is known to use the requested dispatch mode, in which case detection is skipped. */
   readonly dispatchIsKnown: boolean;
   /** The retention settings, or `undefined` for the defaults. */
   readonly retention: Retention | undefined;
-  /** Whether the topic was missing in the last lookup, so that this call may create it. */
+  /** Whether the last lookup did not find the topic, in which case creating the producer may create the topic. */
   readonly isNew: boolean;
 }
 
 /** The result of CreateProducer. */
 export interface CreatedProducer {
   readonly producerId: bigint;
-  /** The topic's dispatch, which may differ from the requested one. `undefined` if the broker does not report it. */
+  /**
+   * The topic's dispatch mode, which may differ from the requested mode, or `undefined` if the broker does not report
+   * it.
+   */
   readonly dispatch: WantedProducer["dispatch"] | undefined;
   readonly codec: Codec;
   /** The schema ID and version to attach to messages, or `undefined` if they carry none. */
@@ -51,7 +54,7 @@ interface ProducerRequest extends WantedProducer {
 
 /** The schema assigned to a topic. */
 export interface TopicSchema {
-  /** The registry subject. For Danube 0.5 and earlier, which have no registry, the name of the schema. */
+  /** The registry subject. On Danube 0.5 and earlier, which have no registry, this is the schema name. */
   subject: string;
   /** The schema type, such as `"avro"` or `"json_schema"`. */
   type: SchemaType;
@@ -65,7 +68,8 @@ export interface Dialect {
   /** Creates a producer on the broker. Rejects with `CallFailure` or `DanubeError`. */
   createProducer(target: Target, request: ProducerRequest, limits: Limits): Promise<CreatedProducer>;
   /**
-   * Fetches the schema of a non-partitioned topic from its owner, if it has one. Only for brokers without a registry.
+   * Fetches the schema of a non-partitioned topic from the topic's owner. Resolves with `undefined` if the topic has no
+   * schema. Defined only for brokers without a registry.
    */
   topicSchema?(target: Target, topic: string, limits: Limits): Promise<TopicSchema | undefined>;
 }

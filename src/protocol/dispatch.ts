@@ -6,14 +6,14 @@ export type Dispatch = "reliable" | "non-reliable";
 
 /** Options for {@link reliable}: the retention of a reliable topic on Danube 0.4 and earlier. */
 export interface ReliableOptions {
-  /** Size of a log segment, in MiB. Retention deletes whole segments. Default 20. */
+  /** Size of a log segment, in MiB. Retention deletes whole segments. Default: 20. */
   segmentSizeMb?: number | undefined;
   /**
-   * Whether a segment can be deleted once every subscription has acknowledged it, or once it is `retentionSeconds`
-   * old. Default `"until-acknowledged"`, so that unread messages do not expire.
+   * Determines when a segment can be deleted: once every subscription has acknowledged it, or once it is
+   * `retentionSeconds` old. Default: `"until-acknowledged"`, so that unread messages do not expire.
    */
   retention?: "until-acknowledged" | "until-expired" | undefined;
-  /** Retention period of a segment, in seconds. Default 86,400. */
+  /** Retention period of a segment, in seconds. Default: 86,400. */
   retentionSeconds?: number | undefined;
 }
 
@@ -74,7 +74,10 @@ export function checkDispatch(dispatch: unknown): asserts dispatch is Dispatch {
  */
 export type Intent = "realtime" | "event_stream" | "task_queue" | "audit_log";
 
-/** The dispatch that an intent implies. Throws `TypeError` for an unknown intent or a conflicting dispatch. */
+/**
+ * Returns the dispatch mode that an intent implies. Throws `TypeError` for an unknown intent or a conflicting dispatch
+ * mode.
+ */
 export function dispatchOfIntent(intent: Intent, given?: Dispatch): Dispatch {
   checkOneOf("intent", intent, ["realtime", "event_stream", "task_queue", "audit_log"]);
   const dispatch = intent === "realtime" ? "non-reliable" : "reliable";

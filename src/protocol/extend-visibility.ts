@@ -8,7 +8,10 @@ import type { DeliveredMessage } from "../wire/delivered-message.ts";
 /** The result of a lease extension. `"gone"` means that the message is no longer pending on the broker. */
 export type LeaseAnswer = "extended" | "gone" | "unsupported";
 
-/** Transient statuses. A broker that is about to lose the topic also returns INTERNAL. */
+/**
+ * The gRPC statuses that indicate a transient failure. INTERNAL is included because a broker returns it while the topic
+ * is moving to another broker.
+ */
 const passing: readonly (number | undefined)[] = [Code.Unavailable, Code.DeadlineExceeded, Code.Internal];
 
 /** Extends the acknowledgement deadline of a message. Rejects on a transient failure. */

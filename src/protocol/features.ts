@@ -1,11 +1,12 @@
-// Broker behaviours that differ between versions, each with its own range. A "generation" is only a name for ranges
-// that coincide. The client never checks a version number: it detects behaviour, or sends what all versions accept. The
-// embedded broker emulates a version from this table, and tests use it to select their cases.
+// Broker behaviours that differ between versions, each with its own version range. A protocol version ("generation") is
+// only a name for ranges that coincide. The client never checks a version number: it detects behaviour, or sends
+// requests that all versions accept. The embedded broker uses this table to emulate a version, and tests use it to
+// select their cases.
 
 /** A broker version, with only as many parts as needed: `"0.4"`, `"0.7.1"`. */
 export type Version = `0.${number}` | `0.${number}.${number}`;
 
-/** An inclusive range of versions. A missing bound is open. */
+/** An inclusive range of versions. If a bound is omitted, the range is unbounded on that side. */
 export interface Range {
   readonly from?: Version;
   readonly to?: Version;
@@ -53,7 +54,7 @@ export const features: Readonly<Record<Feature, Range>> = {
   reliableOptions: { to: "0.4" },
   /** CreateProducer carries the schema itself. The topic stores it, and GetSchema returns it. */
   inlineSchema: { to: "0.5" },
-  /** Concurrent GetSchema calls are safe. In earlier versions, a few of them deadlock the broker. */
+  /** Concurrent GetSchema calls are safe. In earlier versions, a few concurrent calls deadlock the broker. */
   safeGetSchema: { from: "0.5" },
   /** CreateProducer refers to a subject of the schema registry. */
   registry: { from: "0.6" },
@@ -61,15 +62,15 @@ export const features: Readonly<Record<Feature, Range>> = {
   schemaByNumber: { from: "0.6.1" },
   /** Subjects that are registered concurrently get distinct schema IDs. */
   schemaNumbersApart: { from: "0.8" },
-  /** A producer whose dispatch differs from the topic's is rejected. */
+  /** A producer is rejected if its dispatch mode differs from the topic's. */
   dispatchCompared: { from: "0.5" },
   /** The dispatch field of CreateProducer is an enum, and retention is part of the broker configuration. */
   ownRetention: { from: "0.5" },
   /** A non-partitioned and a partitioned topic cannot share a name. */
   shapeCompared: { from: "0.6.2" },
-  /** The error type is in the trailer `error-message-bin`, and a missing topic is INVALID_ARGUMENT. */
+  /** The error type is sent in the `error-message-bin` trailer, and a missing topic is reported as INVALID_ARGUMENT. */
   errorTrailer: { to: "0.7.1" },
-  /** Lookups return a single address. The broker's own is `host:port`, without a scheme. */
+  /** Lookups return a single address. A broker reports its own address as `host:port`, without a scheme. */
   bareAddress: { to: "0.7.2" },
   /** Authenticate exchanges an API key for a JWT. */
   apiKeys: { to: "0.10" },
@@ -79,11 +80,11 @@ export const features: Readonly<Record<Feature, Range>> = {
   standalone: { from: "0.14" },
   /** Consumers can nack a message. */
   nack: { from: "0.10" },
-  /** Unacknowledged messages are redelivered when the consumer, or another one with its name, reconnects. */
+  /** Unacknowledged messages are redelivered when the consumer, or another consumer with the same name, reconnects. */
   redelivery: { from: "0.5" },
   /** A shared subscription retains messages that are published while it has no connected consumer. */
   sharedBacklog: { from: "0.10" },
-  /** Topics are managed by workers, which SendMessage errors mention. */
+  /** Topics are managed by workers, and SendMessage error messages mention these workers. */
   topicWorkers: { to: "0.7" },
   /** Messages carry their key to consumers. */
   routingKey: { from: "0.12" },
@@ -103,27 +104,35 @@ export const features: Readonly<Record<Feature, Range>> = {
   softDispatch: { from: "0.17" },
   /** The admin API is served on the client port. Earlier versions use a separate port. */
   adminWithClients: { from: "0.17" },
-  /** Ack and Nack without a message ID are rejected. In earlier versions, the handler crashes. */
+  /**
+   * Ack and Nack requests without a message ID are rejected. In earlier versions, they crash the broker's request
+   * handler.
+   */
   missingIdRefused: { from: "0.17" },
   /**
    * A consumer is connected while its stream is open, and each new stream redelivers unacknowledged messages. In
    * earlier versions, it is connected from Subscribe onwards, and only the first stream after Subscribe redelivers.
    */
   presentByStream: { from: "0.17" },
-  /** HealthCheck returns OK for every known consumer. In earlier versions, only while it is connected. */
+  /**
+   * HealthCheck returns OK for every known consumer. Earlier versions return OK only while the consumer is connected.
+   */
   healthOfKnown: { from: "0.17" },
-  /** Topic names may have dots and more than two segments. A single segment is in the namespace `default`. */
+  /**
+   * Topic names may contain dots and more than two segments. A name with a single segment belongs to the `default`
+   * namespace.
+   */
   topicPaths: { from: "0.17" },
   /** SendMessage first checks that the producer belongs to the topic. */
   producerOfTopic: { from: "0.16" },
   /**
-   * Consumers only need a permission on the topic, which ReceiveMessages checks if it knows the consumer. Earlier
-   * versions require a cluster-wide permission.
+   * Consumers need a permission only on the topic. ReceiveMessages checks the permission if the broker knows the
+   * consumer. Earlier versions require a cluster-wide permission.
    */
   rightsOfKnown: { from: "0.17" },
   /** A standalone broker serves its topics after a restart. */
   restartsServe: { from: "0.18" },
-  /** A timer stores cursors, so the backlog of ExplainConsumerStall is current. */
+  /** Cursors are stored periodically, so the backlog that ExplainConsumerStall reports is up to date. */
   cursorTimer: { from: "0.18" },
 };
 

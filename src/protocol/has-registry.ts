@@ -8,7 +8,7 @@ import * as Code from "../wire/code.ts";
 import type { Limits } from "./dialect.ts";
 import { isUnknownCall } from "./other-generation.ts";
 
-/** Statuses that proxies and gRPC itself also produce. */
+/** The gRPC statuses that may come from a proxy or from the gRPC library rather than from a broker. */
 const inconclusive: readonly (number | undefined)[] = [
   Code.Unavailable,
   Code.DeadlineExceeded,
@@ -27,12 +27,15 @@ export function isTelling(failure: CallFailure): boolean {
   return !isHttpAnswer(failure) && (!inconclusive.includes(failure.status) || /topic/i.test(failure.message));
 }
 
-/** Detects the schema registry of 0.6 or later. Any broker response other than UNIMPLEMENTED proves that it exists. */
+/**
+ * Checks whether the broker has a schema registry (Danube 0.6 or later). Any broker response other than UNIMPLEMENTED
+ * proves that the registry exists.
+ */
 export async function hasRegistry(brokers: BrokerClient, target: Target, limits: Limits): Promise<boolean> {
   try {
     await brokers.unary(target, listVersions, { subject: "any" }, limits);
   } catch (reason) {
-    // Inconclusive if the broker is unreachable or rejects the client.
+    // The check is inconclusive if the broker is unreachable or rejects the client.
     if (!isAnswer(reason) || !isTelling(reason)) {
       throw reason;
     }

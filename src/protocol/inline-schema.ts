@@ -19,8 +19,9 @@ import type { Generation } from "../wire/generation.ts";
 import type { Dialect, Limits, TopicSchema, WantedProducer } from "./dialect.ts";
 import { onlyLater } from "./other-generation.ts";
 
-// Brokers 0.5 and earlier have no registry. A topic keeps the schema that it was created with (a name, a type and, for
-// JSON, a definition) and reports it to consumers. Brokers never compare schemas, so the client does where it can.
+// Danube 0.5 and earlier have no registry. A topic keeps the schema that it was created with (a name, a type and, for
+// JSON, a definition) and reports it to consumers. These brokers never compare schemas, so the client compares them
+// where possible.
 
 export interface InlineDialectOptions {
   brokers: BrokerClient;
@@ -30,9 +31,12 @@ export interface InlineDialectOptions {
 /** The differences between the protocol versions with inline schemas. */
 export interface InlineGeneration {
   readonly generation: Generation;
-  /** Whether concurrent GetSchema calls are safe. If not, they are serialized and only sent at the user's request. */
+  /**
+   * Whether concurrent GetSchema calls are safe. If they are not, the client sends them one at a time and only when the
+   * application requests a schema.
+   */
   readonly getSchemaIsSafe: boolean;
-  /** Whether a producer whose dispatch differs from the topic's is rejected. */
+  /** Whether the broker rejects a producer whose dispatch mode differs from the topic's. */
   readonly comparesDispatch: boolean;
   /** Sends CreateProducer, and returns the producer ID. */
   create(target: Target, wanted: WantedProducer, schema: InlineSchema, limits: Limits): Promise<bigint>;
@@ -76,7 +80,9 @@ export function inlineDialect(
     }
     if (is.subject === unnamed && is.type === "bytes") {
       // Danube 0.6 or later binds such a topic to the first schema that a producer uses.
-      warn(`${topic} was created without a schema, so its consumers see the type bytes instead of schema ${subject}`);
+      warn(
+        `${topic} was created without a schema, so the broker reports its schema type as "bytes" instead of reporting schema ${subject}`,
+      );
       return;
     }
     const message = `schema mismatch for ${topic}: requested ${subject} (${type}), found ${is.subject} (${is.type})`;
@@ -115,7 +121,7 @@ export function inlineDialect(
       const producerId = await create(target, wanted, { name: subject, typeSchema, schemaData }, limits);
       if (unknown) {
         warn(
-          `Danube 0.5 and earlier do not support the type ${schema.type} of schema ${subject}; consumers see the type bytes`,
+          `Danube 0.5 and earlier do not support ${schema.type} schemas; the broker reports the type of schema ${subject} as "bytes"`,
         );
       }
       return {

@@ -7,9 +7,10 @@ import { isAnswer } from "../transport/call-failure.ts";
 const subject = "danube-js: no schema";
 
 /**
- * Whether the owner reports the topic as non-reliable. Consumers have no call for that, so this requests a producer
- * that cannot be created. Brokers check the dispatch first and then the nonexistent schema, so there is no side effect.
- * Returns `false` if inconclusive, as without the permission to produce, or on 0.5 and earlier.
+ * Whether the owner reports the topic as non-reliable. No consumer call returns the dispatch mode, so this function
+ * requests a producer with a nonexistent schema. Brokers check the dispatch mode first and then reject the schema, so
+ * the request has no side effect. Returns `false` if the check is inconclusive, for example without the permission to
+ * produce or on Danube 0.5 and earlier.
  */
 export async function isNonReliable(
   brokers: BrokerClient,
@@ -22,7 +23,8 @@ export async function isNonReliable(
     topicName,
     producerAccessMode: ProducerAccessMode.Shared,
     dispatchStrategy: DispatchStrategy.Reliable,
-    // Danube 0.5 would accept any subject as a schema. It reads the version field as the definition, which fails.
+    // Danube 0.5 would accept any subject as a schema. Setting the version makes the request fail there, because 0.5
+    // decodes that field as the schema definition.
     schemaRef: { subject, pinnedVersion: 1 },
   };
   try {

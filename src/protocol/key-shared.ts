@@ -7,10 +7,10 @@ import * as Code from "../wire/code.ts";
 import { subscribeWithNumber } from "../wire/probes.ts";
 
 /**
- * Whether the broker supports key-shared subscriptions (0.12 or later). They added no call, only the key filters field
- * of Subscribe. The probe puts a number in that field and omits the topic: a broker that knows the field cannot decode
- * the request, while an older one skips it and rejects the empty topic name. Neither has a side effect. Rejects with
- * `CallFailure` if inconclusive.
+ * Whether the broker supports key-shared subscriptions (Danube 0.12 or later). The feature added no new call, only the
+ * key filters field of Subscribe. The probe puts a number in that field and omits the topic. A broker that knows the
+ * field cannot decode the request, while an older broker skips the field and rejects the empty topic name. The probe
+ * has no side effect in either case. Rejects with `CallFailure` if the probe is inconclusive.
  */
 export async function knowsKeyShared(brokers: BrokerClient, target: Target, options: CallOptions): Promise<boolean> {
   try {

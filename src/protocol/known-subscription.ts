@@ -9,9 +9,10 @@ import * as Code from "../wire/code.ts";
 const noOffset = 2n ** 64n - 1n;
 
 /**
- * Whether the owner has loaded the subscription, which it keeps from the first consumer until it unloads the topic.
- * There is no call for that, so this nacks a nonexistent message, which has no effect but fails if the subscription is
- * missing. `undefined` if the broker has no Nack (0.9 and earlier). Rejects with `CallFailure` for other errors.
+ * Whether the owner has loaded the subscription. A subscription stays loaded from its first consumer until the topic is
+ * unloaded. No call reports this state, so this function nacks a nonexistent message, which has no effect but fails if
+ * the subscription is missing. Resolves with `undefined` if the broker does not support Nack (Danube 0.9 and earlier).
+ * Rejects with `CallFailure` for other errors.
  */
 export async function hasSubscription(
   brokers: BrokerClient,

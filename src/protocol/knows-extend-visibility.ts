@@ -6,9 +6,10 @@ import * as Code from "../wire/code.ts";
 import { extendNothing } from "../wire/probes.ts";
 
 /**
- * Whether the broker has ExtendVisibility, which identifies 0.17 or later and its otherwise undetectable changes. The
- * probe has no message ID: a new broker rejects it as invalid, an old one as unimplemented. Rejects with `CallFailure`
- * if inconclusive. Probe again on a new connection: brokers get upgraded, and a proxy may route to another one.
+ * Whether the broker supports ExtendVisibility. Support identifies Danube 0.17 or later, whose other changes cannot be
+ * detected. The probe omits the message ID, so a newer broker rejects it as invalid and an older broker rejects it as
+ * unimplemented. Rejects with `CallFailure` if the probe is inconclusive. Repeat the probe on each new connection,
+ * because the broker may have been upgraded or a proxy may route to a different broker.
  */
 export async function knowsExtendVisibility(
   brokers: BrokerClient,

@@ -3,7 +3,10 @@ import { isDanubeError } from "../errors.ts";
 import { CallFailure, isAnswer } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 
-/** Matches the errors of 0.5 and earlier for a newer request that they can decode, but that lacks a required field. */
+/**
+ * Matches the errors that Danube 0.5 and earlier return when they can decode a newer request but a required field is
+ * missing.
+ */
 const incomplete = /without specifying the schema|dispatch strategy is missing/i;
 
 /** The `cause` of an error that a later protocol version would avoid. It triggers version detection. */
@@ -24,7 +27,10 @@ function isUnread(reason: unknown): boolean {
   );
 }
 
-/** Whether the broker does not implement the call. HTTP 404 maps to the same status, but is not from a broker. */
+/**
+ * Whether the broker does not implement the call. An HTTP 404 response also maps to UNIMPLEMENTED, but it does not come
+ * from a broker.
+ */
 export function isUnknownCall(failure: CallFailure): boolean {
   return isAnswer(failure) && failure.status === Code.Unimplemented;
 }

@@ -5,9 +5,10 @@ import type { Dialect } from "./dialect.ts";
 /** Selects the protocol version for calls to brokers. */
 export interface Protocol {
   /**
-   * Runs `work` against `target` with the assumed protocol version. If the broker does not understand it, detects the
-   * right version and retries, so `work` may run several times, though only the last run can take effect. Set `proves`
-   * to `false` for calls other than CreateProducer: their success does not identify the version.
+   * Runs `work` against `target` with the assumed protocol version. If the broker does not understand that version,
+   * detects the correct version and retries. `work` may therefore run several times, but only the last run can take
+   * effect. Set `proves` to `false` for calls other than CreateProducer, because their success does not identify the
+   * version.
    */
   speak<T>(
     target: Target,

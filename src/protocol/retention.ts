@@ -1,7 +1,7 @@
 import type { EventLog } from "../events.ts";
 import type { Retention } from "./dialect.ts";
 
-/** The retention that is sent to 0.4 brokers by default. */
+/** The default retention settings, which are sent to Danube 0.4 brokers. */
 export const defaultRetention: Retention = {
   segmentSizeMb: 20,
   // Keep unread messages from expiring.

@@ -1,5 +1,6 @@
-// Reads a topic's log through the admin API. Brokers abandon a read that takes more than 150 ms, as one from object
-// storage may, and respond as if there were no message. Every read here is therefore checked and retried.
+// Reads a topic's log through the admin API. Brokers abandon any read that takes more than 150 ms, which can happen
+// with object storage, and respond as if there were no message. Every read in this module is therefore checked and
+// retried.
 
 import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
@@ -11,11 +12,14 @@ const retryMs = 100;
 
 /** The offsets and publish times of the oldest and newest message of a topic or partition. */
 export interface StoredRange {
-  /** The offset that the next message gets. 0 if there is no message. */
+  /** The offset that the next message will receive, or 0 if the log is empty. */
   end: number;
   /** The offset of the oldest message, or 0 if the broker could not read it. */
   first: number;
-  /** The publish time of the oldest message. `undefined` if there is none, or the broker could not read it. */
+  /**
+   * The publish time of the oldest message, or `undefined` if the log is empty or the broker could not read the
+   * message.
+   */
   firstAt: number | undefined;
   lastAt: number | undefined;
 }
@@ -29,7 +33,7 @@ export async function storedRangeOf(ask: Ask, name: string): Promise<StoredRange
       firstAt: Number(times.earliestPublishTime) || undefined,
       lastAt: Number(times.latestPublishTime) || undefined,
     };
-    // A broker that cannot read the newest message reports the oldest in its place.
+    // A broker that cannot read the newest message reports the oldest message instead.
     const isConfirmed = maxOffset > minOffset || attempt > 1;
     if (range.end === 0 || (range.firstAt !== undefined && isConfirmed) || attempt === maxAttempts) {
       return range;
@@ -40,7 +44,7 @@ export async function storedRangeOf(ask: Ask, name: string): Promise<StoredRange
   }
 }
 
-/** Reads up to `count` messages, and at least one. The log must have a message at `offset` or later. */
+/** Reads between one and `count` messages. The log must have a message at `offset` or later. */
 export async function readStored(
   ask: Ask,
   topic: string,

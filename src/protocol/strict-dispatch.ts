@@ -5,12 +5,15 @@ import type { Limits } from "./dialect.ts";
 import { knowsExtendVisibility } from "./knows-extend-visibility.ts";
 
 /**
- * Whether the broker rejects a non-reliable producer on a reliable topic, as 0.16 and earlier do. If so, an accepted
- * producer reveals the topic's dispatch without another call.
+ * Whether the broker rejects a non-reliable producer on a reliable topic, as Danube 0.16 and earlier do. On such a
+ * broker, creating a producer reveals the topic's dispatch mode without another call.
  */
 export type IsStrict = (target: Target, limits: Limits) => Promise<boolean>;
 
-/** How long a probe result is cached. It expires because brokers get upgraded, and a proxy may route to another one. */
+/**
+ * How long a probe result is cached. The result expires because the broker may be upgraded or a proxy may route to a
+ * different broker.
+ */
 const trustMs = 60_000;
 
 /** Creates an {@link IsStrict} check that probes each broker at most once a minute. */

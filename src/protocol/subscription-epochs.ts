@@ -1,5 +1,5 @@
-// The process remembers handled messages and checkpoints by topic and subscription name. Deleting or moving a
-// subscription starts a new epoch, so that this state does not apply to its successor, and ages out.
+// The process remembers handled messages and checkpoints by topic and subscription name. Deleting a subscription or
+// moving its cursor starts a new epoch. State from earlier epochs no longer applies and is eventually evicted.
 
 import { setNewest } from "../lib/bounded-map.ts";
 
@@ -9,7 +9,10 @@ const maxSubscriptions = 16_384;
 const epochs = new Map<string, number>();
 let latest = 0;
 
-/** A number that identifies the subscription until {@link forgetSubscription}. `topic` has no partition suffix. */
+/**
+ * Returns a number that identifies the subscription until {@link forgetSubscription} is called. `topic` must not
+ * include a partition suffix.
+ */
 export function epochOf(topic: string, subscription: string): number {
   const key = `${topic} ${subscription}`;
   const epoch = epochs.get(key) ?? ++latest;

@@ -11,9 +11,9 @@ import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 const untold: readonly (number | undefined)[] = [Code.Unimplemented, Code.PermissionDenied, Code.Unauthenticated];
 
 /**
- * Whether a consumer of the subscription has an open stream. For 0.17 or later, where HealthCheck returns OK for every
- * known consumer. `target` must be the topic's owner. `undefined` if the broker does not report it. Rejects with
- * `CallFailure` if no broker responds.
+ * Whether a consumer of the subscription has an open stream. Use this on Danube 0.17 or later, where HealthCheck
+ * returns OK for every known consumer. `target` must be the topic's owner. Resolves with `undefined` if the broker does
+ * not report connected consumers. Rejects with `CallFailure` if no broker responds.
  */
 export async function hasConnectedConsumer(
   brokers: BrokerClient,
@@ -27,8 +27,8 @@ export async function hasConnectedConsumer(
 }
 
 /**
- * The offset of the topic's next message, and the subscription's backlog, from the owner. `undefined` if the broker
- * does not report them. Rejects with `CallFailure` if no broker responds.
+ * Fetches the topic's next offset and the subscription's backlog from the topic's owner. Resolves with `undefined` if
+ * the broker does not report them. Rejects with `CallFailure` if no broker responds.
  */
 export async function positionOf(
   brokers: BrokerClient,
@@ -50,8 +50,8 @@ export async function positionOf(
 }
 
 /**
- * The subscriptions of a topic or partition, from any broker of 0.17 or later. `undefined` if the broker does not
- * report them. Rejects with `CallFailure` if no broker responds.
+ * Lists the subscriptions of a topic or partition. `target` can be any broker that runs Danube 0.17 or later. Resolves
+ * with `undefined` if the broker does not report subscriptions. Rejects with `CallFailure` if no broker responds.
  */
 export async function subscriptionsOf(
   brokers: BrokerClient,

@@ -7,15 +7,16 @@ import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/d
  * - `"exclusive"`: one consumer receives all messages. The last to subscribe takes over, and the others stand by.
  * - `"failover"`: the same as `"exclusive"`.
  * - `"key-shared"`: messages with the same key go to the same consumer, in order. Requires Danube 0.12 or later. In
- *   0.18 and earlier, it can lose messages of reliable topics; use `"exclusive"` with `partitions: { share, of }`
- *   there instead.
+ *   0.18 and earlier, this type can lose messages from reliable topics. On those versions, use `"exclusive"` with
+ *   `partitions: { share, of }` instead.
  */
 export type SubscriptionType = "shared" | "exclusive" | "failover" | "key-shared";
 
 /**
- * The type sent to brokers. Failover is sent as exclusive: in both, one consumer receives everything and another with
- * the same name takes over. With failover, 0.18 and earlier (`standby-never-takes-over`) also accept a consumer with a
- * different name but never deliver to it, even after the first has left. With exclusive, they reject it visibly.
+ * The subscription type that is sent to brokers. Failover is sent as exclusive, because in both types one consumer
+ * receives all messages and another consumer with the same name takes over. In a failover subscription, Danube 0.18 and
+ * earlier also accept a consumer with a different name but never deliver to it, even after the first consumer has left
+ * (`standby-never-takes-over`). In an exclusive subscription, they reject such a consumer with an error.
  */
 export const wireTypes: Readonly<Record<SubscriptionType, WireType>> = {
   shared: WireType.Shared,

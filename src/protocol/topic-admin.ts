@@ -10,8 +10,8 @@ import { storedRangeOf } from "./stored-log.ts";
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
 
 /**
- * Whether ListSubscriptions has the name; `undefined` if inconclusive, because brokers truncate names at a slash.
- * A listed subscription may have a cursor, or only a failure policy.
+ * Whether a ListSubscriptions result contains the subscription. Returns `undefined` if the result is inconclusive,
+ * because brokers truncate names at a slash. A listed subscription may have a cursor, or only a failure policy.
  */
 export function isListed(listed: readonly string[], subscription: string): boolean | undefined {
   const [prefix = ""] = subscription.split("/");
@@ -35,8 +35,8 @@ export async function recordOf(ask: Ask, topic: string, subscription: string): P
 }
 
 /**
- * Whether the owner has stored a cursor for a listed subscription: without one, it counts the whole log as backlog.
- * Always `false` for an empty log.
+ * Whether the owner has stored a cursor for a listed subscription. Without a cursor, the broker counts the whole log as
+ * backlog. Always resolves with `false` for an empty log.
  */
 export async function hasStoredCursor(ask: Ask, topic: string, subscription: string): Promise<boolean> {
   // Read the end offset first, so that a message published between the two calls does not look acknowledged.

@@ -30,7 +30,7 @@ export function registryDialect({ brokers, events }: RegistryDialectOptions): Di
         return brokers.unary(target, createProducer, request, limits);
       };
       const wantsReliable = dispatch === "reliable";
-      // Probe concurrently with CreateProducer, so that no send waits for it.
+      // Probe the broker concurrently with CreateProducer, so that the probe does not delay the first send.
       const isTold = wantsReliable || dispatchIsKnown || isStrict(target, limits);
       const { producerId } = await ask(wantsReliable);
       warnOfRetention(retention, events);
