@@ -145,12 +145,12 @@ describe("invalid gRPC-Web responses", () => {
     [
       "fails with PROTOCOL on an HTML response",
       { header: { "content-type": "text/html" }, body: "<p>welcome" },
-      /responded with text\/html instead of gRPC-Web; check that it is an Envoy proxy with the grpc_web filter/,
+      /responded with text\/html instead of gRPC-Web; check that the server is an Envoy proxy with the grpc_web filter/,
     ],
     [
       "fails with PROTOCOL on HTTP 415 from a proxy without the grpc_web filter",
       { status: 415 },
-      /responded with HTTP 415 instead of gRPC-Web; check that it is an Envoy proxy with the grpc_web filter/,
+      /responded with HTTP 415 instead of gRPC-Web; check that the server is an Envoy proxy with the grpc_web filter/,
     ],
     [
       "fails with PROTOCOL on a redirect",

@@ -163,7 +163,7 @@ function said({ code, output }: Finished) {
 /** Warnings are matched by message, because that is what users see. */
 const texts: readonly (readonly [Warning, RegExp])[] = [
   ["RETENTION_IGNORED", /ignores the options of reliable\(\)/],
-  ["ACCESS_NOT_ENFORCED", /do not enforce access "exclusive"/],
+  ["ACCESS_NOT_ENFORCED", /do not enforce exclusive access/],
   ["SUBSCRIPTION_MISSING", /new topic \S+ has no known subscriptions/],
 ];
 

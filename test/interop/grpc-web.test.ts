@@ -241,7 +241,7 @@ describe("misconfiguration", () => {
   test("fails with PROTOCOL if an https URL points to a proxy without TLS", async () => {
     const { url } = await start();
     const error = await failureOf(client(url.replace("http:", "https:")).danube.createProducer({ topic }));
-    expect(error).toMatchObject({ code: "PROTOCOL", message: expect.stringMatching(/TLS with https:\S+ failed/) });
+    expect(error).toMatchObject({ code: "PROTOCOL", message: expect.stringMatching(/TLS handshake with https:\S+ failed/) });
   });
 
   test("rejects TLS settings for the fetch transport", () => {

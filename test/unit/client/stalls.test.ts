@@ -64,7 +64,7 @@ describe.concurrent("stalls", () => {
     broker.fault({ rpc: "SendMessage", delayMs: 200, times: 1_000 });
     const sending = setInterval(() => send("order", { key: crypto.randomUUID() }).catch(() => {}), 100);
     context.onTestFinished(() => clearInterval(sending));
-    await expectStall(danube, "SEND_QUEUE_GROWING", /keeps growing.*order: "key"/);
+    await expectStall(danube, "SEND_QUEUE_GROWING", /keeps growing.*"order" to "key"/);
     expect(danube.health().ready).toBe(true);
   });
 
@@ -140,7 +140,7 @@ describe.concurrent("stalls", () => {
       const before = all.broker.messages(topic).length;
       await until(() => expect(orders.status().ready).toBe(true));
       await all.publish(before + 1);
-      await expectStall(all.danube, "BACKLOG_SUSPECT", /may have lost its backlog and the next \d+ messages/, orders);
+      await expectStall(all.danube, "BACKLOG_SUSPECT", /may have lost its backlog and \d+ newer messages/, orders);
     });
 
     test("reports no stall on Danube 0.19, which keeps the topic's log", async (context) => {
@@ -202,7 +202,7 @@ describe.concurrent("stalls", () => {
     const orders = await danube.subscribe(billing);
     await publish(1_000);
     void orders.run(() => {});
-    await expectStall(danube, "SUBSCRIPTION_SUSPECT", /may be stalled.*newer ones.*unload/, orders);
+    await expectStall(danube, "SUBSCRIPTION_SUSPECT", /may be stalled.*newer message.*unload/, orders);
   });
 });
 

@@ -18,7 +18,7 @@ test("explain() identifies a subscription with no reader, an empty topic or a st
   await told(orders).toMatch(/is waiting for messages.*"from".*no backlog/s);
   await Promise.all(numbered(25).map((text) => broker.publish(topic, text)));
   await told(orders).toMatch(
-    /has been processing message .* 9 more unacknowledged.*window .* is full.*backlog of up to 25/s,
+    /has been processing message .* 9 other message\(s\) unacknowledged.*window .* is full.*backlog of up to 25/s,
   );
   expect((await orders.explain()).partitions).toMatchObject([{ broker: { backlog: 25, open: 10, consumers: 1 } }]);
   expect(danube.health()).toEqual(well);

@@ -216,7 +216,7 @@ describe.each([
       "an HTML body",
       { header: { "content-type": "text/html" }, body: ["<html>"] },
       "garbled",
-      /with text\/html instead of gRPC-Web; check that it is an Envoy proxy with the grpc_web filter/,
+      /with text\/html instead of gRPC-Web; check that the server is an Envoy proxy with the grpc_web filter/,
     ],
     [
       "the plain gRPC content type",

@@ -36,7 +36,7 @@ describe("keepalive", () => {
     expect([pings(other), one.events]).toEqual([1, []]);
     other.speak(ping(new Uint8Array(8), true));
     vi.advanceTimersByTime(1);
-    expect(one.failure).toMatchObject({ kind: "lost", message: expect.stringMatching(/only on a new connection/) });
+    expect(one.failure).toMatchObject({ kind: "lost", message: expect.stringMatching(/but responds on a new one/) });
     expect(lines.map(({ done }) => done.includes("destroy"))).toEqual([true, true]);
     expect(vi.getTimerCount()).toBe(0);
     call();

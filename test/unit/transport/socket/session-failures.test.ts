@@ -18,7 +18,7 @@ describe("call failures", () => {
     [
       "a close before any data",
       "silent",
-      /does not speak HTTP\/2.*TLS/,
+      /did not respond with HTTP\/2.*TLS/,
       (line) => {
         line.open(false);
         line.close();
@@ -27,7 +27,7 @@ describe("call failures", () => {
     [
       "an HTTP/1.1 response",
       "garbled",
-      /does not speak HTTP\/2/,
+      /did not respond with HTTP\/2/,
       (line) => {
         line.open(false);
         line.speak(new TextEncoder().encode("HTTP/1.1 400 Bad Request\r\n\r\n"));

@@ -42,7 +42,7 @@ test.each<[string, string, string, string[]]>([
     "a changed map value type",
     message("map<string, shop.Money> m = 1;"),
     message("map<string, int32> m = 1;"),
-    ["Order, field 1: written as map of string and int32, read as map of string and Money"],
+    ["Order, field 1: written as map from string to int32, read as map from string to Money"],
   ],
   ["an int32 that becomes an enum", `${message("Kind k = 1;")} enum Kind { NONE = 0; }`, message("int32 k = 1;"), []],
   [
