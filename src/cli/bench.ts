@@ -19,7 +19,7 @@ const options = {
     help: "target rate in messages/s (default: half the measured maximum throughput)",
   },
   for: { type: "string", value: "TIME", help: "duration of each measurement (default: 5s)" },
-  size: { type: "string", value: "BYTES", help: "message size (default: 1024)" },
+  size: { type: "string", value: "BYTES", help: "message size in bytes (default: 1024)" },
   "at-once": {
     type: "string",
     value: "N",

@@ -19,7 +19,7 @@ export interface CallContext {
   closed(): boolean;
 }
 
-/** A call and its callbacks. A failure is a `CallFailure` or a `DanubeError`; see `BrokerClient`. */
+/** A request and its callbacks. Failures are reported as a `CallFailure` or a `DanubeError`; see `BrokerClient`. */
 export interface BrokerCallRequest<A> {
   readonly target: Target;
   readonly timeoutMs: number;

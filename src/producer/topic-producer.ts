@@ -147,7 +147,7 @@ export function createTopicProducer(
     }
   }
 
-  /** Rejects if a partitioned topic has the same name. Danube 0.6.1 and earlier would create a duplicate topic. */
+  /** Rejects if the topic exists with partitions. Without this check, Danube 0.6.1 and earlier create a duplicate. */
   async function refusePartitions(signal: AbortSignal): Promise<void> {
     const partitions = partitionCount(await currentShape(cluster, topic, options.shape, signal));
     if (partitions > 0) {

@@ -14,7 +14,7 @@ export const schemaOptions = {
   schema: {
     type: "string",
     value: "KIND:SUBJECT",
-    help: "input type and registry subject of the messages; lines that do not match the schema are rejected. KIND is one of:",
+    help: "schema to validate and encode each line with, and its registry subject. KIND is one of:",
     forms: {
       "json:": "JSON, sent unchanged",
       "avro:": "Avro JSON or plain JSON, encoded as Avro",

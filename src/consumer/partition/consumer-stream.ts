@@ -12,7 +12,7 @@ export type StreamEnd =
   /** The broker ended the stream, because another consumer took over or the topic is moving. */
   | { why: "ended" }
   | { why: "failed"; reason: unknown }
-  /** The broker no longer knows the consumer. */
+  /** The broker no longer recognizes the consumer. */
   | { why: "moved" }
   /** The same consumer should open a new stream. */
   | { why: "renew" }
