@@ -38,7 +38,7 @@ async function secondCopy(): Promise<typeof import("../../src/errors.ts")> {
 }
 
 describe("DanubeError", () => {
-  test.each(codes)("%s defaults to retryable: %s", (code, retryable) => {
+  test.each(codes)("the error code %s has retryable set to %s by default", (code, retryable) => {
     expect(new DanubeError(code, "why")).toMatchObject({ code, retryable, message: "why", name: "DanubeError" });
     expect(new DanubeError(code, "why", { retryable: !retryable }).retryable).toBe(!retryable);
   });
@@ -50,24 +50,24 @@ describe("DanubeError", () => {
     expect(error.stack).toContain("errors.test.ts");
   });
 
-  test("has a cause only if one is provided", () => {
+  test("sets the cause property only if a cause is provided", () => {
     const cause = new Error("below");
     expect(new DanubeError("PROTOCOL", "x", { cause }).cause).toBe(cause);
     expect("cause" in new DanubeError("PROTOCOL", "x")).toBe(false);
     expect(new DanubeError("PROTOCOL", "x", { cause: null }).cause).toBeNull();
   });
 
-  test("has an outcome only if one is provided", () => {
+  test("sets the outcome property only if an outcome is provided", () => {
     expect(new DanubeError("TIMEOUT", "x").outcome).toBeUndefined();
     expect(new DanubeError("TIMEOUT", "x", { outcome: "unknown" }).outcome).toBe("unknown");
   });
 
-  test("does not expose its brand as an enumerable property", () => {
+  test("does not expose its brand symbol as an enumerable property", () => {
     const error = new DanubeError("TIMEOUT", "x");
     expect(Object.getOwnPropertySymbols({ ...error })).toEqual([]);
   });
 
-  test("serializes to JSON with its message and a summary of its cause", () => {
+  test("includes the message and a summary of the cause in its JSON form", () => {
     const inJson = (error: DanubeError) => JSON.parse(JSON.stringify(error));
     const told = { name: "DanubeError", code: "TIMEOUT", message: "x", retryable: true };
     expect(inJson(new DanubeError("TIMEOUT", "x"))).toEqual(told);
@@ -88,7 +88,7 @@ describe("DanubeError", () => {
     expect(inJson(new Special("TIMEOUT", "x"))).toEqual({ ...told, extra: 1 });
   });
 
-  test("omits third-party error messages from JSON, because they may contain secrets", () => {
+  test("omits third-party error messages from its JSON form", () => {
     const told = (cause: unknown) => {
       const text = JSON.stringify(new DanubeError("UNAUTHENTICATED", "the token function failed", { cause }));
       expect(text).not.toContain("hunter2");
@@ -105,7 +105,7 @@ describe("DanubeError", () => {
 });
 
 describe("two copies of the module", () => {
-  test("instanceof and isDanubeError() recognize errors from the other copy of the module", async () => {
+  test("recognizes errors created by another copy of the module", async () => {
     const copy = await secondCopy();
     expect(copy.DanubeError).not.toBe(DanubeError);
     const [ours, theirs] = [new DanubeError("CLOSED", "x"), new copy.DanubeError("CLOSED", "x")];
@@ -139,7 +139,7 @@ describe("isDanubeError", () => {
 });
 
 describe("withOutcome", () => {
-  test("returns a copy that preserves all other fields, including an explicit retryable flag", () => {
+  test("copies the error and changes only the outcome", () => {
     const cause = new Error("below");
     const error = new DanubeError("PROTOCOL", "why", { cause, retryable: true, outcome: "not-sent" });
     const copy = withOutcome(error, "unknown");
@@ -150,7 +150,7 @@ describe("withOutcome", () => {
   });
 });
 
-test("closedError names the closed resource", () => {
+test("closedError() includes the name of the closed resource in the message", () => {
   expect(closedError("the client")).toMatchObject({ code: "CLOSED", outcome: undefined, retryable: false });
   expect(closedError("the client").message).toContain("the client");
 });

@@ -27,7 +27,7 @@ describe("without a listener", () => {
     expect(log.warnings()).toEqual([warning("one"), warning("two"), warning("one", "AMBIGUOUS_OWNER")]);
   });
 
-  test("limits warnings per code, so that warnings with one code cannot suppress the others", () => {
+  test("limits the number of warnings separately for each warning code", () => {
     const log = createEventLog(undefined);
     for (let i = 0; i < 1_000; i++) {
       log.emit(warning(String(i)));
@@ -37,7 +37,7 @@ describe("without a listener", () => {
     expect(log.warnings().at(-1)).toEqual(warning("other", "SCHEMA_DIFFERS"));
   });
 
-  test("records other events without logging them", () => {
+  test("records non-warning events without logging to the console", () => {
     const log = createEventLog(undefined);
     log.emit(connected(1));
     expect(warn).not.toHaveBeenCalled();
@@ -48,7 +48,7 @@ describe("without a listener", () => {
 });
 
 describe("with a listener", () => {
-  test("delivers events in order, deduplicates warnings and logs nothing to the console", () => {
+  test("delivers events to the listener instead of the console", () => {
     const heard: DanubeEvent[] = [];
     const log = createEventLog((event) => heard.push(event));
     const events = [connected(1), warning("one"), connected(1), warning("one"), connected(2)];

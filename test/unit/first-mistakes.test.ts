@@ -3,13 +3,13 @@ import { connect } from "../../src/entries/main.ts";
 import { startBroker } from "../../src/entries/testing.ts";
 
 test.each([[undefined], [[undefined]], [{ brokers: undefined }], [{ brokers: [undefined] }], ["undefined"]])(
-  "connect(%j) hints at an unset environment variable",
+  "connect(%j) suggests checking for an unset environment variable",
   (given) => {
     expect(() => connect(given as never)).toThrow("environment variable");
   },
 );
 
-test("connect() accepts a URL list, and send() suggests a fix when passed an object without a schema", async () => {
+test("send() suggests a fix if the payload is an object and the producer has no schema", async () => {
   await using broker = await startBroker();
   await using danube = connect(broker.urls);
   const { send } = await danube.createProducer({ topic: "/default/orders" });

@@ -4,7 +4,7 @@ import { targets } from "../fuzz/targets.ts";
 
 const inputs = 1_000;
 
-test.each(Object.keys(targets))("%s survives mutated inputs", async (target) => {
+test.each(Object.keys(targets))("the %s fuzz target handles mutated inputs without crashing", async (target) => {
   const result = await fuzz({ target, first: 1, inputs, seconds: Number.POSITIVE_INFINITY, limitMs: 30_000 });
   expect(result.inputs).toBe(inputs);
   // Otherwise the mutations would be too weak or too strong to reach much of the parser.

@@ -40,14 +40,14 @@ describe("the library", () => {
     expect(inspect(await statusAfter(payload, schema, handler), { depth: 9 })).not.toContain(secret);
   });
 
-  test("does not include the payload from a handler's JSON.parse error in a warning", async () => {
+  test("omits the payload from the warning when JSON.parse() throws in a handler", async () => {
     const { warnings } = await statusAfter(malformed, undefined, ({ text }) => JSON.parse(text()));
     expect(warnings.map(({ message }) => message)).toEqual([
       expect.stringMatching(/SyntaxError: invalid JSON; set "deadLetter"/),
     ]);
   });
 
-  test("strips control characters from a handler's error in a warning", async () => {
+  test("strips control characters from handler errors before emitting a warning", async () => {
     const { warnings } = await statusAfter(`${red}a\n\u202eb`, undefined, ({ text }) =>
       Promise.reject(new Error(text())),
     );
@@ -73,7 +73,7 @@ describe("the CLI", () => {
     expect([code, stderr]).toEqual([2, expect.not.stringContaining(text)]);
   });
 
-  test("does not print a token from a contexts.toml line with a syntax error", async () => {
+  test("does not print the token when reporting a syntax error in contexts.toml", async () => {
     const folder = folderWith({ "contexts.toml": `[contexts.dev]\ntoken = "${secret}" oops\n` });
     const { code, stderr } = await run([...produce, "--context", "dev"], "", { DANUBE_CONFIG_DIR: folder });
     expect([code, stderr]).toEqual([2, expect.stringMatching(/line 2 of .* is not valid TOML/)]);
@@ -87,7 +87,7 @@ describe("the CLI", () => {
     ["bool id = 1", `{"id":"${secret}"}`],
     ["enum E { A = 0; } E id = 1", `{"id":"${secret}"}`],
     ["repeated int32 id = 1", `{"id":"${secret}"}`],
-  ])("reports an invalid value for the Protobuf field %s without including the value", async (field, line) => {
+  ])("omits the invalid value from the error for the Protobuf field %s", async (field, line) => {
     const { broker } = await world();
     const folder = folderWith({ "m.proto": `syntax = "proto3"; message M { ${field}; }` });
     const args = ["produce", topic, "-b", broker.adminUrl, "--schema", "protobuf:s", "--schema-file", "m.proto"];

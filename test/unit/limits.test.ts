@@ -36,7 +36,7 @@ test("resolves 201 concurrent requests", async () => {
   expect(replies.map(({ text }) => text())).toEqual(numbered(201));
 });
 
-test("keeps the order of over 1,000 queued messages with one key and still handles other keys", async () => {
+test("preserves the order of more than 1,000 queued messages with the same key", async () => {
   const { danube, broker } = await world({ maxUnackedMessages: 2_000 });
   const orders = await danube.subscribe(billing);
   for (const text of numbered(1_002)) {
@@ -54,7 +54,7 @@ test("keeps the order of over 1,000 queued messages with one key and still handl
   expect(handled).toContain("other");
 });
 
-test("evicts the oldest of 1,001 in-process checkpoints without losing a message", async () => {
+test("evicts the oldest in-process checkpoint when there are more than 1,000", async () => {
   const { danube, broker } = await world({ generation: "0.15", maxUnackedMessages: 2_000 });
   const options = { ...billing, type: "exclusive", ack: "manual" } as const;
   const first = await danube.subscribe(options);
@@ -69,7 +69,7 @@ test("evicts the oldest of 1,001 in-process checkpoints without losing a message
   expect(again).toEqual([undefined, ...numbered(1_000, 1)]);
 });
 
-test("loses no messages when more messages are redelivered than the client can track", async () => {
+test("loses no messages when redeliveries exceed the client's tracking limit", async () => {
   const { danube, broker } = await world({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await broker.moveTopic(topic, 0);
@@ -109,13 +109,13 @@ test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
   expect([remembered[0], remembered.slice(-50_000).every(Boolean)]).toEqual([false, true]);
 });
 
-test("assigns a new epoch to a subscription whose epoch was evicted", () => {
+test("assigns a new epoch to a subscription that was evicted from the epoch cache", () => {
   const epochs = range(16_385).map((i) => epochOf(topic, `page ${i}`));
   expect(epochs).not.toContain(epochOf(topic, "page 0"));
   expect(epochOf(topic, "page 16384")).toBe(epochs.at(-1));
 });
 
-test("keeps key-to-partition routing after a Worker evicts a producer and its route", () => {
+test("routes a key to the same partition after its producer is evicted from the cache", () => {
   const known = createKnownProducers();
   const schema = {};
   const optionsOf = (i: number) => ({ topic: `/default/t${i}`, schema }) as ResolvedProducerOptions;

@@ -28,7 +28,7 @@ test("reports a stalled subscription even while a known broker bug is active", a
   expect(await truth.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
 });
 
-test("attributes message loss to a known bug only on the affected topic, and only until the subscription resumes", () => {
+test("attributes message loss to a known broker bug only within the bug's topic and time window", () => {
   const at = Date.now();
   const { bugs, ledger } = account([{ bug: "resumed-subscription-stops", topic, at }]);
   bugs.resumed();
@@ -42,7 +42,7 @@ test("attributes message loss to a known bug only on the affected topic, and onl
   expect(wrong.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
 });
 
-test("checks message order while no known broker bug is active", () => {
+test("reports out-of-order messages only while no known broker bug is active", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const { bugs, ledger, handle } = account([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);

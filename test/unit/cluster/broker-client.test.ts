@@ -77,7 +77,7 @@ describe("transport pooling", () => {
     expect(brokers.status().map(({ brokerUrl }) => brokerUrl)).toEqual([undefined, "http://x", "http://y"]);
   });
 
-  test("passes client options to the transport, and the timeout and signal to the call", async () => {
+  test("forwards transport options, the call timeout and the abort signal", async () => {
     const transportOptions = { tls: { ca: "pem" }, interceptors: [] };
     const { made, calls, call } = setUp({ transportOptions });
     const controller = new AbortController();
@@ -100,7 +100,7 @@ describe("transport pooling", () => {
 });
 
 describe("untrusted broker certificates", () => {
-  test("reports a previously trusted broker as unreachable and warns once", async () => {
+  test("reports a broker as unreachable if its certificate is no longer trusted", async () => {
     const { events, succeed, failWith } = setUp();
     expect(await failWith(a, failure("untrusted"))).toMatchObject({ kind: "untrusted" });
     expect(events).toEqual([]);
@@ -124,7 +124,7 @@ describe("request headers", () => {
     expect([...fake.header.keys()]).toEqual([]);
   });
 
-  test("sends the token and the target broker's URL through a proxy", async () => {
+  test("sends the token and broker URL headers when calling through a proxy", async () => {
     const { begin } = setUp({ token: "abc" });
     const { fake } = await begin({ url: a.url, behindProxy: "http://broker-2.danube:6650" });
     expect(Object.fromEntries(fake.header)).toEqual({
@@ -133,7 +133,7 @@ describe("request headers", () => {
     });
   });
 
-  test("sets the broker URL header per call when alternating between proxied brokers", async () => {
+  test("sets the broker URL header separately for each broker behind a proxy", async () => {
     const { begin, calls } = setUp({ token: "abc" });
     const names = ["http://x", "http://y", "http://x", "http://y"];
     for (const behindProxy of names) {
@@ -182,7 +182,7 @@ describe("UNAUTHENTICATED responses", () => {
     expect(calls).toHaveLength(1);
   });
 
-  test("retries a static token without the Bearer prefix, for Danube 0.10 and earlier", async () => {
+  test("retries with the static token but no Bearer prefix, for Danube 0.10 and earlier", async () => {
     const { call, calls } = setUp({ token: "abc" });
     const result = watch(call(a));
     await settled();
@@ -211,7 +211,7 @@ describe("UNAUTHENTICATED responses", () => {
     expect(results.map(({ state }) => state)).toEqual(Array(5).fill("resolved"));
   });
 
-  test("does not refresh the token on other status codes", async () => {
+  test("does not refresh the token for a status other than UNAUTHENTICATED", async () => {
     const { call, calls } = setUp({ token: tokens() });
     for (let i = 0; i < 2; i++) {
       const result = watch(call(a));
@@ -259,7 +259,7 @@ describe("call failures", () => {
     ]);
   });
 
-  test("closes a failed transport only after its last call has ended", async () => {
+  test("closes a failed transport only after all of its calls have ended", async () => {
     const { made, begin, succeed } = setUp();
     await succeed(a);
     const [first, second, third] = [await begin(a), await begin(a), await begin(a)];
@@ -291,7 +291,7 @@ describe("call failures", () => {
     expect(events.filter(({ type }) => type === "disconnected")).toHaveLength(1);
   });
 
-  test("replaces the transport after a timeout unless another call succeeded in the meantime", async () => {
+  test("replaces the transport after a timeout only if no concurrent call succeeded", async () => {
     const { made, begin, failWith, succeed } = setUp();
     await succeed(a);
     const slow = await begin(a);
@@ -305,7 +305,7 @@ describe("call failures", () => {
     expect(made).toMatchObject([{ closed: 1 }]);
   });
 
-  test("closes the transport once aborted calls have waited a total of 10 s without any response", async () => {
+  test("closes the transport after a total of 10 s of waiting without a response", async () => {
     const { made, begin, succeed } = setUp();
     const giveUpAfter = async (ms: number) => {
       const { fake } = await begin(a);
@@ -327,7 +327,7 @@ describe("call failures", () => {
     expect(made).toMatchObject([{ closed: 1 }, { closed: 0 }]);
   });
 
-  test("counts overlapping wait times of aborted calls only once", async () => {
+  test("does not double-count the wait time of concurrent aborted calls", async () => {
     const { made, begin } = setUp();
     const calls = [await begin(a), await begin(a)];
     await vi.advanceTimersByTimeAsync(6_000);
@@ -338,7 +338,7 @@ describe("call failures", () => {
     expect(made).toMatchObject([{ closed: 0 }]);
   });
 
-  test("uses the transport's keepalive to distinguish a slow broker from an unresponsive one", async () => {
+  test("keeps the transport after a timeout if its keepalive shows recent activity", async () => {
     const { createTransport, ...fakes } = fakeTransports();
     let silentMs = 0;
     const { begin } = setUp({
@@ -399,7 +399,7 @@ describe("BROKER_SILENT warning", () => {
 });
 
 describe("events and status", () => {
-  test('emits "connected" once per transport, and "disconnected" only after "connected"', async () => {
+  test('emits "connected" and "disconnected" once per established connection', async () => {
     const { succeed, failWith, events } = setUp();
     await failWith(a, failure("unreachable"));
     await succeed(a);
@@ -414,7 +414,7 @@ describe("events and status", () => {
     ]);
   });
 
-  test("reports calls in flight and whether the broker has responded", async () => {
+  test("reports each broker's in-flight call count and response state in status()", async () => {
     const { begin, brokers } = setUp();
     const first = await begin(a);
     await begin(a);
@@ -498,7 +498,7 @@ describe("close()", () => {
     expect(made).toEqual([]);
   });
 
-  test("rejects a call that was waiting for a token without opening a transport", async () => {
+  test("rejects a call that is waiting for a token when the client closes", async () => {
     const token = Promise.withResolvers<string>();
     const { made, brokers, call } = setUp({ token: () => token.promise });
     const result = watch(call(a));
@@ -583,7 +583,7 @@ describe("call cancellation", () => {
     expect([one.told, one.inFlight()]).toEqual([[], 0]);
   });
 
-  test("skips the result callbacks and releases the transport if an event listener cancels the call", async () => {
+  test("skips the result callbacks if an event listener cancels the call", async () => {
     const one = single({ onEvent: () => one.call.cancel() });
     one.call.begin();
     await settled();
@@ -592,7 +592,7 @@ describe("call cancellation", () => {
     expect([one.told, one.inFlight()]).toEqual([["sending", "sent"], 0]);
   });
 
-  test("does not retry a rejected token if an event listener cancels the call", async () => {
+  test("does not retry after UNAUTHENTICATED if an event listener cancels the call", async () => {
     const one = single({ token: "abc", onEvent: () => one.call.cancel() });
     one.call.begin();
     await settled();

@@ -83,7 +83,7 @@ function setUp(token?: TokenSource) {
 const failure = (kind: FailureKind, words = `it was ${kind}`) => new CallFailure(kind, words);
 const refused = () => new CallFailure("status", "Invalid token", { status: Code.Unauthenticated });
 
-test("sends the token and broker URL, delivers messages and returns flow-control credit", async () => {
+test("opens a stream with the request headers and delivers its messages", async () => {
   const { open, last } = setUp("a-secret-token");
   const { told } = open();
   await settled();
@@ -102,8 +102,8 @@ test("sends the token and broker URL, delivers messages and returns flow-control
   expect(last().taken).toBe(2 * message.length);
 });
 
-describe("a stream's connection", () => {
-  test("stays open while the stream is open but idle, and closes once unused", () => {
+describe("stream connections", () => {
+  test("keeps a connection open until its idle stream ends", () => {
     const { open, last, inFlight, transports } = setUp();
     open();
     last().broker.onOpen();
@@ -118,7 +118,7 @@ describe("a stream's connection", () => {
   test.each([
     ["without messages", 0],
     ["with messages", 2],
-  ])("stays open when an hour-old stream %s is cancelled", (_, messages) => {
+  ])("keeps the connection open after cancelling an hour-old stream %s", (_, messages) => {
     const { open, last, inFlight, events } = setUp();
     const { told, stream } = open();
     last().broker.onOpen();
@@ -133,7 +133,7 @@ describe("a stream's connection", () => {
     expect(events.map(({ type }) => type)).toEqual(["connected"]);
   });
 
-  test("is replaced when the stream fails with a lost connection", () => {
+  test("opens a new connection after a stream loses its connection", () => {
     const { open, last, inFlight, events, transports } = setUp();
     const { told } = open();
     last().broker.onOpen();
@@ -145,7 +145,7 @@ describe("a stream's connection", () => {
     expect(transports()).toBe(2);
   });
 
-  test.each([0, 1])("is marked as replaced for other streams after a failure (%d messages received)", (messages) => {
+  test.each([0, 1])("marks a stream with %d received messages as stale when its connection is lost", (messages) => {
     const { open, last } = setUp();
     const { stream } = open();
     last().broker.onOpen();
@@ -161,13 +161,13 @@ describe("a stream's connection", () => {
   });
 });
 
-describe("a rejected token", () => {
+describe("UNAUTHENTICATED responses", () => {
   const tokens = () => {
     let made = 0;
     return () => `token-number-${++made}`;
   };
 
-  test.each([false, true])("is refreshed and the stream is reopened (response headers received: %s)", async (begun) => {
+  test.each([false, true])("reopens the stream with a new token (headers received: %s)", async (begun) => {
     const { open, asked, last, inFlight } = setUp(tokens());
     const { told } = open();
     await settled();
@@ -185,7 +185,7 @@ describe("a rejected token", () => {
     expect([told, inFlight()]).toEqual([["open", "p"], [1]]);
   });
 
-  test("fails the stream without a retry once messages have been received", async () => {
+  test("does not reopen a stream that has already received messages", async () => {
     const { open, asked, last, inFlight } = setUp(tokens());
     const { told } = open();
     await settled();
@@ -211,7 +211,7 @@ describe("stream failures", () => {
     expect(told.at(-1)).toMatchObject({ kind: "reset", message: "no [secret] here" });
   });
 
-  test("times out a stream that does not open, but not an open stream that is idle", () => {
+  test("applies the timeout only while the stream is opening", () => {
     const { open, last, asked } = setUp();
     const late = open();
     vi.advanceTimersByTime(4_900);
@@ -239,7 +239,7 @@ describe("stream failures", () => {
   });
 });
 
-test("invokes no callbacks for a stream that is cancelled before it opens", async () => {
+test("invokes no callbacks if the stream is cancelled while opening", async () => {
   const { open, asked, inFlight } = setUp(() => "a-token");
   const { told, stream } = open();
   stream.cancel();

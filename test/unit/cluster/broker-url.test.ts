@@ -43,7 +43,7 @@ describe("normaliseUrl", () => {
     expect(normaliseUrl("http://broker:7000", true)).toBe("http://broker:7000");
   });
 
-  test("keeps an explicit port before a trailing slash", () => {
+  test("keeps the port of a URL with a trailing slash", () => {
     expect(normaliseUrl("broker:80/", false)).toBe("http://broker");
     expect(normaliseUrl("broker:443/", true)).toBe("https://broker");
   });
@@ -91,7 +91,7 @@ describe("normaliseUrl", () => {
   });
 });
 
-test("suggests both interpretations of an ambiguous IPv6 address and port", () => {
+test("suggests two corrections for an IPv6 address with an ambiguous port", () => {
   expect(() => normaliseUrl("::1:6650", false)).toThrow("[::1]:6650");
   expect(() => normaliseUrl("::1:6650", false)).toThrow("[::1:6650]");
 });

@@ -32,11 +32,11 @@ function counter(validMs?: number) {
 }
 
 describe("authorization header", () => {
-  test("is omitted without a token", async () => {
+  test("omits the header if no token is configured", async () => {
     expect(await make(undefined).authorization("http://elsewhere:1")).toBeUndefined();
   });
 
-  test("never expires for a static token", async () => {
+  test("uses a static token indefinitely", async () => {
     const { authorization } = make("abc");
     expect(await authorization(url)).toBe("Bearer abc");
     vi.setSystemTime(start + 10 ** 12);
@@ -54,7 +54,7 @@ describe("authorization header", () => {
 });
 
 describe("token functions", () => {
-  test("caches a token without an expiry indefinitely", async () => {
+  test("caches a token indefinitely if the token has no expiry time", async () => {
     const { source, asked } = counter();
     const { authorization } = make(source);
     await authorization(url);
@@ -73,7 +73,7 @@ describe("token functions", () => {
     expect(source).toHaveBeenCalledTimes(1);
   });
 
-  test("refreshes the token shortly before it expires", async () => {
+  test("refreshes the token shortly before its expiry time", async () => {
     const { source, asked } = counter(60_000);
     const { authorization } = make(source);
     expect(await authorization(url)).toBe("Bearer t1");
@@ -91,7 +91,7 @@ describe("token functions", () => {
     expect(await authorization(url)).toBe("Bearer t2");
   });
 
-  test("calls the token function again after it fails", async () => {
+  test("calls the token function again after a failed token request", async () => {
     let asked = 0;
     const { authorization } = make(() => (++asked === 1 ? Promise.reject(new Error("no token today")) : "abc"));
     await rejection(authorization(url));
@@ -99,7 +99,7 @@ describe("token functions", () => {
   });
 
   // Not PROTOCOL, which would blame a broker that has not been contacted yet.
-  test("rejects with UNAUTHENTICATED and the token function's error as the cause", async () => {
+  test("rejects with UNAUTHENTICATED if the token function fails", async () => {
     const cause = new Error("no token today");
     const error = await rejection(make(() => Promise.reject(cause)).authorization(url));
     expect(error).toBeInstanceOf(DanubeError);
@@ -118,7 +118,7 @@ test("returns a cached token synchronously", async () => {
 });
 
 describe("refused()", () => {
-  test("refreshes the token and returns true to request a retry", async () => {
+  test("requests a retry with a refreshed token", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
@@ -140,7 +140,7 @@ describe("refused()", () => {
     expect(asked()).toBe(2);
   });
 
-  test("retries a static token without the Bearer prefix, then restores the prefix", async () => {
+  test("requests one retry without the Bearer prefix for a static token", async () => {
     const { authorization, refused } = make("abc");
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
     expect(await authorization(url)).toBe("abc");
@@ -148,7 +148,7 @@ describe("refused()", () => {
     expect(await authorization(url)).toBe("Bearer abc");
   });
 
-  test("switches the header format once when concurrent calls are rejected", async () => {
+  test("toggles the Bearer prefix only once when concurrent calls are rejected", async () => {
     const { authorization, refused } = make("abc");
     const header = (await authorization(url)) as string;
     expect([1, 2, 3].map(() => refused(header, 1))).toEqual([true, true, true]);
@@ -158,7 +158,7 @@ describe("refused()", () => {
     expect(await authorization(url)).toBe("abc");
   });
 
-  test("on repeated rejections, refreshes the token, then omits the Bearer prefix, then fails", async () => {
+  test("stops retrying after one token refresh and one retry without the Bearer prefix", async () => {
     const { source, asked } = counter();
     const { authorization, refused } = make(source);
     expect(refused((await authorization(url)) as string, 1)).toBe(true);
@@ -186,7 +186,7 @@ describe("plaintext connections", () => {
     expect(await rejection(authorization("http://10.1.2.3:6650"))).toMatchObject({ code: "UNAUTHENTICATED" });
   });
 
-  test("sends the token to loopback addresses, and to remote hosts with allowInsecure", async () => {
+  test("sends the token without TLS if the host is loopback or allowInsecure is set", async () => {
     expect(await make("abc").authorization("http://127.0.0.1:6650")).toBe("Bearer abc");
     expect(await make("abc", true).authorization("http://broker.example:6650")).toBe("Bearer abc");
   });
@@ -207,7 +207,7 @@ describe("token validation", () => {
     `s3cret${"x".repeat(16_384)}`,
   ];
 
-  test.each(bad)("rejects the token %j without including it in the error", async (token) => {
+  test.each(bad)("rejects the token %j and omits the token from the error", async (token) => {
     const sources: TokenSource[] = [token, () => token, async () => ({ token, expiresAtMs: start + 60_000 })];
     for (const source of sources) {
       const error = await rejection(make(source).authorization(url));
@@ -219,7 +219,7 @@ describe("token validation", () => {
     }
   });
 
-  test("strips a trailing newline from the token and redacts the stripped value", async () => {
+  test("strips a trailing newline from the token", async () => {
     for (const source of ["s3cret-token\n", () => "s3cret-token\r\n"]) {
       const { authorization, hide } = make(source);
       expect(await authorization(url)).toBe("Bearer s3cret-token");

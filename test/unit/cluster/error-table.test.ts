@@ -33,7 +33,7 @@ describe("known broker errors and variants of their messages", () => {
   const failure = (code: Code, text: string) =>
     code === Code.Canceled ? new CallFailure("reset", text) : status(code, text);
 
-  test.each(judged.map((row) => ({ row, name: row.id })))("classifies $name", ({ row }) => {
+  test.each(judged.map((row) => ({ row, name: row.id })))("classifies the broker error $name", ({ row }) => {
     for (const rpc of row.rpcs.filter(isJudged)) {
       for (const text of spellings(filled(row.words))) {
         const { error, action } = judge(rpc, failure(row.status as Code, text));
@@ -67,13 +67,13 @@ describe("other calls and partial error messages", () => {
     ["RegisterSchema", Code.Internal, "Failed to parse the definition", "SCHEMA_REJECTED", "fail"],
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
     ["DeleteSchemaVersion", Code.Internal, "Failed to delete schema version: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
-  ])("classifies a failed %s call with status %s and message: %s", (call, code, text, expected, action) => {
+  ])('classifies a %s failure with status %s and message "%s"', (call, code, text, expected, action) => {
     expect(judge(call, status(code, text))).toMatchObject({ error: { code: expected }, action });
   });
 });
 
 describe("transport failures", () => {
-  test("keeps retrying producer and consumer calls after a stream reset, but limits registry retries", () => {
+  test("chooses the recovery action for a stream reset based on the RPC method", () => {
     const actionOf = (call: AnyCall) => judge(call, new CallFailure("reset", "RST_STREAM")).action;
     const calls = [
       "TopicLookup",
@@ -134,7 +134,7 @@ describe("unrecognized error messages", () => {
     expect(judge("TopicLookup", status(code, "what is this"))).toMatchObject({ error: { code: expected }, action });
   });
 
-  test("defers to a producer health check when SendMessage fails with PERMISSION_DENIED", () => {
+  test("requests a producer health check when SendMessage fails with PERMISSION_DENIED", () => {
     for (const text of ["", "Unable to publish the message: the disk is full", "something else altogether"]) {
       expect(judge("SendMessage", status(Code.PermissionDenied, text))).toMatchObject({
         action: "ask",
@@ -167,7 +167,7 @@ describe("unrecognized error messages", () => {
 describe("keywords in topic and subscription names", () => {
   const named = "/default/exclusive-offers";
 
-  test('does not report an exclusive producer conflict just because the topic name contains "exclusive"', () => {
+  test('ignores the word "exclusive" in a topic name when classifying a producer error', () => {
     const text = `Not able to create the Producer: ${named} could not be locked`;
     expect(judge("CreateProducer", status(Code.PermissionDenied, text), named)).toMatchObject({
       action: "again",
@@ -182,7 +182,7 @@ describe("keywords in topic and subscription names", () => {
     });
   });
 
-  test('looks up an unloaded topic again even if its name contains "exclusive"', () => {
+  test('repeats the lookup for an unloaded topic whose name contains "exclusive"', () => {
     const text = `Not able to subscribe to the topic ${named} due to Topic ${named} not found in registry`;
     expect(judge("Subscribe", status(Code.PermissionDenied, text), named)).toMatchObject({
       action: "locate",
@@ -192,7 +192,7 @@ describe("keywords in topic and subscription names", () => {
 });
 
 describe("send outcome", () => {
-  test('is "rejected" for an error status, or "unknown" if the message may have been accepted', () => {
+  test('reports the outcome "unknown" only if the broker may have accepted the message', () => {
     const outcome = (code: Code, text = "x") => judge("SendMessage", status(code, text)).error.outcome;
     for (const code of [Code.NotFound, Code.PermissionDenied, Code.Unauthenticated, Code.OutOfRange]) {
       expect(outcome(code, "message length too large")).toBe("rejected");
@@ -214,7 +214,7 @@ describe("send outcome", () => {
 });
 
 describe("error classification", () => {
-  test("includes the call, topic and broker message in the error, with the failure as its cause", () => {
+  test("includes the RPC method, topic and broker's message in the error", () => {
     const failure = status(Code.NotFound, "The producer with id 7 does not exist");
     const { error } = judge("SendMessage", failure);
     expect(error.message).toBe(`SendMessage for ${topic}: The producer with id 7 does not exist`);
@@ -235,7 +235,7 @@ describe("error classification", () => {
     expect(verdict.error).toBe(error);
   });
 
-  test("maps any other thrown value to PROTOCOL without a retry", () => {
+  test("maps an unexpected exception to PROTOCOL without a retry", () => {
     for (const reason of [new Error("bug"), "text", undefined, null]) {
       const verdict = judge("SendMessage", reason);
       expect(verdict).toMatchObject({ action: "fail", error: { code: "PROTOCOL" } });

@@ -11,7 +11,7 @@ afterEach(() => void vi.useRealTimers());
 const silent: FakeBroker = { lookup: () => new Promise(() => {}) };
 
 describe("bootstrap brokers", () => {
-  test("tries seed brokers in order and starts the next lookup at the seed that responded", async () => {
+  test("starts the next lookup at the seed broker that last responded", async () => {
     const { find, asked } = lookupAmong({ [b]: says(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
     expect(asked).toEqual([`${a} ${topic}`, `${b} ${topic}`]);
@@ -20,7 +20,7 @@ describe("bootstrap brokers", () => {
     expect(asked).toEqual([`${b} ${topic}`]);
   });
 
-  test("wraps around the seed list when the preferred seed fails", async () => {
+  test("wraps around the seed list when the preferred seed broker fails", async () => {
     const { find, asked, brokers } = lookupAmong({ [b]: says(connectTo(b)) }, { seeds: [a, b, c] });
     await find();
     delete brokers[b];
@@ -30,7 +30,7 @@ describe("bootstrap brokers", () => {
     expect(asked.map((call) => call.split(" ")[0])).toEqual([b, c, a]);
   });
 
-  test("also queries the next seed after one second without a response", async () => {
+  test("queries the next seed broker after one second without a response", async () => {
     const { find } = lookupAmong({ [a]: silent, [b]: says(connectTo(b)) });
     const result = watch(find());
     await vi.advanceTimersByTimeAsync(999);
@@ -51,7 +51,7 @@ describe("bootstrap brokers", () => {
     expect(result.value).toMatchObject({ target: { url: b } });
   });
 
-  test("does not try other seeds after an authentication, permission or argument error", async () => {
+  test("does not try other seed brokers after a non-retryable error", async () => {
     for (const code of [Code.PermissionDenied, Code.Unauthenticated, Code.InvalidArgument]) {
       const refusal = new CallFailure("status", "no", { status: code });
       const { failure, asked } = lookupAmong({ [a]: fails(refusal), [b]: says(connectTo(b)) });
@@ -60,7 +60,7 @@ describe("bootstrap brokers", () => {
     }
   });
 
-  test("skips an unavailable seed", async () => {
+  test("skips an unavailable seed broker", async () => {
     const { find } = lookupAmong({
       [a]: fails(new CallFailure("status", "no leader", { status: Code.Unavailable })),
       [b]: says(connectTo(b)),
@@ -68,7 +68,7 @@ describe("bootstrap brokers", () => {
     expect((await find()).target.url).toBe(b);
   });
 
-  test("aggregates the failures of all seeds and reports the most retryable kind", async () => {
+  test("aggregates the failures of all seed brokers into one error", async () => {
     const { failure } = lookupAmong({ [a]: fails(new CallFailure("garbled", "a is a web server")) });
     const reason = await failure();
     expect(reason).toBeInstanceOf(CallFailure);
@@ -77,7 +77,7 @@ describe("bootstrap brokers", () => {
     expect((reason.cause as AggregateError).errors).toHaveLength(2);
   });
 
-  test("rethrows the failure of a single seed unchanged", async () => {
+  test("rethrows the original failure if there is only one seed broker", async () => {
     const garbled = new CallFailure("garbled", "a web server");
     const { failure } = lookupAmong({ [a]: fails(garbled) }, { seeds: [a] });
     expect(await failure()).toBe(garbled);
@@ -85,14 +85,14 @@ describe("bootstrap brokers", () => {
 });
 
 describe("Connect responses", () => {
-  test("keeps the URL that responded, regardless of the advertised address", async () => {
+  test("uses the responding broker's URL instead of the advertised address", async () => {
     for (const advertised of ["http://0.0.0.0:6650", "http://container-7:6650", "http://b:1", ""]) {
       const { find } = lookupAmong({ [a]: says(connectTo(advertised)) });
       expect((await find()).target).toEqual({ url: a, behindProxy: undefined });
     }
   });
 
-  test("keeps the URL that responded even if the advertised address is invalid", async () => {
+  test("uses the responding broker's URL even if the advertised address is invalid", async () => {
     const { find } = lookupAmong({ [a]: says(connectTo("my broker:6650")) });
     expect((await find()).target.url).toBe(a);
   });
@@ -109,7 +109,7 @@ describe("Connect responses", () => {
 });
 
 describe("NOT_FOUND responses", () => {
-  test("reports the topic as unassigned and routes its calls to the seed that responded", async () => {
+  test("reports the topic as unassigned after a NOT_FOUND response", async () => {
     const { find, asked } = lookupAmong({ [b]: says(notFound) });
     expect(await find()).toEqual({
       topic,
@@ -157,7 +157,7 @@ describe("proxy mode", () => {
     expect((await mistaken.find()).target.behindProxy).toBe(two);
   });
 
-  test("finds the new owner, or reports the broker's URL, when a proxied broker is down", async () => {
+  test("repeats the lookup when a broker behind the proxy is down", async () => {
     const dead = redirectTo("http://proxy:1", named(one));
     const { failure } = lookupAmong({ [a]: says(dead) }, { seeds: [a] });
     const reason = await failure();
@@ -177,7 +177,7 @@ describe("proxy mode", () => {
 });
 
 describe("gateway mode", () => {
-  test("routes all calls through the gateway with the owner's URL", async () => {
+  test("routes all calls through the gateway and specifies the topic owner's URL", async () => {
     const broker = "http://broker-2:6650";
     for (const answer of [connectTo(broker), redirectTo(broker)]) {
       const { find } = lookupAmong({ [a]: says(answer), [broker]: says(connectTo(broker)) }, { gateway: true });
@@ -192,7 +192,7 @@ describe("gateway mode", () => {
 });
 
 describe("invalid or excessive advertised addresses", () => {
-  test("limits the number of discovered brokers that are remembered", async () => {
+  test("limits the number of cached broker addresses", async () => {
     let made = 0;
     // Each lookup is redirected to a different broker that does not exist.
     const { find, asked } = lookupAmong(
@@ -232,14 +232,14 @@ describe("TLS-terminating proxies", () => {
     ["https://danube.example", "http://danube.example"],
     ["https://[::1]:8443", "http://[0:0:0:0:0:0:0:1]:8443"],
     ["http://danube.example:8080", "https://danube.example:8080"],
-  ])("uses the seed %s for the advertised address %s", async (seed, advertised) => {
+  ])("uses the seed URL %s for the advertised address %s", async (seed, advertised) => {
     for (const secure of [true, false]) {
       const { target } = await find([seed], advertised, { secure: secure && seed.startsWith("https:") });
       expect(target).toEqual({ url: seed, behindProxy: proxied.brokerUrl, advertised });
     }
   });
 
-  test("matches an address from mapBrokerUrl against all seeds", async () => {
+  test("matches the result of mapBrokerUrl against every seed URL", async () => {
     const [seed, other] = ["https://localhost:8443", "https://localhost:8444"];
     const mapBrokerUrl = (url: string) => url.replace("danube.internal", "localhost");
     for (const url of [seed, other]) {
@@ -248,7 +248,7 @@ describe("TLS-terminating proxies", () => {
     }
   });
 
-  test("rejects a plaintext address with a different port or host", async () => {
+  test("rejects a plaintext address whose host or port differs from the TLS seed URL", async () => {
     for (const advertised of ["http://danube.example:8444", "http://other.example:8443"]) {
       await expect(find(["https://danube.example:8443"], advertised, { secure: true })).rejects.toMatchObject({
         kind: "garbled",
@@ -256,7 +256,7 @@ describe("TLS-terminating proxies", () => {
     }
   });
 
-  test("rejects a downgrade from a TLS seed to a plaintext seed", async () => {
+  test("rejects a downgrade from a TLS seed broker to a plaintext seed broker", async () => {
     const seeds = ["https://a.example:1", "http://b.example:1"];
     await expect(find(seeds, "http://b.example:1")).rejects.toThrow("refusing to downgrade from TLS to plaintext");
   });

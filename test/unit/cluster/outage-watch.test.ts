@@ -64,7 +64,7 @@ function trial(says: Record<string, Says>, token?: TokenSource) {
 }
 
 describe("when no broker responds", () => {
-  test("warns after one second and includes each seed's failure and the retry timeout", async () => {
+  test("warns after one second if all seed brokers refuse connections", async () => {
     const { call, told } = trial({ [a]: refused(a), [b]: refused(b) });
     const end = call(30_000);
     await vi.advanceTimersByTimeAsync(999);
@@ -76,7 +76,7 @@ describe("when no broker responds", () => {
     end();
   });
 
-  test("warns about unresponsive seeds after waiting one second for each seed", async () => {
+  test("waits one second per unresponsive seed broker before warning", async () => {
     const { call, told } = trial({ [a]: "nothing", [b]: "nothing" });
     const end = call();
     await vi.advanceTimersByTimeAsync(1_900);
@@ -96,7 +96,7 @@ describe("when no broker responds", () => {
     end();
   });
 
-  test("reports a missing token without including the token function's error message", async () => {
+  test("omits the token function's error message from the warning", async () => {
     const { call, told } = trial({ [a]: "yes" }, () => Promise.reject(new Error("the password is hunter2")));
     const end = call();
     await vi.advanceTimersByTimeAsync(2_000);
@@ -148,7 +148,7 @@ describe("false alarms", () => {
   test.each<[string, Says]>([
     ["unreachable", refused(a)],
     ["unresponsive", "nothing"],
-  ])("does not warn when only one of two seeds is %s", async (_, word) => {
+  ])("does not warn when only one of two seed brokers is %s", async (_, word) => {
     const { call, told } = trial({ [a]: word, [b]: "yes" });
     for (let i = 0; i < 10; i++) {
       call();
@@ -165,7 +165,7 @@ describe("false alarms", () => {
     end();
   });
 
-  test("does not warn when the event loop was blocked while responses were pending", async () => {
+  test("does not warn if a blocked event loop delayed the responses", async () => {
     const { call, told, says } = trial({ [a]: refused(a) });
     call();
     await vi.advanceTimersByTimeAsync(200);
@@ -178,7 +178,7 @@ describe("false alarms", () => {
 });
 
 describe("an unresponsive broker with queued messages", () => {
-  test("warns when no seed responds", async () => {
+  test("warns when no seed broker responds", async () => {
     const { doubt, told } = trial({ [a]: "nothing" });
     for (let i = 0; i < 20; i++) {
       doubt();
@@ -187,7 +187,7 @@ describe("an unresponsive broker with queued messages", () => {
     expect(told).toEqual([expect.stringContaining("http://a:1 has not responded")]);
   });
 
-  test("does not warn when another seed responds", async () => {
+  test("does not warn when another seed broker responds", async () => {
     const { doubt, told } = trial({ [a]: "nothing", [b]: "yes" });
     for (let i = 0; i < 20; i++) {
       doubt();

@@ -39,7 +39,7 @@ function setUp() {
 }
 
 describe("owner()", () => {
-  test("shares one lookup per topic between concurrent callers and caches the result", async () => {
+  test("shares one lookup per topic between concurrent callers", async () => {
     const { ownership, lookups } = setUp();
     const asked = Array.from({ length: 10 }, () => ownership.owner(topic));
     void ownership.owner("/default/other");
@@ -52,7 +52,7 @@ describe("owner()", () => {
     expect(ownership.status()).toEqual([owner]);
   });
 
-  test("rejects all waiting callers when a lookup fails, and repeats the lookup on the next call", async () => {
+  test("rejects all waiting callers when a lookup fails", async () => {
     const { ownership, lookups } = setUp();
     const asked = [rejection(ownership.owner(topic)), rejection(ownership.owner(topic))];
     await settled();
@@ -75,7 +75,7 @@ describe("owner()", () => {
     expect(lookups).toHaveLength(2);
   });
 
-  test("aborts a lookup when no caller is waiting for it, and ignores its result", async () => {
+  test("aborts a lookup when no callers are waiting", async () => {
     const { ownership, lookups } = setUp();
     const controller = new AbortController();
     const asked = rejection(ownership.owner(topic, controller.signal));
@@ -94,7 +94,7 @@ describe("owner()", () => {
     expect(await ownership.owner(topic, AbortSignal.abort())).toBe(owner);
   });
 
-  test("emits owner-found after a lookup", async () => {
+  test('emits an "owner-found" event after a lookup', async () => {
     const { events, learn } = setUp();
     await learn(ownerAt("http://a"));
     expect(events).toEqual([{ type: "owner-found", topic, url: "http://a", brokerUrl: "http://a/advertised" }]);
@@ -102,7 +102,7 @@ describe("owner()", () => {
 });
 
 describe("forget()", () => {
-  test("evicts the owner and emits owner-lost", async () => {
+  test('evicts the cached topic owner and emits an "owner-lost" event', async () => {
     const { ownership, learn, events } = setUp();
     ownership.forget(await learn(ownerAt("http://a")), because);
     expect(ownership.status()).toEqual([]);
@@ -110,7 +110,7 @@ describe("forget()", () => {
     expect((await learn(ownerAt("http://b"))).target.url).toBe("http://b");
   });
 
-  test("emits owner-lost once when called twice for the same owner", async () => {
+  test('emits only one "owner-lost" event if the same owner is evicted twice', async () => {
     const { ownership, learn, events } = setUp();
     const owner = await learn(ownerAt("http://a"));
     ownership.forget(owner, because);
@@ -118,7 +118,7 @@ describe("forget()", () => {
     expect(events.filter(({ type }) => type === "owner-lost")).toHaveLength(1);
   });
 
-  test("does not evict a more recently found owner", async () => {
+  test("keeps a newer topic owner when an outdated owner is evicted", async () => {
     const { ownership, learn } = setUp();
     const old = await learn(ownerAt("http://a"));
     ownership.forget(old, because);
@@ -140,7 +140,7 @@ describe("forget()", () => {
 });
 
 describe("confirm()", () => {
-  test("caches a broker as the owner once it has accepted a call for an unassigned topic", async () => {
+  test("caches the confirmed broker as the owner of an unassigned topic", async () => {
     const { ownership, learn, events, lookups } = setUp();
     const found = await learn(ownerAt("http://seed", { assigned: false }));
     const confirmed = ownership.confirm(found);
@@ -160,7 +160,7 @@ describe("confirm()", () => {
     expect(events).toHaveLength(1);
   });
 
-  test("restores an owner that another call evicted", async () => {
+  test("restores an evicted topic owner to the cache", async () => {
     const { ownership, learn } = setUp();
     const owner = await learn(ownerAt("http://a"));
     ownership.forget(owner, because);
@@ -168,7 +168,7 @@ describe("confirm()", () => {
     expect(ownership.status()).toEqual([owner]);
   });
 
-  test("does not replace a different cached owner", async () => {
+  test("does not overwrite the cache if a different topic owner is cached", async () => {
     const { ownership, learn } = setUp();
     const found = await learn(ownerAt("http://seed", { assigned: false }));
     const other = await learn(ownerAt("http://b"));
@@ -193,7 +193,7 @@ describe("stale lookup results", () => {
   });
 });
 
-test("forget() evicts the owner returned by a repeated confirm() call", async () => {
+test("forget() evicts a topic owner that was confirmed twice", async () => {
   const { ownership, learn, events } = setUp();
   const unassigned = ownerAt("http://a", { assigned: false });
   const first = ownership.confirm(unassigned);
@@ -230,7 +230,7 @@ describe("unused owners", () => {
     }
   });
 
-  test("resolves a pending lookup even if its topic was evicted as unused", async () => {
+  test("resolves a pending lookup even if the topic's cache entry was evicted", async () => {
     vi.useFakeTimers();
     try {
       const { ownership, lookups } = setUp();

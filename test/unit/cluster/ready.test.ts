@@ -24,13 +24,13 @@ const open = new AbortController().signal;
 const unreachable = (url: string) => new CallFailure("unreachable", `cannot connect to ${url}`);
 
 describe("firstAnswer", () => {
-  test("resolves as soon as one seed responds", async () => {
+  test("resolves as soon as one seed broker responds", async () => {
     const fake = fakeBrokers({ a: unreachable("a"), b: undefined, c: undefined });
     await firstAnswer(["a", "b", "c"], fake.brokers, 1_000, open);
     expect(fake.asked).toEqual(["HealthCheck a", "HealthCheck b"]);
   });
 
-  test("queries each seed once and includes every failure in the error", async () => {
+  test("includes the failure of every seed broker in the error", async () => {
     const fake = fakeBrokers({ a: unreachable("a"), b: unreachable("b") });
     const error = await rejection(firstAnswer(["a", "b"], fake.brokers, 1_000, open));
     expect(error).toBeInstanceOf(DanubeError);
@@ -52,7 +52,7 @@ describe("firstAnswer", () => {
     expect((error as { cause: Error }).cause).toBeInstanceOf(DanubeError);
   });
 
-  test("rejects with a retryable error if any seed's failure is transient", async () => {
+  test("rejects with a retryable error if any seed broker has a transient failure", async () => {
     const fake = fakeBrokers({ a: new CallFailure("garbled", "a web server"), b: unreachable("b") });
     const error = await rejection(firstAnswer(["a", "b"], fake.brokers, 1_000, open));
     expect(error).toMatchObject({ code: "UNAVAILABLE", retryable: true });

@@ -52,7 +52,7 @@ describe("recover", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test.each<Action>(["fail", "ask"])('does not retry on action "%s"', async (action) => {
+  test.each<Action>(["fail", "ask"])('does not retry if the recovery action is "%s"', async (action) => {
     const { result, log, errors, attempts } = setUp([action]);
     await settled();
     expect(result).toEqual({ state: "rejected", value: errors[0] });
@@ -60,7 +60,7 @@ describe("recover", () => {
     expect(log).toEqual([]);
   });
 
-  test('evicts the owner and retries with backoff if the recovery action is "locate"', async () => {
+  test('evicts the cached topic owner before retrying if the recovery action is "locate"', async () => {
     const { result, log, attempts } = setUp(["locate", "locate"]);
     await settled();
     expect(log).toEqual(["forget failure 1", "retry 1 of /default/t in 100: failure 1"]);
@@ -75,14 +75,14 @@ describe("recover", () => {
     expect(log.slice(2)).toEqual(["forget failure 2", "retry 2 of /default/t in 200: failure 2"]);
   });
 
-  test('retries without evicting the owner if the recovery action is "again"', async () => {
+  test('keeps the cached topic owner and retries if the recovery action is "again"', async () => {
     const { result, log } = setUp(["again"]);
     await vi.advanceTimersByTimeAsync(100);
     expect(result.state).toBe("resolved");
     expect(log).toEqual(["retry 1 of /default/t in 100: failure 1"]);
   });
 
-  test('allows at most five consecutive retries for the "again" action', async () => {
+  test('retries at most five times in a row if the recovery action is "again"', async () => {
     const five = setUp(repeat("again", 5));
     await vi.advanceTimersByTimeAsync(100_000);
     expect(five.result.state).toBe("resolved");
@@ -92,13 +92,13 @@ describe("recover", () => {
     expect(six.attempts()).toBe(6);
   });
 
-  test('resets the retry count of the "again" action after a "locate" action', async () => {
+  test('resets the retry count when the recovery action is "locate"', async () => {
     const { result } = setUp([...repeat("again", 5), "locate", ...repeat("again", 5)]);
     await vi.advanceTimersByTimeAsync(100_000);
     expect(result.state).toBe("resolved");
   });
 
-  test('does not limit the number of retries for the "locate" action', async () => {
+  test('retries indefinitely if the recovery action is "locate"', async () => {
     const { result, attempts } = setUp(repeat("locate", 60));
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(result.state).toBe("resolved");
@@ -118,7 +118,7 @@ describe("recover", () => {
     expect(attempts()).toBe(2);
   });
 
-  test("does not evict the owner or emit an event for a failure that follows an abort", async () => {
+  test("keeps the cached topic owner if an attempt fails after the signal aborts", async () => {
     const { result, log, errors } = setUp(["locate"], { signal: AbortSignal.abort() });
     await settled();
     expect(result).toEqual({ state: "rejected", value: errors[0] });
@@ -188,7 +188,7 @@ describe("recover", () => {
     }
   });
 
-  test('the "repeat" action retries indefinitely without evicting the owner or resetting the retry count', async () => {
+  test('retries indefinitely if the recovery action is "repeat"', async () => {
     const patient = setUp(repeat("repeat", 60));
     await vi.advanceTimersByTimeAsync(1_000_000);
     expect(patient.result.state).toBe("resolved");

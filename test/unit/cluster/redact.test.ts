@@ -12,7 +12,7 @@ describe("redact", () => {
     expect(redact(failure, hide)).toBe(failure);
   });
 
-  test("redacts the message, keeps the failure kind and status, and drops the metadata", () => {
+  test("removes secrets and metadata from a failure", () => {
     const metadata = new Headers({ "x-heard": "canary" });
     const cause = new ConnectError("no canary\n", Code.NotFound, metadata);
     const failure = redact(new CallFailure("status", "no canary\n", { status: 5, metadata, cause }), hide);

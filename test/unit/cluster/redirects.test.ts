@@ -20,7 +20,7 @@ describe("Redirect responses", () => {
     expect((await find()).target.url).toBe(c);
   });
 
-  test("defaults the scheme to http, or to https if the seeds use TLS", async () => {
+  test("defaults a redirect address to https only if the seed brokers use TLS", async () => {
     const plain = lookupAmong({ [a]: says(redirectTo("c:1")), [c]: says(connectTo("c:1")) });
     expect((await plain.find()).target.url).toBe(c);
     const [seed, owner] = ["https://a:1", "https://c:1"];
@@ -41,7 +41,7 @@ describe("Redirect responses", () => {
     expect(mapBrokerUrl).toHaveBeenCalledWith("http://container-7:6650");
   });
 
-  test("reports the advertised address if it is invalid or mapBrokerUrl returns an invalid URL", async () => {
+  test("includes the advertised address in the error for an invalid redirect URL", async () => {
     const bad = await lookupAmong({ [a]: says(redirectTo("http://c/path")) }, { seeds: [a] }).failure();
     expect(bad.kind).toBe("garbled");
     expect(bad.message).toContain("http://c/path");
@@ -60,19 +60,19 @@ describe("Redirect responses", () => {
     expect(asked.length).toBeLessThan(10);
   });
 
-  test("escapes a redirect loop by finding the owner through another seed", async () => {
+  test("finds the topic owner through another seed broker after a redirect loop", async () => {
     const brokers = { [a]: says(redirectTo(b)), [b]: says(redirectTo(a)), [c]: says(connectTo(c)) };
     const { find } = lookupAmong(brokers, { seeds: [a, b, c] });
     expect((await find()).target.url).toBe(c);
   });
 
-  test("reports the topic as unassigned when longer topic names cause a redirect loop", async () => {
+  test("reports the topic as unassigned if topics with the same prefix cause a redirect loop", async () => {
     const names = [`${topic}-part-0`, `${topic}-part-1`];
     const { find } = lookupAmong({ [a]: says(redirectTo(b), names), [b]: says(redirectTo(a), names) });
     expect(await find()).toMatchObject({ assigned: false });
   });
 
-  test("reports an unreachable broker's URL, the broker that advertised the URL, and possible fixes", async () => {
+  test("suggests fixes in the error for a redirect to an unreachable broker", async () => {
     const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(redirectTo(c)) });
     const reason = await failure();
     expect(reason.kind).toBe("unreachable");
@@ -82,15 +82,15 @@ describe("Redirect responses", () => {
     expect(reason.message).toContain("proxy");
   });
 
-  test("finds the owner through another seed after a redirect to an unreachable broker", async () => {
+  test("tries another seed broker after a redirect to an unreachable broker", async () => {
     const { find } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
   });
 
   test.each([
-    ["queries only the seeds", "/default/other", []],
-    ["queries all known brokers if the name is ambiguous", `${topic}-eu`, ["http://d:1"]],
-  ])("after a redirect to an unreachable broker, %s", async (_, other, more) => {
+    ["queries only the seed brokers", "/default/other", []],
+    ["queries all known brokers for an ambiguous topic name", `${topic}-eu`, ["http://d:1"]],
+  ])("%s after a redirect to an unreachable broker", async (_, other, more) => {
     const d = "http://d:1";
     const { find, asked } = lookupAmong({
       [a]: { lookup: (name) => redirectTo(name === topic ? c : d), names: listing([topic, other]) },
@@ -121,7 +121,7 @@ describe("Redirect responses", () => {
     expect(dead.warnings()).toEqual([]);
   });
 
-  test("does not try other seeds when the redirect target denies permission", async () => {
+  test("does not try other seed brokers when the redirect target denies permission", async () => {
     const refusal = new CallFailure("status", "no binding grants", { status: Code.PermissionDenied });
     const { failure } = lookupAmong({ [a]: says(redirectTo(c)), [b]: says(connectTo(b)), [c]: fails(refusal) });
     expect(await failure()).toBe(refusal);
@@ -131,7 +131,7 @@ describe("Redirect responses", () => {
 describe("topic names with a common prefix", () => {
   const longer = `${topic}-eu`;
 
-  test("accepts a redirect for an unambiguous topic name before the broker has loaded the topic", async () => {
+  test("accepts a redirect immediately if the topic name is unambiguous", async () => {
     for (const answer of [redirectTo(c), notFound]) {
       const { find, warnings } = lookupAmong({
         [a]: says(redirectTo(c), [topic, "/default/other"]),
@@ -142,7 +142,7 @@ describe("topic names with a common prefix", () => {
     }
   });
 
-  test("polls all seeds for a Connect response when the topic name is ambiguous", async () => {
+  test("polls all seed brokers if the topic name is ambiguous", async () => {
     let loaded = false;
     const { find } = lookupAmong({
       // The redirect points to the owner of orders-eu. The owner of orders is b, which has not loaded it yet.
@@ -176,7 +176,7 @@ describe("topic names with a common prefix", () => {
     expect(result.value).toMatchObject({ target: { url: d } });
   });
 
-  test("discovers brokers via topics with the same first letter on Danube 0.17 or later", async () => {
+  test("discovers brokers by looking up similarly named topics on Danube 0.17 or later", async () => {
     const d = "http://d:1";
     const shorter = topic.slice(0, -1);
     const names = listing([shorter, topic, longer, "/default/other"]);
@@ -201,7 +201,7 @@ describe("topic names with a common prefix", () => {
     expect(result.value).toMatchObject({ target: { url: d } });
   });
 
-  test("discovers the owner without looking up all 1,000 topics in the namespace", async () => {
+  test("finds the topic owner without looking up all 1,000 topics in the namespace", async () => {
     const d = "http://d:1";
     const many = Array.from({ length: 1_000 }, (_, i) => `/default/t${String(i).padStart(4, "0")}`);
     const { find, asked } = lookupAmong(
@@ -238,7 +238,7 @@ describe("topic names with a common prefix", () => {
     ["/default/t-part-10", "/default/t-part-1"],
     ["/iot/temp/c", "/iot/temp"],
     ["/iot/temp/10", "/iot/temp/1"],
-  ])("resolves %s although %s exists, on brokers that cannot list a namespace", async (name, other) => {
+  ])("distinguishes topic %s from %s on brokers that cannot list a namespace", async (name, other) => {
     const { find } = lookupAmong({
       [a]: { ...says(redirectTo(c)), names: laterListing([name, other]) },
       [c]: says(redirectTo(c)),
@@ -247,7 +247,7 @@ describe("topic names with a common prefix", () => {
     expect((await find(name)).target.url).toBe(c);
   });
 
-  test("falls back to the redirect if there are several seeds and none returns a Connect response", async () => {
+  test("follows the redirect if none of several seed brokers confirms topic ownership", async () => {
     const { find, warnings } = lookupAmong({
       [a]: says(redirectTo(c), [topic, longer]),
       [b]: says(redirectTo(c)),
@@ -261,7 +261,7 @@ describe("topic names with a common prefix", () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("fails an ambiguous lookup through a single seed to avoid splitting the topic across brokers", async () => {
+  test("fails the lookup of an ambiguous topic name if there is only one seed broker", async () => {
     const { failure, warnings } = lookupAmong(
       { [a]: says(redirectTo(c), [topic, longer]), [c]: says(redirectTo(c)) },
       { seeds: [a] },
@@ -272,14 +272,14 @@ describe("topic names with a common prefix", () => {
     expect(warnings()).toEqual(["AMBIGUOUS_OWNER"]);
   });
 
-  test("reports a nonexistent topic as unassigned when its name is a prefix of another topic's name", async () => {
+  test("reports a nonexistent topic as unassigned if its name is a prefix of another topic", async () => {
     const { find } = lookupAmong({ [a]: says(redirectTo(c), [longer]), [c]: says(redirectTo(c)) });
     const result = watch(find());
     await vi.advanceTimersByTimeAsync(100);
     expect(result.value).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
   });
 
-  test("waits for a Connect response, then follows the redirect, if topics cannot be listed", async () => {
+  test("waits before following a redirect if topics cannot be listed", async () => {
     let loaded = false;
     const brokers = {
       [a]: says(redirectTo(c)),

@@ -19,7 +19,7 @@ describe("broker lists", () => {
     expect(resolveSeeds(given, false)).toEqual([a, b]);
   });
 
-  test("treats a list of only commas and whitespace as empty and rejects it", () => {
+  test("rejects a broker list that contains only commas and whitespace", () => {
     for (const given of ["", " ", ",", " ,\n", [""], ["", ","]]) {
       expect((thrown(() => resolveSeeds(given, false)) as Error).message).toBe('"brokers[0]" must not be empty');
       expect(listedIn(String(given))).toEqual([]);

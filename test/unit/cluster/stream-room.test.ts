@@ -109,7 +109,7 @@ describe("distributing streams across connections", () => {
     { allowed: 4, streams: 8, spread: [3, 3, 2] },
     { allowed: 100, streams: 150, spread: [99, 51] },
     { allowed: Number.POSITIVE_INFINITY, streams: 1_000, spread: [1_000] },
-  ])("with a limit of $allowed, distributes $streams streams as $spread", async ({ allowed, streams, spread }) => {
+  ])("splits $streams streams into $spread if the stream limit is $allowed", async ({ allowed, streams, spread }) => {
     const all = await allowing(allowed);
     const opened = all.open(streams);
     expect(all.spread()).toEqual(spread);
@@ -126,7 +126,7 @@ describe("distributing streams across connections", () => {
     expect(all.failures).toEqual([]);
   });
 
-  test("redistributes streams that were started before the broker advertised its limit", () => {
+  test("redistributes streams when the broker advertises its stream limit", () => {
     const { lines, open, answer, spread, failures, events } = setUp();
     open(8);
     expect(spread()).toEqual([8]);
@@ -162,7 +162,7 @@ describe("distributing streams across connections", () => {
 });
 
 describe("stream limit changes", () => {
-  test("keeps open streams and moves unary calls to a new connection when the limit drops", async () => {
+  test("moves unary calls to a new connection when the stream limit drops", async () => {
     const { lines, call, open, spread } = await allowing(4);
     const opened = open(3);
     lines[0]?.allow(2);
@@ -176,7 +176,7 @@ describe("stream limit changes", () => {
     expect(spread()).toEqual([3, 1]);
   });
 
-  test("uses the additional capacity when the limit rises", async () => {
+  test("uses the additional capacity when the stream limit rises", async () => {
     const { lines, open, spread } = await allowing(2);
     open(1);
     lines[0]?.allow(4);
@@ -184,7 +184,7 @@ describe("stream limit changes", () => {
     expect(spread()).toEqual([3]);
   });
 
-  test("waits without opening or closing connections while the limit is zero", async () => {
+  test("waits without reconnecting while the stream limit is zero", async () => {
     const { lines, brokers, open, spread, failures, events } = setUp();
     open(5);
     lines[0]?.allow(0);
@@ -200,7 +200,7 @@ describe("stream limit changes", () => {
   });
 });
 
-test("probes each stream over its own connection and isolates connection failures", async () => {
+test("sends each stream's health probe over that stream's connection", async () => {
   const { lines, open, call, answer, spread } = await allowing(4);
   const opened = open(6);
   expect(spread()).toEqual([3, 3]);
@@ -215,7 +215,7 @@ test("probes each stream over its own connection and isolates connection failure
   expect(opened.map((stream) => stream.isLeftBehind())).toEqual([false, false, false, true, true, true]);
 });
 
-test("probes a stream over the connection for unary calls if the stream's connection is full", async () => {
+test("sends a health probe over another connection if the stream's connection is full", async () => {
   const { lines, open, call, answer, spread } = await allowing(1);
   const [first, second] = open(2) as [BrokerStream, BrokerStream];
   await call(first.probe);
@@ -240,7 +240,7 @@ describe("TOO_MANY_STREAMS warning when the server's limit is unknown", () => {
     ["http://a:6650", false, 100],
     ["https://a:6650", true, 100],
     ["http://a:6650", true, 6],
-  ])("warns for %s (browser: %s) when %d streams are open", async (url, isPage, most) => {
+  ])("warns about connections to %s (browser: %s) with %d open streams", async (url, isPage, most) => {
     vi.stubGlobal("location", isPage ? { origin: "http://b" } : undefined);
     const { events, lines, call, open, answer } = setUp({ url });
     await call();

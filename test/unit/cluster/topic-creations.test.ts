@@ -8,7 +8,7 @@ const topic = "/default/t";
 const never = () => new AbortController().signal;
 
 describe("topic creation", () => {
-  test("allows one creation attempt per topic at a time, and makes the others wait and retry", async () => {
+  test("allows only one creation attempt per topic at a time", async () => {
     const creations = createTopicCreations();
     const first = Promise.withResolvers<string>();
     let second = 0;
@@ -26,7 +26,7 @@ describe("topic creation", () => {
     expect(await creations.attempt(topic, async () => ++second, never())).toBe(1);
   });
 
-  test("allows a new attempt after a failure and does not pass the error to waiting callers", async () => {
+  test("allows a new creation attempt after a failed attempt", async () => {
     const creations = createTopicCreations();
     const reason = new Error("no");
     const failing = creations.attempt(topic, () => Promise.reject(reason), never());
@@ -36,7 +36,7 @@ describe("topic creation", () => {
     expect(await creations.attempt(topic, async () => 2, never())).toBe(2);
   });
 
-  test("refuses new attempts for about a second after the topic's metadata was created", async () => {
+  test("rejects creation attempts for about a second after the topic metadata is created", async () => {
     vi.useFakeTimers();
     try {
       const creations = createTopicCreations();
@@ -73,7 +73,7 @@ describe("topic creation", () => {
     expect(waiting).toMatchObject({ state: "rejected", value: { message: "enough" } });
   });
 
-  test("coordinates Worker requests without sharing promises, and expires abandoned attempts", async () => {
+  test("prevents concurrent creation of a topic across Worker requests", async () => {
     vi.useFakeTimers();
     try {
       const begun = new Map<string, number>();

@@ -11,7 +11,7 @@ import { rejection } from "../support/outcomes.ts";
 const before = generations.filter((generation) => !has(versionOf(generation), "topicPaths"));
 
 describe.each(before)("Danube %s", (generation) => {
-  test.each(["/default/orders.v1", "/default/iot/temp"])("rejects %s with a version hint", async (topic) => {
+  test.each(["/default/orders.v1", "/default/iot/temp"])("rejects the unsupported topic name %s", async (topic) => {
     await using broker = await startBroker({ generation });
     const danube = connect({ brokers: broker.urls });
     const plain = "/default/t";
@@ -30,7 +30,7 @@ describe.each(before)("Danube %s", (generation) => {
   });
 });
 
-test("the admin API rejects a dotted topic name with a version hint", async () => {
+test("the admin API reports the Danube version required for topic names with dots", async () => {
   await using broker = await startBroker();
   const { topics, close } = connectAdmin(broker.adminUrl);
   const refused = await rejection(topics.create("/default/orders.v1", { dispatch: "reliable" }));

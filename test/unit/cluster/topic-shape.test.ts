@@ -34,7 +34,7 @@ describe("shapeOf", () => {
     );
   });
 
-  test("handles a list of one million names", () => {
+  test("handles a list of one million topic names", () => {
     const names = Array.from({ length: 1_000_000 }, (_, i) => partitionName(topic, i % 10_000));
     expect(shapeOf(topic, names)).toEqual({ kind: "partitioned", partitions: 10_000 });
   });

@@ -6,7 +6,7 @@ import { bundle } from "../../bundle.ts";
 const page = new URL("../../browser/failures-page.ts", import.meta.url);
 
 test.each(["browser", "edge-light"] as const)(
-  "the %s export condition resolves to the web entry point without runtime-specific code",
+  "the %s export condition resolves to the runtime-independent web entry point",
   async (condition) => {
     const { code, files, imports } = await bundle(page, condition);
     const entries = files.filter((file) => file.includes("dist/src/entries/"));

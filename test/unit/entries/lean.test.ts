@@ -59,7 +59,7 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
   expect((await send(value as never)).sequence).toBe(1n);
 });
 
-test("supports topic intents and the ttlMs and task options in the publish-only build", async () => {
+test("supports task queue options in the publish-only build", async () => {
   const { danube, broker } = await client({}, "0.19");
   const { send, dispatch } = await danube.createProducer({ topic: "/default/lean", create: { intent: "task_queue" } });
   await send("job", { ttlMs: 60_000, task: "report" });
@@ -117,13 +117,13 @@ describe("connect() in the publish-only build", () => {
     expect(() => connectWith(options, build)).toThrow(/^"telemetry" is not available .*full$/);
   });
 
-  test("rejects a protocol option earlier than 0.6", () => {
+  test('rejects a "protocol" option that specifies a version before 0.6', () => {
     refuses({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" in this entry point; .*full$/);
     expect(connectWith({ brokers: "http://b", protocol: "0.6" }, build).status().protocol).toBe("0.6");
   });
 });
 
-test("detects Danube 0.5 and points to the full entry point", async () => {
+test("suggests the full entry point when the broker runs Danube 0.5", async () => {
   const { danube } = await client({ createTimeoutMs: 5_000 }, "0.5");
   expect(await rejection(danube.createProducer({ topic: "/default/lean" }))).toMatchObject({
     code: "PROTOCOL",

@@ -22,7 +22,7 @@ function setUp(handlers: Record<string, Handler> = {}) {
 }
 
 describe("createProducer", () => {
-  test("times out after createTimeoutMs with the last failure as the cause", async () => {
+  test("times out after createTimeoutMs and sets the last failure as the error's cause", async () => {
     const { create, place } = setUp();
     place.failure = unreachable;
     const result = watch(create({ createTimeoutMs: 1_000 }));
@@ -34,7 +34,7 @@ describe("createProducer", () => {
     expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
   });
 
-  test("rejects with CANCELED on abort and with CLOSED when the client closes", async () => {
+  test("rejects if the signal aborts or the client closes", async () => {
     const { create, danube } = setUp({ createProducer: hanging });
     const controller = new AbortController();
     const [mine, theirs] = [watch(create({ signal: controller.signal })), watch(create())];
@@ -58,7 +58,7 @@ describe("createProducer", () => {
 });
 
 describe("send", () => {
-  test("returns an ID with an increasing sequence number and a unique producer session", async () => {
+  test("returns a message ID with a sequence number and a producer session", async () => {
     const { create } = setUp();
     const [first, second] = [(await create()).producer, (await create()).producer];
     const ids = [await first.send("a"), await first.send("b"), await second.send("a")];
@@ -80,7 +80,7 @@ describe("send", () => {
     expect(calls.at(-1)?.request).toMatchObject({ payload: new Uint8Array([1, 2]), attributes: { a: "1" } });
   });
 
-  test("rejects invalid arguments without throwing or consuming a sequence number", async () => {
+  test("does not consume a sequence number when the arguments are invalid", async () => {
     const { create } = setUp();
     const { producer } = await create();
     for (const call of [() => producer.send(1 as never), () => producer.send("x", { timeoutMs: 0 })]) {
@@ -94,7 +94,7 @@ describe("send", () => {
     expect((await producer.send("x")).sequence).toBe(1n);
   });
 
-  test('times out with outcome "unknown" for an in-flight message and "not-sent" for a queued one', async () => {
+  test("reports whether a timed-out message was in flight or still queued", async () => {
     const { create } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [
@@ -111,7 +111,7 @@ describe("send", () => {
     expect(vi.getTimerCount()).toBeLessThanOrEqual(ofClient);
   });
 
-  test("times out with the last failure as the cause while the broker is unreachable", async () => {
+  test("sets the connection failure as the cause of a send timeout", async () => {
     const { create, place } = setUp({ sendMessage: () => Promise.reject(unreachable) });
     const { producer } = await create({ sendTimeoutMs: 500 });
     place.failure = unreachable;
@@ -151,7 +151,7 @@ describe("send", () => {
     expect(count("sendMessage")).toBe(1);
   });
 
-  test("rejects with QUEUE_FULL at the queue limit until earlier sends settle", async () => {
+  test("rejects with QUEUE_FULL while the send queue is full", async () => {
     for (const limit of [{ maxQueuedMessages: 2 }, { maxQueuedBytes: 300 }]) {
       const { create } = setUp({ sendMessage: hanging });
       const { producer, status } = await create(limit);
@@ -168,7 +168,7 @@ describe("send", () => {
 });
 
 describe("flush", () => {
-  test("waits for earlier sends, including failing ones, but not for later sends", async () => {
+  test("waits only for sends that started before the flush() call", async () => {
     const open: (() => void)[] = [];
     const { create } = setUp({ sendMessage: () => new Promise((resolve) => open.push(() => resolve({}))) });
     const { producer } = await create({ order: "none" });
@@ -188,7 +188,7 @@ describe("flush", () => {
   });
 });
 
-test("keeps the sequence number and counters across long idle periods and slow sends", async () => {
+test("preserves the sequence number after a long idle period", async () => {
   const { create, handlers } = setUp();
   const { producer, status } = await create();
   await producer.send("1");
@@ -207,9 +207,9 @@ describe("failed send attempts", () => {
   const novel = said(7, "words that are new");
 
   test.each<[string, Partial<ProducerOptions>, CallFailure[], isAlive: boolean, result: object, attempts: number]>([
-    ["fails on an unknown error if the broker still has the producer", {}, [novel], true, { outcome: "rejected" }, 1],
+    ["fails on an unrecognized error if the producer still exists", {}, [novel], true, { outcome: "rejected" }, 1],
     [
-      "retries after an unknown error if the broker no longer has the producer",
+      "retries the send after an unrecognized error if the producer no longer exists",
       {},
       [novel],
       false,
@@ -217,7 +217,7 @@ describe("failed send attempts", () => {
       2,
     ],
     [
-      'reports outcome "rejected" if the earlier attempt was not sent',
+      'reports the outcome "rejected" if no earlier attempt reached the broker',
       {},
       [unreachable, novel],
       true,
@@ -225,7 +225,7 @@ describe("failed send attempts", () => {
       2,
     ],
     [
-      'reports outcome "unknown" if the earlier attempt may have reached the broker',
+      'reports the outcome "unknown" if an earlier attempt may have reached the broker',
       {},
       [lost, unreachable, novel],
       true,
@@ -233,7 +233,7 @@ describe("failed send attempts", () => {
       3,
     ],
     [
-      'with resend: "never", fails after a lost connection',
+      'fails the send after a lost connection if resend is "never"',
       { resend: "never" },
       [lost],
       true,
@@ -241,7 +241,7 @@ describe("failed send attempts", () => {
       1,
     ],
     [
-      'with resend: "never", retries a message that the broker did not accept',
+      'retries a message that the broker did not accept even if resend is "never"',
       { resend: "never" },
       [gone, unreachable],
       true,
@@ -249,14 +249,14 @@ describe("failed send attempts", () => {
       3,
     ],
     [
-      'with resend: "never", fails on an unknown error if the broker no longer has the producer',
+      'does not retry after an unrecognized error if resend is "never"',
       { resend: "never" },
       [novel],
       false,
       { outcome: "unknown" },
       1,
     ],
-  ])("%s, then sends the next message", async (_, options, failures, isAlive, result, attempts) => {
+  ])("%s", async (_, options, failures, isAlive, result, attempts) => {
     const { create, count } = setUp({
       sendMessage: () => (failures.length > 0 ? Promise.reject(failures.shift()) : {}),
       healthCheck: () => ({ status: isAlive ? 0 : 1 }),
@@ -267,7 +267,7 @@ describe("failed send attempts", () => {
     expect([first.value, next.state, count("sendMessage")]).toMatchObject([result, "resolved", attempts + 1]);
   });
 
-  test("recreates the producer once after a topic move, and fails only messages that now exceed the size limit", async () => {
+  test("recreates the producer only once after the topic moves to another broker", async () => {
     const { create, place, count, events } = setUp({
       sendMessage: (_, url) => (url === "http://a:1" ? Promise.reject(gone) : {}),
     });
@@ -304,7 +304,7 @@ describe("close", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("rejects pending sends with CLOSED when the timeout of a second close() call expires", async () => {
+  test("rejects pending sends with CLOSED when a second close() call times out", async () => {
     const { create, danube } = setUp({ sendMessage: hanging });
     const { producer } = await create();
     const [first, second] = [watch(producer.send("1")), watch(producer.send("2"))];

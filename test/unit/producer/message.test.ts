@@ -98,7 +98,7 @@ function attributes(random: Random): Record<string, string> {
 }
 
 describe("encodeMessage", () => {
-  test("matches protobuf-es in bytes and size for 3,000 random messages", async () => {
+  test("produces the same bytes as protobuf-es for 3,000 random messages", async () => {
     const property = fc.property(choices, fc.uint8Array({ minLength: 1 }), (replay, pattern) => {
       const random = replay();
       const payload = Uint8Array.from({ length: random.pick(lengths) }, (_, i) => pattern[i % pattern.length] ?? 0);
@@ -154,7 +154,7 @@ describe("encodeMessage", () => {
     }
   });
 
-  test("copies the payload and does not corrupt other messages when buffers are reused", () => {
+  test("does not corrupt encoded messages when buffers are reused", () => {
     const payload = new Uint8Array(100).fill(1);
     const messages = Array.from({ length: 1_000 }, (_, i) => {
       payload.fill(i);

@@ -103,7 +103,7 @@ describe("resolveProducerOptions", () => {
     expect(resolveProducerOptions(Object.freeze({ ...given }), defaults)).toEqual(given);
   });
 
-  test("resolves reliable() to reliable dispatch with its retention options", () => {
+  test("converts the result of reliable() to dispatch and retention options", () => {
     const dispatch = reliable({ segmentSizeMb: 5 });
     expect(resolveProducerOptions({ topic, dispatch }, defaults)).toMatchObject({
       dispatch: "reliable",
@@ -189,7 +189,7 @@ describe("send option validation", () => {
   });
 
   // Object.entries would silently drop their entries, or name them "0", "1", ….
-  test("rejects a Map, Headers or an array as attributes", () => {
+  test("rejects attributes passed as a Map, a Headers object or an array", () => {
     for (const attributes of [new Map([["a", "b"]]), new Headers({ a: "b" }), ["a", "b"], [["a", "b"]]]) {
       expect(sendComplaint({ attributes })).toContain('"attributes"');
     }

@@ -14,7 +14,7 @@ afterEach(() => void vi.useRealTimers());
 
 describe.each<Order>(["partition", "key", "none"])("order %s", (order) => {
   test.each([undefined, 3])(
-    "keeps the delivery invariants (partitions: %s)",
+    "preserves the delivery guarantees under random faults (partitions: %s)",
     { timeout: 60_000 + seeds * 1_000 },
     async (partitions) => {
       for (let seed = 1; seed <= seeds; seed++) {

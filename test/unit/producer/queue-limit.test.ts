@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 const rate = { begin() {}, step() {} };
 const wide = { late: () => false, rate, maxMessages: 1_000, maxBytes: 1_000_000, maxMessageBytes: 100 };
 
-test("measures the send rate only while other messages are queued", () => {
+test("measures the send rate only while the queue has a backlog", () => {
   const steps: string[] = [];
   const noted = { begin: () => void steps.push("begin"), step: () => void steps.push("step") };
   const limit = createQueueLimit({ ...wide, rate: noted });
@@ -27,7 +27,7 @@ test("measures the send rate only while other messages are queued", () => {
   expect(steps).toEqual(["begin", "step", "begin"]);
 });
 
-test("ready() waits but enter() succeeds when the queue has capacity but is draining too slowly", async () => {
+test("ready() waits while the queue is draining too slowly", async () => {
   let isLate = false;
   const limit = createQueueLimit({ ...wide, late: () => isLate });
   // An empty queue is never late.
@@ -48,7 +48,7 @@ test("ready() waits but enter() succeeds when the queue has capacity but is drai
 });
 
 describe("enter", () => {
-  test("admits up to maxMessages messages", () => {
+  test("accepts messages up to the maxMessages limit", () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 3 });
     expect([1, 1, 1, 1].map((size) => limit.enter(size))).toEqual([true, true, true, false]);
     expect([limit.messages(), limit.bytes()]).toEqual([3, 3]);
@@ -57,7 +57,7 @@ describe("enter", () => {
     expect([limit.messages(), limit.bytes()]).toEqual([3, 7]);
   });
 
-  test("admits up to exactly maxBytes bytes", () => {
+  test("accepts messages up to the maxBytes limit", () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 100 });
     expect(limit.enter(60)).toBe(true);
     expect(limit.enter(41)).toBe(false);
@@ -67,7 +67,7 @@ describe("enter", () => {
     expect(limit.enter(60)).toBe(true);
   });
 
-  test("admits a message of any size into an empty queue", () => {
+  test("accepts a message of any size if the queue is empty", () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 10 });
     expect(limit.enter(99)).toBe(true);
     expect(limit.enter(1)).toBe(false);
@@ -75,7 +75,7 @@ describe("enter", () => {
     expect(limit.enter(99)).toBe(true);
   });
 
-  test("does not count rejected messages", () => {
+  test("does not count rejected messages toward the queue limit", () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 1 });
     limit.enter(5);
     limit.enter(5);
@@ -86,7 +86,7 @@ describe("enter", () => {
 });
 
 describe("ready", () => {
-  test("resolves immediately with free capacity and waits otherwise", async () => {
+  test("resolves only when the queue has free capacity", async () => {
     const limit = createQueueLimit({ ...wide, maxMessages: 2 });
     limit.enter(1);
     const first = watch(limit.ready());
@@ -101,7 +101,7 @@ describe("ready", () => {
     expect(second.state).toBe("resolved");
   });
 
-  test("waits until a message of the maximum size fits", async () => {
+  test("waits until the queue has capacity for a message of the maximum size", async () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 150 });
     limit.enter(51);
     const waiting = watch(limit.ready());
@@ -114,7 +114,7 @@ describe("ready", () => {
     expect(limit.enter(100)).toBe(true);
   });
 
-  test("makes progress when maxBytes is below the maximum message size", async () => {
+  test("does not deadlock when maxBytes is below the maximum message size", async () => {
     const limit = createQueueLimit({ ...wide, maxBytes: 10 });
     await limit.ready();
     expect(limit.enter(100)).toBe(true);

@@ -8,7 +8,10 @@ test.for([
   ["partitions: 12", 3, 4],
   ["three discovered partitions", 4, 5],
   ["subscriptions", 3, 3],
-] as const)("%s: the first message takes %i round trips, or %i with default dispatch", async ([name, ...expected]) => {
-  const scenario = scenarios[name] as Scenario;
-  expect(await Promise.all([countRoundTrips(scenario, "reliable"), countRoundTrips(scenario)])).toEqual(expected);
-});
+] as const)(
+  'scenario "%s" takes %i round trips with reliable dispatch and %i with default dispatch',
+  async ([name, ...expected]) => {
+    const scenario = scenarios[name] as Scenario;
+    expect(await Promise.all([countRoundTrips(scenario, "reliable"), countRoundTrips(scenario)])).toEqual(expected);
+  },
+);

@@ -26,7 +26,7 @@ describe("routing by key", () => {
     }
   });
 
-  test("routes keyless messages round-robin, unaffected by keyed messages", () => {
+  test("routes keyless messages round-robin even when interleaved with keyed messages", () => {
     const route = defaultRoute();
     const keyless = { key: undefined, attributes: {} };
     expect([

@@ -21,11 +21,11 @@ function setUp(horizonMs: number) {
   return { rate, steps, limit, idle: (ms: number) => (time += ms) };
 }
 
-test("allows 64 queued messages before the rate is measured", () => {
+test("limits the queue to 64 messages until the send rate has been measured", () => {
   expect(setUp(15_000).limit()).toBe(64);
 });
 
-test("allows as many queued messages as can be sent within horizonMs", () => {
+test("sizes the queue limit from the send rate and horizonMs", () => {
   const { steps, limit } = setUp(15_000);
   steps(200, 10);
   expect(limit()).toBe(1_500);
@@ -45,7 +45,7 @@ test("detects a slow broker after a burst of fast sends", () => {
   expect(limit()).toBeGreaterThan(99_999);
 });
 
-test("ignores idle time and limits the effect of a stall on the rate", () => {
+test("keeps the send rate estimate stable across idle periods and stalls", () => {
   const { rate, steps, limit, idle } = setUp(15_000);
   steps(200, 1);
   idle(3_600_000);

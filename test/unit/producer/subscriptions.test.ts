@@ -90,7 +90,7 @@ test.each([
   ["0.15", "worker-1"],
   ["0.19", undefined],
   ["0.19", "worker-1"],
-] as const)("does not disrupt a running consumer on Danube %s (name: %s)", async (generation, name) => {
+] as const)("does not disrupt a running consumer on Danube %s (consumer name: %s)", async (generation, name) => {
   const broker = await start({ generation });
   const { orders, events, count } = await running(broker, name);
   const { danube, warnings } = client(broker);
@@ -134,7 +134,7 @@ describe("an existing topic with one of two subscriptions missing", () => {
     },
   );
 
-  test("creates the missing subscription through the admin client, even if it already has a failure policy", async () => {
+  test("creates the missing subscription through the admin client", async () => {
     const broker = await start();
     const { events, count } = await running(broker);
     const admin = administration(broker);
@@ -150,7 +150,7 @@ describe("an existing topic with one of two subscriptions missing", () => {
   });
 });
 
-test("creates the subscriptions on an added partition", async () => {
+test("creates the subscriptions on a newly added partition", async () => {
   const broker = await start();
   const { danube, warnings } = client(broker);
   const subscriptions = [{ name: "billing" }];
@@ -174,7 +174,7 @@ test("creates subscriptions when the broker responds slowly", async () => {
   expect(read).toEqual([texts]);
 });
 
-test("rejects with PERMISSION_DENIED before creating the topic if the client cannot consume", async () => {
+test("does not create the topic if the client lacks permission to consume", async () => {
   const broker = await start();
   broker.fault({ rpc: "Nack", code: 7, message: "no binding grants Consume on Topic" });
   const created = client(broker).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
@@ -202,7 +202,7 @@ test.each([1, 3])("loses no messages when producers start concurrently on %i bro
   }
 });
 
-test("rejects shared subscriptions but supports exclusive ones before Danube 0.10", async () => {
+test("supports only exclusive subscriptions before Danube 0.10", async () => {
   const broker = await start({ generation: "0.7" });
   const { danube } = client(broker);
   const shared = danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
@@ -240,7 +240,7 @@ test.each([
   [{ subscriptions: [{ name: "a" }], dispatch: "non-reliable" }, /reliable/],
   [{ subscriptions: [{ name: "a" }], admin: {} }, /connectAdmin/],
   [{ subscriptions: [{ name: "a" }], topic: "orders" }, /"topic"/],
-])("rejects %j with a TypeError before connecting", async (options, message) => {
+])("rejects the options %j with a TypeError before connecting", async (options, message) => {
   const { danube } = client(await start());
   const wrong = danube.createProducer({ topic, ...options } as ProducerOptions);
   await expect(wrong).rejects.toThrow(TypeError);
@@ -251,7 +251,7 @@ test.each([
 describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscriptions", () => {
   const dispatch = "reliable";
 
-  test("warns once, on the first send, and suggests the subscriptions option", async () => {
+  test("warns once when the first message is sent", async () => {
     const { danube, warnings } = client(await start());
     const producer = await danube.createProducer({ topic, dispatch });
     expect(warnings()).toEqual([]);
@@ -277,7 +277,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
       },
     ],
     [
-      "the client is subscribing",
+      "a subscribe() call is still in progress",
       async (broker) => {
         const { danube, warnings } = client(broker);
         const subscribing = danube.subscribe({ topic, subscription: "billing" });
@@ -296,7 +296,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
       },
     ],
     [
-      "subscriptions is an empty array",
+      'the "subscriptions" option is an empty array',
       async (broker) => {
         const { danube, warnings } = client(broker);
         await (await danube.createProducer({ topic, dispatch, subscriptions: [] })).send("a");
@@ -340,7 +340,7 @@ test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(nex
 );
 
 test.each(["0.17", "0.19"] as const)(
-  "creates a subscription on Danube %s if only its failure policy exists",
+  "creates a missing subscription on Danube %s even if its failure policy exists",
   async (generation) => {
     const { danube, broker, admin } = await world({ generation });
     await broker.createTopic(topic);

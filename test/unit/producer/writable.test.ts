@@ -43,7 +43,7 @@ describe("writable", () => {
     expect(await rejection(writer.write("b"))).toBe(refusal);
   });
 
-  test("errors the stream when a send fails later", async () => {
+  test("errors the stream when a send fails after write() has resolved", async () => {
     const { writer, sends } = setUp();
     const closed = watch(writer.closed);
     await writer.write("a");

@@ -67,7 +67,7 @@ function registryOf(...definitions: string[]) {
 }
 
 describe("an existing subject", () => {
-  test("resolves to the latest version without registering", async () => {
+  test("resolves to the latest version without registering a schema", async () => {
     const { resolve, count } = registryOf('{"a":1}', '{"b":1}');
     expect(await resolve({})).toMatchObject({
       schemaId: 7n,
@@ -88,7 +88,7 @@ describe("an existing subject", () => {
     expect([count("getLatestSchema"), count("listVersions"), count("getSchema")]).toEqual([1, 1, 0]);
   });
 
-  test("resolves a minimum version to the latest, and rejects versions that do not exist", async () => {
+  test("resolves to the latest version if a minimum version is specified", async () => {
     const { resolve } = registryOf('{"a":1}', '{"b":1}');
     for (const min of [1, 2]) {
       expect(await resolve({ version: { min } })).toMatchObject({
@@ -165,7 +165,7 @@ describe("a broker that denies GetSchema", () => {
     expect([count("getSchema"), warnings()]).toEqual([0, []]);
   });
 
-  test("falls back to comparing fingerprints", async () => {
+  test("falls back to comparing schema fingerprints", async () => {
     const { resolve, count, warnings } = guarded(...versions);
     expect(await resolve({ definition: '{"d":1}' })).toMatchObject({ version: 3 });
     expect([count("getSchema"), warnings()]).toEqual([1, ["SCHEMA_DIFFERS"]]);
@@ -173,7 +173,7 @@ describe("a broker that denies GetSchema", () => {
     expect(await rejection(wrong)).toMatchObject({ code: "SCHEMA_MISMATCH" });
   });
 
-  test("names the required permission if the subject lookup is denied too", async () => {
+  test("reports the required permission if the subject lookup is also denied", async () => {
     const { resolve, handlers } = guarded(...versions);
     handlers["getLatestSchema"] = denied;
     expect(await rejection(resolve({}))).toMatchObject({
@@ -201,7 +201,7 @@ describe("a subject that does not exist", () => {
     expect(state.definitions).toEqual(["{}"]);
   });
 
-  test("rejects with SCHEMA_NOT_FOUND if register is false or a later version is required", async () => {
+  test("rejects with SCHEMA_NOT_FOUND if the requested version cannot be registered", async () => {
     const { resolve, count } = registryOf();
     expect(await rejection(resolve({ register: false }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
     expect(count("registerSchema")).toBe(0);
@@ -211,7 +211,7 @@ describe("a subject that does not exist", () => {
     expect(await resolve({ version: { min: 1 } })).toMatchObject({ version: 1 });
   });
 
-  test("uses the version that another client registers concurrently", async () => {
+  test("uses the schema version that another client registered concurrently", async () => {
     const { resolve, state, handlers, warnings } = registryOf();
     const latest = handlers["getLatestSchema"];
     handlers["getLatestSchema"] = () => {
@@ -224,7 +224,7 @@ describe("a subject that does not exist", () => {
     expect(warnings()).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("registers only once for concurrent producers", async () => {
+  test("registers the schema only once for concurrent producers", async () => {
     const { resolve, count } = registryOf();
     const all = await Promise.all(Array.from({ length: 10 }, () => resolve({ definition: '{"a":1}' })));
     expect(new Set(all.map((one) => one?.version))).toEqual(new Set([1]));
@@ -233,7 +233,7 @@ describe("a subject that does not exist", () => {
 });
 
 describe("evolve", () => {
-  test("registers new definitions and reuses existing ones", async () => {
+  test("registers a definition only if the definition is new", async () => {
     const { resolve, state } = registryOf('{"a":1}');
     expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 2 });
     expect(await resolve({ register: "evolve", definition: '{"a":1}' })).toMatchObject({ version: 1 });
@@ -249,7 +249,7 @@ describe("evolve", () => {
     });
   });
 
-  test("registers again if a concurrent registration overwrites the version", async () => {
+  test("registers the schema again if a concurrent registration overwrites its version", async () => {
     const { resolve, state, handlers, count } = registryOf('{"a":1}');
     const register = handlers["registerSchema"] as Handler;
     handlers["registerSchema"] = (request, url) => {
@@ -288,7 +288,7 @@ test("rejects with the last failure when aborted during retries", async () => {
 });
 
 describe("schema matching", () => {
-  test("requires an exact definition to match even if a version is specified", async () => {
+  test('rejects a requested version whose definition differs if "exact" is set', async () => {
     const { resolve } = registryOf('{"a":1}', '{"b":1}');
     const exact = { definition: '{"a":1}', exact: true };
     expect(await resolve({ ...exact, version: 1 })).toMatchObject({ version: 1 });
@@ -316,7 +316,7 @@ describe("caching", () => {
     expect(await rejection(resolve({ version: 1 }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
   });
 
-  test("does not cache a response requested before the subject changed", async () => {
+  test("does not cache a stale response if the subject changes during the request", async () => {
     const { resolve, resolver, state, handlers } = registryOf('{"a":1}');
     const latest = handlers["getLatestSchema"] as Handler;
     const slow = Promise.withResolvers<void>();
@@ -349,7 +349,7 @@ describe("caching", () => {
     expect(await resolve({})).toMatchObject({ version: 3 });
   });
 
-  test("makes no calls for a schema without a subject", async () => {
+  test("makes no registry calls for a schema without a subject", async () => {
     const { resolve, calls } = registryOf();
     expect(await resolve({ subject: undefined })).toBeUndefined();
     expect(calls).toEqual([]);

@@ -68,7 +68,7 @@ describe("argument validation", () => {
 });
 
 describe("registry calls", () => {
-  test("retries an unavailable broker, then times out with the last failure as the cause", async () => {
+  test("retries calls to an unavailable broker until the timeout expires", async () => {
     let failures = 0;
     const { schemas } = setUp({
       getLatestSchema: () => {
@@ -129,7 +129,7 @@ const latest = () => ({
 });
 
 describe("seed brokers", () => {
-  test("fails over to the next seed, and tries the last successful seed first", async () => {
+  test("fails over to the next seed broker", async () => {
     const asked: string[] = [];
     const fake = scriptedCluster({
       registerSchema: (_, url) => {
@@ -165,7 +165,7 @@ describe("topic schema calls", () => {
     schemaId: 0n,
   });
 
-  test("follows the topic to its new owner", async () => {
+  test("retries on the new owner after the topic moves", async () => {
     const elsewhere = status(Code.NotFound, "Topic '/default/t' not found on this broker");
     const { schemas, place, calls } = setUp({
       updateTopicValidationPolicy: (_, url) => {
@@ -230,7 +230,7 @@ describe("topic schema calls", () => {
     expect(calls).toEqual([]);
   });
 
-  test("looks up the schema ID that brokers omit from the topic config", async () => {
+  test("looks up the schema ID when the topic configuration omits the ID", async () => {
     const { schemas } = setUp({ getTopicSchemaConfig: config, getLatestSchema: latest });
     expect(await schemas.topicConfig(topic)).toEqual({
       subject: "s",
@@ -244,7 +244,7 @@ describe("topic schema calls", () => {
 });
 
 describe("read-after-write consistency", () => {
-  test("register() waits until the broker knows the schema ID", async () => {
+  test("register() waits until the new schema ID is visible on the broker", async () => {
     let seen = false;
     const { schemas, count } = setUp({
       registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: true, fingerprint: "f" }),
@@ -283,7 +283,7 @@ describe("read-after-write consistency", () => {
     expect(count("getSchema")).toBe(0);
   });
 
-  test("setCompatibility() waits until the mode is visible or the call times out", async () => {
+  test("setCompatibility() waits until the new compatibility mode is visible", async () => {
     let mode = "backward";
     const { schemas } = setUp({
       setCompatibilityMode: () => ({}),
@@ -304,7 +304,7 @@ describe("read-after-write consistency", () => {
     expect(never.state).toBe("resolved");
   });
 
-  test("delete() waits until the version is no longer listed, unless the subject is unknown", async () => {
+  test("delete() waits until the deleted version is no longer listed", async () => {
     let versions = [{ version: 1 }, { version: 2 }];
     const { schemas, handlers, count } = setUp({
       deleteSchemaVersion: () => ({}),
