@@ -63,7 +63,7 @@ describe("topics", () => {
     expect(await told("topics", "create", plain)).toBe(`${plain}: created, non-reliable`);
   });
 
-  test("topics list shows a partitioned topic once, and topics describe shows its subscriptions", async () => {
+  test("topics list and topics describe show a partitioned topic as a single topic", async () => {
     const topic = newTopic();
     await told("topics", "create", topic, "--reliable", "--partitions", "2");
     const partitions = [0, 1].map((i) => ({ topic: `${topic}-part-${i}`, dispatch: "reliable" }));
@@ -77,7 +77,7 @@ describe("topics", () => {
     expect(await json("topics", "describe", topic)).toEqual({ ...listed, subscriptions: [] });
   });
 
-  test("topics delete lists what it would remove, and requires --yes in non-interactive mode", async () => {
+  test("topics delete requires --yes in non-interactive mode", async () => {
     const topic = await subscribedTopic("billing");
     const error = await failure("topics", "delete", topic);
     expect(error).toBeInstanceOf(UsageError);
@@ -86,7 +86,7 @@ describe("topics", () => {
     expect(await told("topics", "delete", topic)).toBe(`${topic}: not found`);
   });
 
-  test("topics unload moves a reliable topic to another broker, and rejects a non-reliable topic", async () => {
+  test("topics unload moves only reliable topics to another broker", async () => {
     await using cluster = await startBroker({ brokers: 2, loadMs: 5 });
     vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
     const [topic, other] = [newTopic(), newTopic()];
@@ -103,7 +103,7 @@ describe("topics", () => {
 });
 
 describe("subscriptions", () => {
-  test("subscriptions create is idempotent, and the subscription retains messages until a consumer connects", async () => {
+  test("subscriptions create adds a subscription that retains messages until a consumer connects", async () => {
     const [topic, url] = [newTopic(), broker.urls[0] as string];
     const create = ["subscriptions", "create", topic, "billing", "--type", "exclusive", "--broker", url] as const;
     expect(await failure(...create)).toMatchObject({ code: "TOPIC_NOT_FOUND" });
@@ -134,7 +134,7 @@ describe("subscriptions", () => {
     expect(await failure("subscriptions", "create", reliable, "billing")).toBeInstanceOf(UsageError);
   });
 
-  test("subscriptions list shows subscriptions, and unsubscribe --yes deletes a subscription", async () => {
+  test("lists and deletes subscriptions", async () => {
     const topic = await subscribedTopic("billing");
     expect(await told("subscriptions", "list", topic)).toBe("billing");
     expect(await failure("subscriptions", "unsubscribe", topic, "billing")).toBeInstanceOf(UsageError);
@@ -234,7 +234,7 @@ test.each<[Group, string, string[], string]>([
   expect((error as Error).message).toContain(text);
 });
 
-test("prints results and errors when run as a process with --admin", { timeout: 60_000 }, async () => {
+test("prints the results and errors of admin commands when run as a child process", { timeout: 60_000 }, async () => {
   expect(await run(["namespaces", "list", "--admin", broker.adminUrl])).toEqual({
     code: 0,
     stdout: "default\nsystem\n",

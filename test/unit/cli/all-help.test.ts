@@ -10,7 +10,7 @@ async function helpOf(name: string, listed: Listed | CommandGroup): Promise<[nam
   return [[name, loaded.help], ...behind.flat()];
 }
 
-test("every command's help starts with its name and fits in 80 columns", async () => {
+test("the help of every command starts with the command name and fits in 80 columns", async () => {
   const all = await helpOf("danube", danube);
   expect(all.length).toBeGreaterThan(20);
   for (const [name, help] of all) {

@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => broker.close());
 
-test("reports latency percentiles to within 0.5%, and the maximum latency exactly", () => {
+test("reports latency percentiles with an error of at most 0.5%", () => {
   const latencies = createLatencies();
   for (let ms = 1; ms <= 1_000; ms++) {
     latencies.add(ms);
@@ -63,7 +63,7 @@ test("bench prints its measurements and deletes its temporary topic", { timeout:
   expect(broker.topics()).toEqual([]);
 });
 
-test("reports throughput, latency, and failed and lost messages", () => {
+test("reports throughput, latency and the number of failed or lost messages", () => {
   const [acknowledged, received] = [createLatencies(), createLatencies()];
   for (const ms of [0.3, 0.7, 0.8, 30]) {
     acknowledged.add(ms);

@@ -24,6 +24,6 @@ test.each<[call: string, script: string, env: Record<string, string>]>([
     {},
   ],
   ["danube", "/home/ada/client/node_modules/vitest/dist/workers/forks.js", npx],
-])("detects the invocation %s from script path %s", (call, script, env) => {
+])("detects that the CLI was invoked as %s from the script path %s", (call, script, env) => {
   expect(callOf(script, env)).toBe(call);
 });

@@ -92,7 +92,7 @@ describe("produce exits 0", () => {
     expect(texts(topic)).toEqual(["x"]);
   });
 
-  test("publishes each line exactly once when the input exceeds the send queue", patience, async () => {
+  test("publishes each line exactly once when the input is larger than the send queue", patience, async () => {
     const topic = newTopic();
     const input = Array.from({ length: 3_000 }, (_, i) => String(i));
     expect((await run(produce(topic, "--order", "none", "--max-in-flight", "64"), input.join("\n"))).code).toBe(0);
@@ -136,7 +136,7 @@ describe("produce exits 1", () => {
     expect(texts(topic)).toEqual(["first"]);
   });
 
-  test("publishes all other lines with --keep-going", patience, async () => {
+  test("continues after a failed line with --keep-going", patience, async () => {
     const topic = newTopic();
     const large = "x".repeat(4_200_000);
     const { code, stderr } = await run(produce(topic, "--keep-going"), `first\n${large}\nthird\n${large}\nlast\n`);
@@ -219,7 +219,7 @@ describe("help", () => {
 });
 
 describe("quickstart", () => {
-  test("exits 0 and reports that every line arrived", patience, async () => {
+  test("exits 0 and reports that every message was received", patience, async () => {
     const { code, stdout, stderr } = await run(["quickstart"]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(stdout).toContain("every line arrived, once and in order");

@@ -8,7 +8,7 @@ import { run } from "../support/command.ts";
 
 const places = await placesOf(danube);
 
-test("includes every option of every command in each shell's script", () => {
+test("includes every option of every command in each shell completion script", () => {
   for (const { path, options } of places) {
     for (const name of Object.keys(options)) {
       expect(bash(places)).toMatch(new RegExp(`'${path.join(" ")}'\\) echo '.*--${name} `));
@@ -18,7 +18,7 @@ test("includes every option of every command in each shell's script", () => {
   }
 });
 
-test("completion prints the script for a supported shell, and rejects other shells", { timeout: 120_000 }, async () => {
+test("prints a completion script only for supported shells", { timeout: 120_000 }, async () => {
   expect(await run(["completion", "bash"])).toEqual({ code: 0, stdout: `${bash(places)}\n`, stderr: "" });
   expect(await run(["completion", "tcsh"])).toMatchObject({
     code: 2,

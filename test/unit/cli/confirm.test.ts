@@ -19,7 +19,7 @@ test.each<[string, boolean]>([
   ["no\n", false],
   ["yet\n", false],
   ["", false],
-])("response %j at the confirmation prompt resolves to %s", async (typed, expected) => {
+])("typing %j at the confirmation prompt returns %s", async (typed, expected) => {
   const one = terminal(typed);
   expect(await isConfirmed("This deletes it", {}, one)).toBe(expected);
   expect(one.written()).toMatch(/^This deletes it\. Continue\? \[y\/N\] /);

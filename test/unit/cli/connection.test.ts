@@ -44,7 +44,7 @@ describe("connectOptions", () => {
     expect(connectOptions({})).toMatchObject({ brokers: ["http://127.0.0.1:6650"] });
   });
 
-  test("reports an invalid address as a usage error that names its flag or variable", () => {
+  test("names the flag or environment variable that contains an invalid address", () => {
     for (const [values, named] of [
       [{ broker: ["6650"] }, /^--broker contains an invalid URL "6650".* did you mean http:\/\/localhost:6650\?$/],
       [{ broker: [""] }, /^--broker must not be empty$/],
@@ -57,7 +57,7 @@ describe("connectOptions", () => {
     }
   });
 
-  test("prefers an API key or token passed as a flag over the environment", () => {
+  test("prefers credentials from flags to credentials from environment variables", () => {
     expect(connectOptions({ "api-key": "typed" })).toMatchObject({ apiKey: "typed", token: undefined });
     vi.stubEnv("DANUBE_API_KEY", "a key");
     expect(connectOptions({})).toMatchObject({ apiKey: "a key", token: undefined });
@@ -78,7 +78,7 @@ describe("connectOptions", () => {
     expect(tls?.ca).toContain("BEGIN CERTIFICATE");
   });
 
-  test("reads TLS files from the environment unless all brokers use plaintext", () => {
+  test("reads TLS file paths from environment variables unless all brokers use plaintext", () => {
     vi.stubEnv("DANUBE_TLS_CA", certificate);
     const { tls } = connectOptions({ broker: ["https://a:1"] });
     expect(tls?.ca).toContain("BEGIN CERTIFICATE");

@@ -11,17 +11,17 @@ test.each<[string, object, object]>([
   ["the same definition", record(a, b), { a: "A", b: "B" }],
   ["reordered fields", record(b, a), { a: "A", b: "B" }],
   ["an additional field", record(a, b, { name: "n", type: "int" }), { a: "A", b: "B", n: 1 }],
-])("decodes a container using its embedded schema: %s", (_, schema, value) => {
+])("decodes an Avro container file whose embedded schema has %s", (_, schema, value) => {
   const file = avro("s", { schema, encoding: "container" }).encode(value);
   expect(decode?.(file)).toBe('{"a":"A","b":"B"}');
 });
 
-test("rejects a container with an incompatible schema", () => {
+test("rejects an Avro container file with an incompatible schema", () => {
   const file = avro("s", { schema: record(a), encoding: "container" }).encode({ a: "A" });
   expect(() => decode?.(file)).toThrow();
 });
 
-test("round-trips decimals through consume and produce, even if their bytes look like digits", () => {
+test("round-trips Avro decimals whose bytes are ASCII digits", () => {
   const total = { type: "bytes", logicalType: "decimal", precision: 12, scale: 2 };
   const schema = JSON.stringify(
     record(

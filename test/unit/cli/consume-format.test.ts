@@ -41,7 +41,7 @@ test.each(["%", "%q", "%{}", "a%"])("rejects the invalid format %j", (template) 
   expect(thrown(() => formatOf(template))).toBeInstanceOf(UsageError);
 });
 
-test("embeds a decoded payload as a JSON value, and any other payload as a string", () => {
+test("embeds a payload as a JSON value only if the payload was decoded", () => {
   const line = (payload: Payload, decoded: boolean) => latin(jsonLine(decoded)({ ...message, payload })).slice(-20);
   expect(line('{"a":1}', true)).toMatch(/"payload":\{"a":1\}\}\n$/);
   expect(line('{"a":1}', false)).toMatch(/:"\{\\"a\\":1\}"\}\n$/);

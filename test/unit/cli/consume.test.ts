@@ -7,7 +7,7 @@ import { run } from "../support/command.ts";
 const patience = { timeout: 120_000 };
 
 describe("consume output", () => {
-  test("prints one line per message up to --count, then deletes its temporary subscription", patience, async () => {
+  test("prints --count messages and then deletes the temporary subscription", patience, async () => {
     const topic = await newTopic();
     const { ended } = await consuming(topic, "--count", "2");
     expect(await subscriptionsOf(topic)).toEqual([expect.stringMatching(/^danube-consume-/)]);
@@ -41,21 +41,17 @@ describe("consume output", () => {
     ]);
   });
 
-  test(
-    "--schema decodes payloads, and exits without acknowledging a message with an invalid payload",
-    patience,
-    async () => {
-      const topic = await newTopic();
-      const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
-      await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
-      await broker.publish(topic, "none");
-      const { code, stdout, stderr } = await ended;
-      expect({ code, stdout }).toEqual({ code: 1, stdout: "9007199254740993\n" });
-      expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /m);
-      const others = await run(["consume", topic, "-s", "numbers", "--count", "1"], "", environment());
-      expect(others.stdout).toBe("none\n");
-    },
-  );
+  test("--schema exits without acknowledging a message that cannot be decoded", patience, async () => {
+    const topic = await newTopic();
+    const { ended } = await consuming(topic, "--schema", "int64", "--subscription", "numbers");
+    await broker.publish(topic, Uint8Array.of(0, 0x20, 0, 0, 0, 0, 0, 1));
+    await broker.publish(topic, "none");
+    const { code, stdout, stderr } = await ended;
+    expect({ code, stdout }).toEqual({ code: 1, stdout: "9007199254740993\n" });
+    expect(stderr).toMatch(/^danube: SCHEMA_REJECTED: /m);
+    const others = await run(["consume", topic, "-s", "numbers", "--count", "1"], "", environment());
+    expect(others.stdout).toBe("none\n");
+  });
 });
 
 describe("consume exit conditions", () => {
@@ -73,19 +69,15 @@ describe("consume exit conditions", () => {
     expect(stderr).toContain("danube: TOPIC_NOT_FOUND: /default/not-there does not exist");
   });
 
-  test(
-    "reports that the temporary subscription was not deleted if the admin API is unreachable",
-    patience,
-    async () => {
-      const topic = await newTopic();
-      const nobody = `http://127.0.0.1:${await refusingPort()}`;
-      const { code, stderr } = await run(["consume", topic, "--for", "1ms", "--admin", nobody], "", environment());
-      expect(code).toBe(0);
-      expect(stderr).toMatch(
-        /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
-      );
-    },
-  );
+  test("warns if the temporary subscription cannot be deleted", patience, async () => {
+    const topic = await newTopic();
+    const nobody = `http://127.0.0.1:${await refusingPort()}`;
+    const { code, stderr } = await run(["consume", topic, "--for", "1ms", "--admin", nobody], "", environment());
+    expect(code).toBe(0);
+    expect(stderr).toMatch(
+      /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
+    );
+  });
 });
 
 test.each<[string[], string]>([

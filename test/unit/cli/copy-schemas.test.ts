@@ -79,7 +79,7 @@ test("warns that schema versions may be out of order when a dump has no schema h
   });
 });
 
-test("suggests the compatibility command when a copied schema version is incompatible", async () => {
+test("suggests changing the compatibility mode when a copied schema version is incompatible", async () => {
   expect(await restore(withoutHistory(await dump([1, 2], "forward")))).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("schema compatibility users none"),

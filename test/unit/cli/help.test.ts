@@ -34,7 +34,7 @@ More:
                            many words to explain, as here`);
 });
 
-test("puts a word that exceeds the line width on its own line", () => {
+test("does not split a word that is longer than the line width", () => {
   expect(wrap(`a ${"x".repeat(100)} b`)).toBe(`a\n${"x".repeat(100)}\nb`);
 });
 

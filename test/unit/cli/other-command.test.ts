@@ -13,7 +13,7 @@ const contexts = (url: string) =>
     "contexts.toml": `current = "local"\n\n[contexts.local]\nendpoint = "${url}" # here\n[contexts."eu.prod"]\r\nendpoint = 'http://eu.test:6650'\ntls = true\ntoken = "a#b"\n`,
   });
 
-test("reads saved contexts and DANUBE_ENDPOINT only if --context is set, and otherwise prints a hint", () => {
+test("reads saved contexts and DANUBE_ENDPOINT only if --context is set", () => {
   using told = vi.spyOn(console, "error").mockImplementation(() => {});
   vi.stubEnv("DANUBE_CONFIG_DIR", contexts("http://local.test"))
     .stubEnv("DANUBE_URL", "")

@@ -44,7 +44,7 @@ describe("createProgress", () => {
     expect(lines()).toEqual(["1 message, 5 bytes, 1 messages/s"]);
   });
 
-  test("shows an empty bar at 0% and a full bar at 100%", () => {
+  test("shows an empty progress bar at 0% and a full progress bar at 100%", () => {
     const { progress, lines, pass } = terminal();
     progress.update(1, 1, 0);
     pass(100);
@@ -65,7 +65,7 @@ describe("createProgress", () => {
     }
   });
 
-  test("clear() erases the line only if one was written", () => {
+  test("clear() writes nothing unless a progress line is displayed", () => {
     const { progress, written } = terminal();
     progress.clear();
     expect(written).toEqual([]);

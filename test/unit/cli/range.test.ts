@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { prepareRange } from "../../../src/cli/consume/range.ts";
 import type { Admin } from "../../../src/entries/admin.ts";
 
-test("--until-end warns and exits after 10 s without a message if the broker never confirms the end", async () => {
+test("--until-end exits after 10 idle seconds if the broker does not confirm the end of the topic", async () => {
   const topic = "/default/orders";
   const admin = {
     topics: { timeRange: async () => [{ topic, last: { offset: 7 } }] },

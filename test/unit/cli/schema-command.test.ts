@@ -69,7 +69,7 @@ describe("register", () => {
     expect(await danube.schemas.latest(subject)).toMatchObject({ ...told, tags: ["x", "y"] });
   });
 
-  test("reads standard input, and adds no version for an already registered definition", patience, async () => {
+  test("does not add a version for a definition that is already registered", patience, async () => {
     const subject = await subjectWith(record("a", "b"));
     const again = await schema(["register", subject, "-", "--type", "avro"], record("a", "b"));
     expect(again.stdout).toContain(`${subject}: version 1 (already registered)`);
@@ -77,7 +77,7 @@ describe("register", () => {
     expect(JSON.parse(second.stdout)).toMatchObject({ subject, version: 2, isNewVersion: true });
   });
 
-  test("does not read standard input for a type without a definition", patience, async () => {
+  test("does not read standard input for a schema type that needs no definition", patience, async () => {
     const { child, ended } = start(["schema", "register", newSubject(), "--type", "string", "--broker", url()]);
     const { code, stdout } = await ended;
     child.stdin.end();
@@ -126,7 +126,7 @@ describe("latest and get", () => {
     );
   });
 
-  test("prints an older version, and rejects a missing one", patience, async () => {
+  test("prints the requested schema version if that version exists", patience, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     expect(await schema(["get", subject, "1"])).toMatchObject({ code: 0, stdout: record("a") });
     const message = `version 7 of ${subject} not found; the latest is 2`;
@@ -167,7 +167,7 @@ describe("topic", () => {
     expect(JSON.parse(asJson.stdout)).toEqual({ subject, type: "json_schema", definition: '{"type":"object"}' });
   });
 
-  test("fails for a topic without a schema and for a missing topic", async () => {
+  test("fails if the topic does not exist or has no schema", async () => {
     await danube.createProducer({ topic: "/default/without" });
     expect(await failure(["topic", "/default/without"])).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
     expect(await failure(["topic", "/default/no_such"])).toMatchObject({ code: "TOPIC_NOT_FOUND" });
@@ -216,14 +216,14 @@ describe("versions and subjects", () => {
 });
 
 describe("check", () => {
-  test("exits 0 for a compatible definition without registering it", patience, async () => {
+  test("exits 0 for a compatible definition and registers nothing", patience, async () => {
     const subject = await subjectWith(record("a", "b"));
     const ended = await schema(["check", subject, "--type", "avro"], record("a"));
     expect(ended).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: "" });
     expect(await danube.schemas.versions(subject)).toHaveLength(1);
   });
 
-  test("exits 1 with the reasons for an incompatible definition, and honors --compatibility", patience, async () => {
+  test("exits 1 and explains why a definition is incompatible", patience, async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const { code, stdout, stderr } = await schema(["check", subject, path, "--type", "avro"]);
@@ -242,7 +242,7 @@ describe("check", () => {
 describe("check: incompatibilities that brokers miss", () => {
   const header = "danube: the broker's check does not cover these possible incompatibilities:\n  ";
 
-  test("warns about changed Avro field types in all versions, and exits 1 with --strict", patience, async () => {
+  test("warns if an Avro field type is incompatible with earlier versions", patience, async () => {
     const subject = await subjectWith(record("a"), record("a", "b"));
     const path = await file(record("a").replace("long", "string"));
     const warning = "messages of versions 1, 2: a: written as long, read as string";
@@ -279,7 +279,7 @@ describe("check: incompatibilities that brokers miss", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
-  test("adds the offending fields to the broker's rejection of an Avro schema", patience, async () => {
+  test("lists the incompatible fields when the broker rejects an Avro schema", patience, async () => {
     const subject = await subjectWith(record("a"));
     const path = await file(record("a", "b"));
     const field = "messages of version 1: b: missing from the writer schema and has no default";
@@ -291,7 +291,7 @@ describe("check: incompatibilities that brokers miss", () => {
 });
 
 describe("delete", () => {
-  test("deletes a version, and requires --yes in non-interactive mode", patience, async () => {
+  test("requires --yes to delete a version in non-interactive mode", patience, async () => {
     const subject = await subjectWith(record("a"), record("b"));
     const asked = await schema(["delete", subject, "1"]);
     expect(asked).toMatchObject({ code: 2, stdout: "" });
@@ -309,7 +309,7 @@ describe("delete", () => {
     expect(await failure(["delete", subject, "1", "--yes"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("warns that registering a deleted definition does not restore it", patience, async () => {
+  test("warns that registering a definition again does not restore a deleted version", patience, async () => {
     const subject = await subjectWith(record("a"));
     await danube.schemas.delete(subject, 1);
     const { code, stderr } = await schema(["register", subject, "--type", "avro"], record("a"));
@@ -318,37 +318,30 @@ describe("delete", () => {
   });
 });
 
-test(
-  "schema attach and schema policy update the specified topic settings and preserve the rest",
-  patience,
-  async () => {
-    const subject = await subjectWith(record("a"));
-    const topic = `/default/${subject}`;
-    await danube.createProducer({ topic });
-    const told = async (...words: string[]) => {
-      const { code, stdout, stderr } = await schema(words);
-      expect(code).toBe(0);
-      return [stdout, stderr];
-    };
-    expect(await told("policy", topic)).toEqual([
-      `${topic}: no subject, policy warn, payloads are not validated\n`,
-      "",
-    ]);
-    const attached = `${topic}: ${subject}, policy enforce, payloads are not validated\n`;
-    expect(await told("attach", topic, subject, "--policy", "enforce")).toEqual([attached, ""]);
-    await expect((await danube.createProducer({ topic })).send("x")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
+test("schema attach and schema policy update only the specified topic settings", patience, async () => {
+  const subject = await subjectWith(record("a"));
+  const topic = `/default/${subject}`;
+  await danube.createProducer({ topic });
+  const told = async (...words: string[]) => {
+    const { code, stdout, stderr } = await schema(words);
+    expect(code).toBe(0);
+    return [stdout, stderr];
+  };
+  expect(await told("policy", topic)).toEqual([`${topic}: no subject, policy warn, payloads are not validated\n`, ""]);
+  const attached = `${topic}: ${subject}, policy enforce, payloads are not validated\n`;
+  expect(await told("attach", topic, subject, "--policy", "enforce")).toEqual([attached, ""]);
+  await expect((await danube.createProducer({ topic })).send("x")).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
 
-    expect(await told("policy", topic, "--payload-validation", "on")).toEqual([
-      `${topic}: ${subject}, policy enforce, payloads are validated\n`,
-      expect.stringContaining("accept only Avro container files"),
-    ]);
-    const [asJson = ""] = await told("policy", topic, "none", "--json");
-    const { schemaId } = await danube.schemas.latest(subject);
-    const config = { subject, policy: "none", payloadValidation: true };
-    expect(JSON.parse(asJson)).toEqual({ topic, ...config, schemaId: String(schemaId) });
-    expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
-  },
-);
+  expect(await told("policy", topic, "--payload-validation", "on")).toEqual([
+    `${topic}: ${subject}, policy enforce, payloads are validated\n`,
+    expect.stringContaining("accept only Avro container files"),
+  ]);
+  const [asJson = ""] = await told("policy", topic, "none", "--json");
+  const { schemaId } = await danube.schemas.latest(subject);
+  const config = { subject, policy: "none", payloadValidation: true };
+  expect(JSON.parse(asJson)).toEqual({ topic, ...config, schemaId: String(schemaId) });
+  expect(await danube.schemas.topicConfig(topic)).toMatchObject(config);
+});
 
 test("schema compatibility shows and sets the compatibility mode", patience, async () => {
   const subject = await subjectWith(record("a"));
@@ -406,7 +399,7 @@ describe("exit code 2", () => {
     expect((error as Error).message).toContain(text);
   });
 
-  test("points to the help of the subcommand", patience, async () => {
+  test("suggests the subcommand's --help option", patience, async () => {
     const { code, stdout, stderr } = await schema(["register", "a"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --type is required.*\nRun `.*danube schema register --help`/);
@@ -437,7 +430,7 @@ describe("help", () => {
   });
 
   test.each(Object.entries(group.commands))(
-    "schema %s has help and is listed with its summary",
+    "documents the subcommand schema %s in the help",
     (name, { help, summary }) => {
       expect(help).toMatch(new RegExp(`^danube schema ${name}\\b`));
       expect(group.help).toMatch(new RegExp(`^ {2}${name} +${summary}$`, "m"));

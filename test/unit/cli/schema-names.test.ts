@@ -17,7 +17,7 @@ test("accepts every registry type name", () => {
   expect(schemaTypes.map((type) => typeNamed("type", type))).toEqual(schemaTypes);
 });
 
-test("rejects an unknown registry type, and returns an unknown input line type unchanged", () => {
+test("rejects an unknown schema registry type", () => {
   expect(() => typeNamed("type", "xml")).toThrow(UsageError);
   expect(typeNamed("type", undefined)).toBeUndefined();
   expect(lineKindNamed("toString")).toBe("toString");

@@ -25,7 +25,7 @@ function told(...events: DanubeEvent[]): string[] {
   return lines;
 }
 
-test("reports an unreachable broker once, and reports when the connection succeeds", () => {
+test("reports an unreachable broker only once per outage", () => {
   const waits = `cannot connect to ${url}; retrying for up to 5 s`;
   expect(told(...[1, 2, 3, 4, 5].map((attempt) => retrying(attempt)), silent, connected)).toEqual([
     waits,
@@ -38,12 +38,12 @@ test("reports an unreachable broker once, and reports when the connection succee
   ]);
 });
 
-test("does not report brief outages or errors returned by a broker", () => {
+test("does not report brief outages or broker error responses", () => {
   expect(told(retrying(1), retrying(2), connected, retrying(4))).toEqual([]);
   expect(told(retrying(4, new DanubeError("SCHEMA_NOT_FOUND", "not yet")))).toEqual([]);
 });
 
-test("prints other warnings with option names replaced by flags", () => {
+test("replaces option names with CLI flags in warnings", () => {
   const message = 'list all brokers in "brokers"';
   expect(told(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] }))).toEqual([
     "list all brokers in --broker",

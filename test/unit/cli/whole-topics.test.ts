@@ -14,7 +14,7 @@ test.each([
   ["--from beginning -l 1 -o jsonl", 0, /"offset":0,"publish_time":\d+,"producer_name":"test","routing_key":null/],
   ["--until-end", 2, ""],
   ["--from yesterday", 2, ""],
-])("consume %s exits %i with the expected messages", async (flags, code, written) => {
+])("consume %s exits %i and prints the expected messages", async (flags, code, written) => {
   const { broker } = await world();
   await broker.createTopic(topic, { partitions: 2 });
   await Promise.all([..."abcd"].map((text) => broker.publish(topic, text)));

@@ -25,7 +25,7 @@ test("refers to an invalid option by its flag name", () => {
   expect(complaint({ brokers: "https://x", sendTimeoutMs: 0 })).toMatch(/^--timeout-ms must be/);
 });
 
-test("refers to an invalid environment value by its variable name", () => {
+test("names the environment variable that has an invalid value", () => {
   expect(inFlags(optionError("brokers[0]", "must not be empty"), { brokers: "DANUBE_URL" })).toBe(
     "DANUBE_URL must not be empty",
   );
@@ -42,7 +42,7 @@ test("suggests a topic name with a namespace and a leading slash", () => {
   }
 });
 
-test("uses error details rather than the message text to find option names", () => {
+test("finds option names in the error details, not in the error message", () => {
   const cause = withDetails(new Error('reworded: try "mapBrokerUrl" or call()'), {
     options: ["mapBrokerUrl"],
     apiHint: " or call()",
@@ -51,7 +51,7 @@ test("uses error details rather than the message text to find option names", () 
   expect(inFlags(outer)).toBe("outer: reworded: try --map-broker");
 });
 
-test("leaves messages without details unchanged", () => {
+test("does not rewrite the message of an error that has no details", () => {
   for (const text of ['"name" must be a string, at /name', 'no field "partitions" in "R"', '"from" is missing']) {
     expect(inFlags(new TypeError(text))).toBe(text);
   }
@@ -83,7 +83,7 @@ describe("errors and warnings of a running client", async () => {
     expect(warnings).toEqual(["/default/a does not exist; waiting up to 2 s for it (use --create to create it)"]);
   });
 
-  test("reports a dispatch mismatch with flag names", async () => {
+  test("uses CLI flag names when reporting a dispatch strategy mismatch", async () => {
     const { danube, warnings } = start();
     const topic = "/default/b";
     await broker.createTopic(topic, { dispatch: "non-reliable" });
@@ -102,14 +102,14 @@ describe("errors and warnings of a running client", async () => {
       .toEqual([expect.stringMatching(/`danube subscriptions create \/default\/c NAME`$/)]);
   });
 
-  test("names the flag that requires an unsupported feature, and suggests a command", async () => {
+  test("names the flag that the broker version does not support", async () => {
     await broker.createTopic("/default/d", { dispatch: "reliable" });
     expect(
       await failure(start().danube.subscribe({ topic: "/default/d", subscription: "s", from: "beginning" })),
     ).toMatch(/^--from requires Danube 0.17 .*`danube subscriptions create`$/);
   });
 
-  test("names the protocol flag when reporting a protocol version mismatch", async () => {
+  test("names the --protocol flag when reporting a protocol version mismatch", async () => {
     expect(await failure(start({ protocol: "0.4" }).danube.createProducer({ topic: "/default/e" }))).toContain(
       "--protocol 0.4; omit it",
     );

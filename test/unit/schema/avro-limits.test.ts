@@ -3,7 +3,7 @@ import avsc from "avsc";
 import { expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
 
-test("decodes a deflate-compressed container", async () => {
+test("decodes a deflate-compressed Avro container file", async () => {
   const file = await buffer(new avsc.streams.BlockEncoder("string", { codec: "deflate" }).end("tea ".repeat(99)));
   expect(avro("s", { schema: '"string"', encoding: "container" }).decode?.(file)).toBe("tea ".repeat(99));
 });

@@ -16,7 +16,7 @@ const plain = avro("s", { schema, encoding: "plain-json" });
 const wrapped = avro("s", { schema, encoding: "json" });
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
-test("writes no union wrappers, and reads the same values as the other encodings", () => {
+test("encodes union values without a wrapper object", () => {
   const visit = { referrer: "mail", id: 2n ** 60n, price: "-12.3", user: { name: "Ada" }, labels: { string: "x" } };
   const text =
     '{"referrer":"mail","id":1152921504606846976,"price":"-12.30","user":{"name":"Ada"},"labels":{"string":"x"}}';
@@ -24,7 +24,7 @@ test("writes no union wrappers, and reads the same values as the other encodings
   expect(plain.decode?.(utf8(text))).toEqual(wrapped.decode?.(wrapped.encode(visit)));
 });
 
-test("reads missing optional fields as null, and skips unknown ones", () => {
+test("reads missing optional fields as null and ignores unknown fields", () => {
   expect(plain.decode?.(utf8('{"added":1}'))).toEqual({
     referrer: null,
     id: null,

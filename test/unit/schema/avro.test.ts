@@ -55,7 +55,7 @@ describe("avro", () => {
     expect(values).toEqual([{ name: "Ann", age: 41 }]);
   });
 
-  test("decodes a container using its writer schema", () => {
+  test("decodes a container file using the embedded writer schema", () => {
     const record = (...names: string[]) => ({
       type: "record",
       name: "Pair",
@@ -72,7 +72,7 @@ describe("avro", () => {
     expect(decode?.(other)).toEqual({ a: "1", b: "2" });
   });
 
-  test("decodes a container written by avsc", async () => {
+  test("decodes a container file written by avsc", async () => {
     const encoder = new avsc.streams.BlockEncoder(user as avsc.Schema, { codec: "null" });
     const chunks: Buffer[] = [];
     encoder.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -89,7 +89,7 @@ describe("avro", () => {
     [{ name: "Ann", age: 2 ** 40 }, /: age must be /],
     [null, /the value must be .+, received null/],
     ["Ann", /the value must be .+, received string/],
-  ])("rejects %j and reports the path", (value, why) => {
+  ])("rejects the value %j and reports the error path", (value, why) => {
     for (const encoding of ["datum", "container", "json"] as const) {
       expect(thrown(() => users(encoding).encode(value))).toMatchObject({
         code: "SCHEMA_REJECTED",
@@ -107,7 +107,7 @@ describe("avro", () => {
     }
   });
 
-  test("accepts any Uint8Array for nested bytes", () => {
+  test("accepts any Uint8Array for a nested bytes field", () => {
     const schema = { type: "record", name: "R", fields: [{ name: "parts", type: { type: "array", items: "bytes" } }] };
     const parts = avro<unknown>("r", { schema, encoding: "datum" });
     const encoded = parts.encode({ parts: [new Uint8Array([1, 2]), Buffer.from([3])] });
@@ -162,7 +162,7 @@ describe("avro", () => {
       { a: 1, b: 2 },
       { B: { a: 1, b: 2 } },
     ],
-  ])("with union %j, encodes %o as %j", (schema, value, sent) => {
+  ])("for the union %j, encodes %o as %j", (schema, value, sent) => {
     expect(inJson(schema, value)).toEqual(sent);
   });
 
@@ -179,7 +179,7 @@ describe("avro", () => {
     { name: "items", type: { type: "array", items: record("Item", { name: "sku", type: "string" }) }, default: [] },
   );
 
-  test("omits unknown fields with a warning, or rejects them in strict mode", () => {
+  test("omits unknown fields with a warning unless strict mode is enabled", () => {
     const value = { id: "1", totl: 5, gone: undefined, items: [{ sku: "a" }, { sku: "b", price: 1 }] };
     const heard: string[] = [];
     const orders = avro<unknown>("orders", { schema: order, encoding: "datum" });
@@ -205,7 +205,7 @@ describe("avro", () => {
     expect(() => avro("orders", { schema: order, encoding: "datum", strict: 1 as never })).toThrow('"strict"');
   });
 
-  test("accepts dates, decimals and UUIDs as JavaScript values or as their underlying type", () => {
+  test("accepts both JavaScript values and underlying Avro values for logical types", () => {
     const logical = (type: string | object, logicalType: string, more = {}) => ({
       ...(typeof type === "string" ? { type } : type),
       logicalType,
@@ -306,7 +306,7 @@ describe("avro", () => {
     ).toThrow('buyer.age must be "int", received string');
   });
 
-  test("rejects values that would decode to a different value", () => {
+  test("rejects values that the Avro type or encoding cannot represent", () => {
     expect(() => inJson("string", "\ud800")).toThrow('must be "string", received ');
     expect(() => inJson("float", 1e300)).toThrow('must be "float", received ');
     for (const other of ["toString", ["A"]]) {
@@ -401,7 +401,7 @@ describe("avro", () => {
       { a: "x" },
       'a must be ["null","int"], but was written as string',
     ],
-  ])("rejects data written as %j and read as %j, and reports the path", (writer, reader, sent, why) => {
+  ])("fails to resolve the writer schema %j against the reader schema %j", (writer, reader, sent, why) => {
     const written = avro<unknown>("s", { schema: JSON.stringify(writer), encoding: "container" }).encode(sent);
     expect(() => avro("s", { schema: JSON.stringify(reader), encoding: "container" }).decode?.(written)).toThrow(why);
   });
@@ -414,7 +414,7 @@ describe("avro", () => {
     expect(Object.entries(map.decode?.(map.encode(named)) ?? {})).toEqual(Object.entries(named));
   });
 
-  test("accepts a Map for a map, and a class instance with getters for a record", () => {
+  test("accepts Map objects as maps and class instances as records", () => {
     const map = { type: "map", values: "int" };
     expect(inJson(map, new Map([["a", 1]]))).toEqual({ a: 1 });
     expect(() => inJson(map, new Date())).toThrow(/the value must be .+, received object/);
@@ -426,7 +426,7 @@ describe("avro", () => {
     expect(inJson(order, new Order())).toEqual({ id: "7", items: [] });
   });
 
-  test("accepts a default that matches any branch of its union", () => {
+  test("accepts a union default that matches any branch", () => {
     const inner = record("I", { name: "n", type: ["int", "null"], default: null });
     const schema = record(
       "D",
@@ -517,7 +517,7 @@ describe("avro", () => {
     expect(thrown(() => avro("users", { schema: user, encoding: "binary" as "datum" }))).toBeInstanceOf(TypeError);
   });
 
-  test("uses the schema as the definition, and keeps a string schema verbatim", () => {
+  test("exposes the Avro schema as the definition to register", () => {
     expect(JSON.parse(users("datum").definition ?? "")).toEqual(user);
     const text = `{ "type": "string" }`;
     expect(avro("s", { schema: text, encoding: "datum" }).definition).toBe(text);

@@ -12,7 +12,7 @@ const binary = [
   ["a Uint16Array", new Uint16Array(buffer(), 2, 1), "cd"],
 ] as const;
 
-test.each(binary)("%s is accepted wherever bytes are", async (_, payload, text) => {
+test.each(binary)("accepts %s as a binary payload", async (_, payload, text) => {
   const { broker, danube } = await world();
   const service = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
   await (await danube.createProducer({ topic })).send(payload);
@@ -60,7 +60,7 @@ test.each([
   /a/,
   new Error("a"),
   new Money(),
-])("json() rejects %o at the top level and in a field", (value) => {
+])("json() rejects %o as a payload or as a field value", (value) => {
   expect(() => json("s").encode(value)).toThrow(/^"payload" \(\w+\) would lose its content/);
   expect(() => json("s").encode({ a: [value] })).toThrow(/^"payload.a.0" \(\w+\) would lose its content/);
 });

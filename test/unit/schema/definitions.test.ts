@@ -32,7 +32,7 @@ describe("unwrapDefinition", () => {
 });
 
 describe("sameDefinition", () => {
-  test("compares definitions as strings if their nesting overflows the stack", () => {
+  test("falls back to string comparison for definitions that are nested too deeply", () => {
     const deep = "[".repeat(200_000) + "]".repeat(200_000);
     expect(sameDefinition(deep, "{}")).toBe(false);
     expect(sameDefinition(deep, deep)).toBe(true);

@@ -66,7 +66,7 @@ describe("json with a schema", () => {
     [{ id: "o-1", more: 1 }, /#\/more/],
     ["o-1", /Expected "object"/],
     [null, /Expected "object"/],
-  ])("rejects %j and reports the path", async (value, why) => {
+  ])("rejects the value %j and reports the error path", async (value, why) => {
     const schema = await prepared({ schema: order });
     expect(thrown(() => schema.encode(value))).toMatchObject({
       code: "SCHEMA_REJECTED",
@@ -76,7 +76,7 @@ describe("json with a schema", () => {
     });
   });
 
-  test("accepts the schema as a string and keeps it verbatim", async () => {
+  test("accepts a schema string and uses the string unchanged as the definition", async () => {
     const text = `{ "type":  "integer" }`;
     const schema = await prepared({ schema: text });
     expect(schema.definition).toBe(text);
@@ -100,7 +100,7 @@ describe("json with a schema", () => {
     }
   });
 
-  test("rejects prepare() with a TypeError for a duplicate $id", async () => {
+  test("prepare() rejects with a TypeError if the schema has a duplicate $id", async () => {
     const twice = { $id: "http://x/a", $defs: { b: { $id: "http://x/a" } } };
     expect(await rejection(prepared({ schema: twice }))).toBeInstanceOf(TypeError);
   });
@@ -121,19 +121,19 @@ describe("draft selection by $schema", () => {
     "http://json-schema.org/draft-06/schema#",
     "http://json-schema.org/draft-07/schema#",
     "https://json-schema.org/draft/2019-09/schema",
-  ])("%s: validates tuples with items", (draft) => {
+  ])('%s: validates tuples using the "items" keyword', (draft) => {
     expect(tuple(draft, "items")([1])).toMatch(/#\/0/);
     expect(tuple(draft, "items")(["1", 1])).toBeUndefined();
   });
 
   test.each(["https://json-schema.org/draft/2020-12/schema", undefined])(
-    "%s: validates tuples with prefixItems",
+    '%s: validates tuples using the "prefixItems" keyword',
     (draft) => {
       expect(tuple(draft, "prefixItems")([1])).toMatch(/#\/0/);
     },
   );
 
-  test("accepts every value if the schema is true, and no value if the schema is false", () => {
+  test("supports the boolean schemas true and false", () => {
     expect(validatorOf("true")({})).toBeUndefined();
     expect(validatorOf("false")({})).toBeDefined();
   });
@@ -156,7 +156,7 @@ describe("parity with broker validation", () => {
   const complaint = (draft: keyof typeof drafts, schema: object, value: unknown) =>
     validatorOf(JSON.stringify({ ...(drafts[draft] && { $schema: drafts[draft] }), ...schema }))(value);
 
-  test('validates the "format" keyword up to draft 7, and ignores it in later drafts', () => {
+  test('validates the "format" keyword only in draft 7 and earlier', () => {
     for (const draft of [4, 6, 7] as const) {
       expect(complaint(draft, { format: "email" }, "nobody")).toMatch(/email/);
       for (const format of ["uuid", "duration", "url", "color"]) {
@@ -178,7 +178,7 @@ describe("parity with broker validation", () => {
     expect(complaint("none", { const: { format: "email" } }, { format: "email" })).toBeUndefined();
   });
 
-  test("ignores keywords from later drafts", () => {
+  test("ignores keywords that were introduced after the schema's draft", () => {
     expect(complaint(4, { const: 1 }, 2)).toBeUndefined();
     expect(complaint(6, { const: 1, if: false, else: false }, 1)).toBeUndefined();
     expect(complaint(7, { dependentRequired: { a: ["b"] }, unevaluatedProperties: false }, { a: 1 })).toBeUndefined();
@@ -205,7 +205,7 @@ describe("$dynamicRef", () => {
     properties: { data: true, children: { type: "array", items: { $dynamicRef: "#node" } } },
   };
 
-  test("resolves to the only dynamic anchor", () => {
+  test("resolves a $dynamicRef if the schema has exactly one dynamic anchor", () => {
     for (const [place, schema] of [
       tree,
       { $ref: "tree", $defs: { tree } },
@@ -220,7 +220,7 @@ describe("$dynamicRef", () => {
     }
   });
 
-  test("resolves to the root anchor when the schema extends another one", () => {
+  test("resolves a $dynamicRef to the root anchor when the schema extends another schema", () => {
     for (const $id of [undefined, "https://example.com/strict-tree"]) {
       const strict = { $id, $dynamicAnchor: "node", $ref: "tree", unevaluatedProperties: false, $defs: { tree } };
       const validate = validatorOf(JSON.stringify(strict));
@@ -240,7 +240,7 @@ describe("$dynamicRef", () => {
   });
 });
 
-test("fails with a TypeError before sending for an unresolvable $ref or an invalid pattern", async () => {
+test("rejects an unresolvable $ref or an invalid pattern before sending a message", async () => {
   for (const $ref of ["#/$defs/nope", "#nope", "https://example.com/other.json"]) {
     const error = (await rejection(prepared({ schema: { properties: { a: { $ref } } } }))) as Error;
     expect([error instanceof TypeError, error.message]).toEqual([
@@ -264,7 +264,7 @@ describe("consumer-side validation", () => {
     expect(() => json("orders", { validate: true })).toThrow('"validate" requires "schema"');
   });
 
-  test("by default, delivers invalid messages and warns about the first one", async () => {
+  test("delivers invalid messages by default and warns only once", async () => {
     const plain = json("orders", { schema });
     await plain.prepare?.();
     const told: string[] = [];
@@ -281,7 +281,7 @@ describe("Standard Schema", () => {
   const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
   const order = z.object({ id: z.string(), lines: z.array(z.int()).default([]) });
 
-  test("validates payloads, sends them untransformed and provides a JSON Schema definition", async () => {
+  test("validates payloads and sends them without applying transforms", async () => {
     const schema = json("orders", { schema: order });
     await schema.prepare?.();
     expect(textOf(schema.encode({ id: "a" }))).toBe('{"id":"a"}');
@@ -295,7 +295,7 @@ describe("Standard Schema", () => {
     expect([validate({ id: "a" }), validate({ id: 5 })]).toEqual([undefined, expect.stringContaining("#/id")]);
   });
 
-  test("returns the schema's output from decode() only with validate: true", () => {
+  test("applies the Standard Schema in decode() only if validate is true", () => {
     const strict = json("orders", { schema: order, validate: true });
     expect(strict.decode?.(bytes({ id: "a" }))).toEqual({ id: "a", lines: [] });
     expect(() => strict.decode?.(bytes({ id: 5 }))).toThrow("#/id: ");

@@ -34,7 +34,7 @@ describe("Avro", () => {
     avro("s", { schema, encoding: "container" }).decode?.(file);
 
   test.each([utf8("Привет"), utf8(""), Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)])(
-    "rejects %j, which lacks the container magic bytes",
+    "rejects the payload %j because the container file magic bytes are missing",
     (bytes) => {
       expect(() => decode(bytes)).toThrow("not an Avro object container file");
     },
@@ -45,7 +45,7 @@ describe("Avro", () => {
   });
 
   test.each(["null", record("Nothing", {}), { type: "fixed", name: "None", size: 0 }])(
-    "limits the length of an array of %j",
+    "limits the length of an array whose item type is %j",
     (items) => {
       const schema = { type: "array", items };
       const read = (count: number) => decode(container(schema, Buffer.concat([long(count), long(0)])), schema);
@@ -54,7 +54,7 @@ describe("Avro", () => {
     },
   );
 
-  test("limits the number of decoded values if the writer schema doubles its records at each level", () => {
+  test("limits the number of decoded values for a writer schema that expands exponentially", () => {
     let schema: object = record("R0", {});
     for (let i = 1; i < 60; i++) {
       const fields = [schema, `R${i - 1}`].map((type, n) => ({ name: `f${n}`, type, default: {} }));
@@ -70,7 +70,7 @@ describe("Avro", () => {
     expect(inflating(Buffer.concat([long(6e6), Buffer.alloc(6e6 + 1)]))).toThrow("limit of 5000000 decoded values");
   });
 
-  test("rejects a container with a second block, instead of dropping its record", () => {
+  test("rejects a container file that has more than one block", () => {
     const block = Buffer.concat([long(1), sized(long(2)), Buffer.alloc(16)]);
     expect(() => decode(Buffer.concat([container("int", long(1)), block]), { type: "int" })).toThrow(
       "more than one block",
@@ -94,7 +94,7 @@ describe("Avro", () => {
   const listOf = (levels: number) => nested(levels, (next) => ({ next }), null);
 
   test.each(["datum", "container", "json", "plain-json"] as const)(
-    "the %s encoding accepts 500 nested records and rejects 501",
+    "the %s encoding limits nesting to 500 records",
     (encoding) => {
       const schema = avro("s", { schema: list, encoding });
       expect(JSON.stringify(schema.decode?.(schema.encode(listOf(500))))).toBe(JSON.stringify(listOf(500)));
@@ -140,7 +140,7 @@ describe("JSON", () => {
     return result;
   }
 
-  test("validates a deep recursive union, wherever its discriminator is", async () => {
+  test("validates a deeply nested discriminated union", async () => {
     const { encode, decode } = await validating(discriminated);
     expect(decode?.(encode(filter(40)))).toEqual(filter(40));
     expect(() => encode(filter(40, 5))).toThrow("does not match");
@@ -169,7 +169,7 @@ describe("JSON", () => {
     expect(() => encode({ ids: [1, 2, 1] })).toThrow("#/ids: Duplicate items");
   });
 
-  test("a non-validating consumer receives messages that exceed validation limits, and still warns about invalid ones", async () => {
+  test("delivers messages that exceed the validation limits if the consumer does not enforce validation", async () => {
     const { broker, danube } = await world();
     await broker.createTopic("/default/t");
     const schema = json("s", { schema: undiscriminated });
@@ -190,7 +190,7 @@ describe("JSON", () => {
   test.each([
     ["JSON Schema", { items: { $ref: "#" } }, 100],
     ["Zod", zodList, 500],
-  ])("%s: rejects excessive nesting with SCHEMA_REJECTED and names the limit", async (_, definition, levels) => {
+  ])("%s: rejects excessive nesting with SCHEMA_REJECTED", async (_, definition, levels) => {
     const { broker, danube } = await world();
     const options = { topic: "/default/t", schema: json("s", { schema: definition, validate: true }) };
     const subscription = await danube.subscribe({ ...options, subscription: "s", create: { dispatch: "reliable" } });

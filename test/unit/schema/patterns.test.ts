@@ -21,14 +21,14 @@ const judged: [pattern: string, good: string[], bad: string[]][] = [
   ["(?u)^a$", ["a"], ["A"]],
 ];
 
-test.each(judged)("matches the pattern %s in the same way as the broker", (pattern, good, bad) => {
+test.each(judged)("evaluates the pattern %s in the same way as the broker", (pattern, good, bad) => {
   expect([good.map((text) => fits(pattern, text)), bad.map((text) => fits(pattern, text))]).toEqual([
     good.map(() => true),
     bad.map(() => false),
   ]);
 });
 
-test("supports inline flags if the engine has pattern modifiers", () => {
+test("supports inline regular expression flags if the runtime supports pattern modifiers", () => {
   const flagged = "(?i:a)";
   const isThere = (() => {
     try {

@@ -15,17 +15,17 @@ describe("registration", () => {
     [text("s"), "string"],
     [int64("s"), "number"],
     [double("s"), "number"],
-  ])("sets the subject and type but no definition (case %#): %s", (schema, type) => {
+  ])("case %#: the schema %s has a subject and a type but no definition", (schema, type) => {
     expect(schema).toMatchObject({ subject: "s", type });
     expect(schema.definition).toBeUndefined();
   });
 
-  test("has no subject for bytes() without arguments or for the default schema", () => {
+  test("the default schema and bytes() without arguments have no subject", () => {
     expect(bytes().subject).toBeUndefined();
     expect(anything.subject).toBeUndefined();
   });
 
-  test("keeps valid schema options, and throws an error that names an invalid option", () => {
+  test("validates schema options and names the invalid option in the error", () => {
     expect(text("s", { version: { min: 2 }, register: "evolve" })).toMatchObject({
       version: { min: 2 },
       register: "evolve",
@@ -59,7 +59,7 @@ describe("registration", () => {
 });
 
 describe("bytes", () => {
-  test("encodes views and Buffers unchanged, and decodes to a copy", () => {
+  test("encodes bytes unchanged and returns a copy when decoding", () => {
     for (const schema of [bytes("s"), anything]) {
       for (const given of [new Uint8Array([1, 2, 3, 4]).subarray(1, 3), Buffer.from([1, 2, 3, 4]).subarray(1, 3)]) {
         const encoded = schema.encode(given);

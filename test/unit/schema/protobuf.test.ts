@@ -7,7 +7,7 @@ import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
 import { thrown } from "../support/outcomes.ts";
 
 describe("protobuf", () => {
-  test("encodes a message or a plain object, and decodes to a message", () => {
+  test("encodes both Protobuf messages and plain objects", () => {
     const schema = protobuf("times", TimestampSchema);
     expect(schema).toMatchObject({ subject: "times", type: "protobuf" });
     const message = create(TimestampSchema, { seconds: 5n });
@@ -17,7 +17,7 @@ describe("protobuf", () => {
     expect(schema.decode?.(encoded)).toEqual(message);
   });
 
-  test("uses the provided .proto source as the definition, and falls back to the descriptors", () => {
+  test("uses the descriptors as the definition unless a .proto source is provided", () => {
     expect(protobuf("s", TimestampSchema, { source: 'syntax = "proto3";' }).definition).toBe('syntax = "proto3";');
     const definition = protobuf("s", StreamMessageSchema).definition ?? "";
     const { file } = fromBinary(FileDescriptorSetSchema, base64Decode(definition));

@@ -24,7 +24,7 @@ describe("custom schema validation", () => {
     ["schema.beforeRegistry.decode", { beforeRegistry: { type: "Int64", encode, decode: 1 } }],
     ["schema.decode", { decode: "utf-8" }],
     ["schema.prepare", { prepare: true }],
-  ])("rejects an invalid %s with a TypeError before any call: %o", async (name, wrong) => {
+  ])("throws a TypeError that names %s for the invalid custom schema %o", async (name, wrong) => {
     const schema = { subject: "s", encode, ...wrong };
     const complaint = expect.objectContaining({
       constructor: TypeError,

@@ -58,7 +58,7 @@ test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
   },
 );
 
-test("json() and avro() accept references", async () => {
+test("json() and avro() accept references to other schemas", async () => {
   for (const schema of [
     json("s", { schema: jsons["order.json"], references: jsons }),
     avro("s", { schema: avros["order.avsc"], references: Object.values(avros), encoding: "datum" }),

@@ -90,7 +90,7 @@ describe("a generated default", () => {
     ["Valibot, random", valibot(v.optional(v.string(), uuid))],
     ["Valibot, ISO 8601", valibot(v.optional(v.string(), () => new Date().toISOString()))],
     ["ArkType, random", arktype(type("string").default(uuid))],
-  ])("%s: a generated default is stable across redeliveries and is not registered", (_, create) => {
+  ])("%s: a generated default has the same value on every redelivery", (_, create) => {
     const schema = schemaOf(create);
     const bytes = schema.encode({});
     const first = schema.decode?.(bytes);
@@ -104,7 +104,7 @@ describe("a generated default", () => {
     }
   });
 
-  test("a generated default is not sent if a transform would be applied to it twice", () => {
+  test("does not apply a transform twice to a generated default", () => {
     const schema = schemaOf(
       zod(
         z
@@ -116,7 +116,7 @@ describe("a generated default", () => {
     expect(schema.decode?.(schema.encode({}))).toEqual({ field: expect.stringMatching(/^id-[\da-f]{8}-/) });
   });
 
-  test("a generated default is ignored when comparing with a registered definition", () => {
+  test("ignores generated defaults when comparing a schema with a registered definition", () => {
     const withDefault = z.object({ field: z.string().default(uuid) });
     const registered = JSON.stringify(z.toJSONSchema(withDefault, { io: "input" }));
     expect(schemaOf(() => withDefault).isSame?.(registered)).toBe(true);
@@ -127,7 +127,7 @@ test.each<[string, () => StandardSchema]>([
   ["Zod", zod(z.object({ tags: z.array(z.string()) }).default({ tags: [] }))],
   ["Valibot", valibot(v.optional(v.any(), { tags: [] }))],
   ["ArkType", arktype(type({ tags: "string[]" }).default(() => ({ tags: [] })))],
-])("%s: a constant default is registered, is not sent, and cannot be mutated by a handler", (_, create) => {
+])("%s: includes a constant default in the definition but not in the payload", (_, create) => {
   const schema = schemaOf(create);
   const bytes = schema.encode({});
   expect([bytes, schema.definition]).toEqual([utf8({}), expect.stringContaining('"default":{"tags":[]}')]);
@@ -147,7 +147,7 @@ test.each<[string, () => StandardSchema]>([
     ),
   ],
   ["ArkType", arktype(type("string").pipe((text) => BigInt(text)))],
-])("%s: rejects a message if a transform throws, without including the payload in the error", (_, create) => {
+])("%s: omits the payload from the error message when a transform throws", (_, create) => {
   const schema = schemaOf(create);
   const expected = {
     message: expect.stringMatching(/a transform or refinement threw SyntaxError$/),
@@ -159,7 +159,7 @@ test.each<[string, () => StandardSchema]>([
   expect(() => schema.decode?.(utf8({ field: "12,99" }))).toThrow(expect.objectContaining(expected));
 });
 
-test("reports an asynchronous refinement that is first reached during encode()", () => {
+test("throws if encode() encounters an asynchronous refinement", () => {
   const schema = schemaOf(zod(z.string().refine(() => Promise.resolve(true))));
   expect(() => schema.encode({ field: "a" })).toThrow("must not be asynchronous");
 });

@@ -19,7 +19,7 @@ const schemas = {
 };
 
 test.each(Object.entries(schemas))(
-  "%s: validates when publishing and when consuming, and applies a transform once",
+  "%s: applies a transform only once between publishing and consuming",
   async (_, schema) => {
     const { danube, broker } = await world();
     const orders = await danube.subscribe({ ...billing, schema, deadLetter: () => {} });
@@ -47,7 +47,7 @@ test("accepts a TypeBox schema as a JSON Schema", async () => {
   expect(() => schema.decode?.(new TextEncoder().encode("{}"))).toThrow("total");
 });
 
-test("rejects asynchronous schemas on creation and accepts synchronous ones", () => {
+test("rejects an asynchronous Standard Schema when json() is called", () => {
   for (const schema of [
     z.object({ ids: z.array(z.string().refine(async () => true)) }),
     z.string().transform(async () => 1),
@@ -104,6 +104,6 @@ test.each([
   ["from the toJSONSchema() method", z.object({ id: z.string() }).toJSONSchema()],
   ["draft 7", z.toJSONSchema(z.array(z.number()), { target: "draft-7" })],
   ["no keywords", z.toJSONSchema(z.any(), { target: "openapi-3.0" })],
-])("registers a JSON Schema from Zod unchanged: %s", (_, definition) => {
+])("registers a Zod-generated JSON Schema unchanged: %s", (_, definition) => {
   expect(json("orders", { schema: definition }).definition).toBe(JSON.stringify(definition));
 });

@@ -45,7 +45,7 @@ describe("0.4", () => {
     ]);
   });
 
-  test("silently creates a non-reliable topic if reliable options are missing", async () => {
+  test("silently creates a non-reliable topic if the request omits the reliable dispatch options", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     const dispatchStrategy = { strategy: DispatchStrategy.Reliable };
@@ -54,7 +54,7 @@ describe("0.4", () => {
     expect(broker.topics()[0]).not.toHaveProperty("retention");
   });
 
-  test("does not compare the request with an existing topic's settings", async () => {
+  test("ignores mismatches between the request and the settings of an existing topic", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     await settle(() => calls.create04(form04));
@@ -90,7 +90,7 @@ describe("0.4", () => {
     expect(world.broker.topics()).toEqual([]);
   });
 
-  test("cannot decode requests in later protocol versions", async () => {
+  test("cannot decode requests that use a later protocol version", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { create05, create06 } = world.calls;
     expect(await failure(create05(form05))).toEqual([Code.Internal, enumForMessage]);
@@ -115,7 +115,7 @@ describe("0.4", () => {
     ]);
   });
 
-  test("allows a non-partitioned topic alongside partitions of the same name", async () => {
+  test("allows a non-partitioned topic and a partitioned topic to have the same name", async () => {
     await using world = await startOld({ generation: "0.4" });
     const { calls, settle, broker } = world;
     await settle(() => calls.create04({ ...form04, topicName: "/default/t-part-0" }));
@@ -155,7 +155,7 @@ describe("0.5", () => {
     ]);
   });
 
-  test("rejects requests in other protocol versions", async () => {
+  test("rejects requests that use a different protocol version", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { create04, create06 } = world.calls;
     expect(await failure(create04(form04))).toEqual([Code.Internal, messageForEnum]);
@@ -164,7 +164,7 @@ describe("0.5", () => {
     expect(await failure(create06(form06))).toEqual([Code.InvalidArgument, needsSchema, ErrorType.UNKNOWN_ERROR]);
   });
 
-  test("decodes a latest-version schema reference as a bytes schema", async () => {
+  test("misreads a reference to the latest schema version as a bytes schema", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { calls, settle, broker } = world;
     const schemaRef = { subject: "orders", versionRef: { case: "useLatest" as const, value: true } };
@@ -172,7 +172,7 @@ describe("0.5", () => {
     expect(broker.topics()).toMatchObject([{ schema: { name: "orders", type: "bytes", definition: "" } }]);
   });
 
-  test("resets the call for an unknown schema type", async () => {
+  test("resets the stream if the schema type is unknown", async () => {
     await using world = await startOld({ generation: "0.5" });
     const { create06 } = world.calls;
     const minimum = { subject: "s", versionRef: { case: "minVersion" as const, value: 7 } };
@@ -192,7 +192,7 @@ describe.each(["0.6", "0.7", "0.15", "0.19"] as const)("%s", (generation) => {
     expect(broker.topics()[0]).not.toHaveProperty("schema");
   });
 
-  test("cannot decode requests in earlier protocol versions", async () => {
+  test("cannot decode requests that use an earlier protocol version", async () => {
     await using world = await startOld({ generation });
     const { create04, create05 } = world.calls;
     expect(await failure(create04(form04))).toEqual([Code.Internal, messageForEnum]);
@@ -202,7 +202,7 @@ describe.each(["0.6", "0.7", "0.15", "0.19"] as const)("%s", (generation) => {
   });
 });
 
-test("Danube 0.6 does not require a schema, and Danube 0.7 checks the partition layout", async () => {
+test("rejects a conflicting partition layout in Danube 0.7 but not in Danube 0.6", async () => {
   await using six = await startOld({ generation: "0.6" });
   await six.settle(() => six.calls.create06({ ...form06, topicName: "/default/t-part-0" }));
   await six.settle(() => six.calls.create06(form06));

@@ -33,7 +33,7 @@ test('the "drop" policy discards a poison message', async () => {
   await broker.acknowledged(topic, "s");
 });
 
-test("holds a message while its dead-letter topic is non-reliable, and creates that topic if it is missing", async () => {
+test("does not dead-letter a message while the dead-letter topic is non-reliable", async () => {
   const letters = "/default/letters";
   const policy = {
     ackTimeoutMs: 20,

@@ -16,9 +16,12 @@ describe("the embedded broker's host", () => {
     [{ advertisedHost: "[2001:db8::1]" }, "127.0.0.1", "127.0.0.1", "[2001:db8::1]"],
     // Real brokers also advertise a wildcard address if configured to.
     [{ advertisedHost: "0.0.0.0" }, "127.0.0.1", "127.0.0.1", "0.0.0.0"],
-  ])("resolves the listen, URL and advertised hosts for %j", (options, host, urlHost, advertisedHost) => {
-    expect(resolveBrokerOptions(options)).toMatchObject({ host, urlHost, advertisedHost });
-  });
+  ])(
+    "resolves the listen host, URL host and advertised host for the options %j",
+    (options, host, urlHost, advertisedHost) => {
+      expect(resolveBrokerOptions(options)).toMatchObject({ host, urlHost, advertisedHost });
+    },
+  );
 
   test.each(["", "localhost:6650", "http://localhost", "a/b", "two words", "6650", "user@host", "::1%lo", 6650])(
     "rejects the invalid host %j",

@@ -42,7 +42,7 @@ function bytes(length: number): Uint8Array {
   return all;
 }
 
-test("echoes a body larger than all flow-control windows", async () => {
+test("echoes a body that is larger than the flow-control windows", async () => {
   const { request } = await client((exchange) => {
     exchange.respond(ok);
     exchange.write(exchange.body);
@@ -77,7 +77,7 @@ test("matches out-of-order responses to concurrent requests", async () => {
   expect(await Promise.all(answers)).toEqual(answers.map((_, i) => `${i} body ${i}`));
 });
 
-test("applies backpressure only to the stream that the client does not read", async () => {
+test("applies backpressure to an unread stream without blocking other streams", async () => {
   const taken: boolean[] = [];
   const onSent = vi.fn();
   const { request } = await client(
@@ -149,7 +149,7 @@ test.each([
   expect([goaway[3], goaway.readUint32BE(13)]).toEqual([7, code]);
 });
 
-test("resets only the request whose headers exceed the limit", async () => {
+test("resets only the affected stream when request headers exceed the size limit", async () => {
   const paths: string[] = [];
   const port = await serve((exchange) => paths.push(exchange.path));
   const encoder = createEncoder({ maxTableSize: 0 });

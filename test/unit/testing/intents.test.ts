@@ -89,7 +89,7 @@ test.concurrent("records the last failure reason on a dead letter", async () => 
   ]);
 });
 
-test.concurrent("holds a message until its dead-letter topic exists if autoCreateTopics is off", async () => {
+test.concurrent("waits for the dead-letter topic to be created if autoCreateTopics is disabled", async () => {
   await using world = await start("event_stream", { autoCreateTopics: false });
   const { broker, consumer } = world;
   await refuse(broker, consumer, 4);
@@ -98,7 +98,7 @@ test.concurrent("holds a message until its dead-letter topic exists if autoCreat
   await broker.acknowledged(topic, "s");
 });
 
-test.concurrent("holds a message while its dead-letter topic cannot be created", async () => {
+test.concurrent("retains a failing message while the dead-letter topic cannot be created", async () => {
   await using world = await start("event_stream");
   const { broker, consumer } = world;
   // Brokers mistake this topic for a partition of the dead-letter topic.

@@ -56,7 +56,7 @@ const paths = [
 ];
 
 test.each(paths.flatMap((path) => refusals.map((refusal) => ({ path, ...refusal }))))(
-  "rejects $path with $what",
+  "rejects a request to $path that contains $what",
   async ({ path, body, fields, status, message }) => {
     const answer = await answerTo(path, body, fields);
     const words = decodeURIComponent(String(answer["grpc-message"]));

@@ -35,7 +35,7 @@ test("accepts dotted, multi-segment and single-segment topic names", async () =>
 test.each([
   ["0.15", "Unable to publish the message: the producer with id ID is not attached to topic name: /default/b"],
   ["0.17", "The producer with id ID is not authorized for topic /default/b"],
-] as const)("Danube %s rejects a send from another topic's producer", async (generation, text) => {
+] as const)("Danube %s rejects a message from a producer that belongs to another topic", async (generation, text) => {
   await using world = await startOld({ generation });
   const { create06: create, producers } = world.calls;
   const { producerId } = await create({ producerName: "p", topicName: "/default/a" });
@@ -47,20 +47,17 @@ test.each([
 test.each([
   ["0.15", [Code.PermissionDenied, "no binding"]],
   ["0.17", [Code.NotFound, "The consumer with the id 7 does not exist"]],
-] as const)(
-  "Danube %s: ReceiveMessages checks permission and looks up the consumer in the same order as the real broker",
-  async (generation, expected) => {
-    await using world = await startOld({ generation });
-    const { create06: create, consumers } = world.calls;
-    await create({ producerName: "p", topicName: "/default/a" });
-    const { consumerId } = await consumers.subscribe({ topicName: "/default/a", subscription: "s", consumerName: "c" });
-    const receive = async (id: bigint) => {
-      for await (const _ of consumers.receiveMessages({ consumerId: id })) {
-        // No message is delivered.
-      }
-    };
-    world.broker.fault({ rpc: "ReceiveMessages", code: Code.PermissionDenied, message: "no binding", times: 2 });
-    expect(await failure(receive(7n))).toEqual(expected);
-    expect(await failure(receive(consumerId))).toEqual([Code.PermissionDenied, "no binding"]);
-  },
-);
+] as const)("Danube %s returns the same ReceiveMessages errors as the real broker", async (generation, expected) => {
+  await using world = await startOld({ generation });
+  const { create06: create, consumers } = world.calls;
+  await create({ producerName: "p", topicName: "/default/a" });
+  const { consumerId } = await consumers.subscribe({ topicName: "/default/a", subscription: "s", consumerName: "c" });
+  const receive = async (id: bigint) => {
+    for await (const _ of consumers.receiveMessages({ consumerId: id })) {
+      // No message is delivered.
+    }
+  };
+  world.broker.fault({ rpc: "ReceiveMessages", code: Code.PermissionDenied, message: "no binding", times: 2 });
+  expect(await failure(receive(7n))).toEqual(expected);
+  expect(await failure(receive(consumerId))).toEqual([Code.PermissionDenied, "no binding"]);
+});

@@ -106,7 +106,7 @@ test.each(["0.4", "0.5"] as const)("Danube %s returns a topic's schema from GetS
 
 const absent = [Code.Unimplemented, ""] as const;
 
-test("returns Unimplemented for calls that the emulated version lacks", async () => {
+test("returns Unimplemented for RPCs that the emulated broker version does not support", async () => {
   await using four = await startOld({ generation: "0.4" });
   expect(await failure(four.calls.registry.listVersions({ subject: "s" }))).toEqual(absent);
   expect(await failure(four.calls.consumers.nack({}))).toEqual(absent);
@@ -148,7 +148,7 @@ test.each(["0.4", "0.7"] as const)("Danube %s exchanges API keys for tokens", as
   expect(await lookup(`Bearer ${token}`, 0)).toEqual([Code.Unauthenticated, "Invalid token"]);
 });
 
-test("allows all clients and rejects every API key if no keys are configured", async () => {
+test("rejects every API key if no API keys are configured", async () => {
   await using world = await startOld({ generation: "0.5" });
   const invalid = [Code.InvalidArgument, "Invalid API key", ErrorType.UNKNOWN_ERROR];
   expect(await failure(world.calls.auth.authenticate({ apiKey: "key" }))).toEqual(invalid);
@@ -160,7 +160,7 @@ test.each([
   ["0.5", undefined],
   ["0.7", undefined],
   ["0.15", "k"],
-] as const)("Danube %s forwards only the message fields that it supports", async (generation, key) => {
+] as const)("Danube %s forwards only supported message fields", async (generation, key) => {
   await using world = await startOld({ generation });
   const { producers, consumers } = world.calls;
   const producerId = await produce(world, generation);
@@ -190,7 +190,7 @@ test.each([
   ["0.5", undefined, undefined],
   ["0.6", 1n, 1],
 ] as const)(
-  "Danube %s stores a message's schema ID and version only if it has a schema registry",
+  "Danube %s stores schema IDs and versions only if the schema registry is supported",
   async (generation, schemaId, schemaVersion) => {
     await using world = await startOld({ generation });
     const { producers, registry } = world.calls;
@@ -203,7 +203,7 @@ test.each([
   },
 );
 
-test("runs older versions in cluster mode, even with a single broker", async () => {
+test("emulates older Danube versions in cluster mode, even with a single broker", async () => {
   await using world = await startOld({ generation: "0.7" });
   const create = world.calls.create06({ producerName: "p", topicName });
   expect((await failure(create))[1]).toMatch(/metadata was created/);

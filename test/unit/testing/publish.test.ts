@@ -7,7 +7,7 @@ import { rejection } from "../support/outcomes.ts";
 
 const topic = "/default/orders";
 
-test("publish() needs no producer, and acknowledged() waits for the subscription", async () => {
+test("publish() delivers messages without a producer", async () => {
   await using broker = await startBroker();
   await broker.createTopic(topic);
   const reader = await openReader({ brokers: broker.urls }, topic, { subscription: "billing" });
@@ -21,7 +21,7 @@ test("publish() needs no producer, and acknowledged() waits for the subscription
   reader.close();
 });
 
-test("acknowledged() reports a missing topic, a missing subscription and unacknowledged messages", async () => {
+test("acknowledged() reports why messages are not acknowledged", async () => {
   await using broker = await startBroker();
   expect(await rejection(broker.acknowledged(topic, "billing"))).toEqual(
     new RangeError("topic /default/orders not found; create it with createTopic()"),
@@ -64,7 +64,7 @@ test("publish() routes keys to the same partitions as the client", async () => {
   expect(counts).toEqual(Array(11).fill(2));
 });
 
-test("publish() waits for the next owner after the owner is killed", async () => {
+test("publish() waits for failover after the topic owner is killed", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 100 });
   await broker.createTopic(topic);
   const owner = broker.topics()[0]?.owner ?? 0;

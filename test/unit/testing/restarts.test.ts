@@ -12,7 +12,7 @@ async function publishUnread(broker: EmbeddedBroker, danube: Danube, topic: stri
   return broker.topics()[0]?.owner as number;
 }
 
-test("keeps the messages of a topic that is unloaded while its owner restarts", async () => {
+test("keeps messages if the topic is unloaded while the topic owner restarts", async () => {
   await using broker = await startBroker({ brokers: 2 });
   await using danube = connect({ brokers: broker.urls, onEvent() {} });
   const topic = "/default/meanwhile";
@@ -29,7 +29,7 @@ test("keeps the messages of a topic that is unloaded while its owner restarts", 
   expect(after.status().handled).toBe(1);
 });
 
-test("keeps a topic's messages when its owner is killed with a call in flight", async () => {
+test("keeps messages if the topic owner is killed during a call", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 500 });
   await using danube = connect({ brokers: broker.urls, onEvent() {} });
   const topic = "/default/under-way";
@@ -51,7 +51,7 @@ test.each([
   ["0.17", []],
   ["0.19", [0]],
 ] as const)(
-  "%s: a standalone broker reloads topics after a restart only in Danube 0.19 or later",
+  "Danube %s matches the real broker's topic reloading after a standalone restart",
   async (generation, servedBy) => {
     await using broker = await startBroker({ generation });
     await using danube = connect({ brokers: broker.urls, onEvent() {} });

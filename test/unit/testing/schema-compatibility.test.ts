@@ -45,7 +45,7 @@ describe("json", () => {
     expect(await failure(world.register(subject, "json", name))).toEqual(refused(subject, "Backward", why));
   });
 
-  test("defaults to backward and reports every incompatibility", async () => {
+  test("defaults to backward compatibility and reports every incompatibility", async () => {
     const subject = await subjectOf("json", object({ a: text, b: integer, c: text }, ["a"]));
     const why = [
       "Backward incompatible: removed required field 'a'",
@@ -57,7 +57,7 @@ describe("json", () => {
     expect(await world.compatible(subject, "json", next)).toEqual(why);
   });
 
-  test("backward: allows adding a required field and omitting a type", async () => {
+  test("backward: allows adding a required field and removing a type constraint", async () => {
     const subject = await subjectOf("json", name);
     expect(await world.compatible(subject, "json", object({ name: {}, age: integer }, ["name", "age"]))).toEqual([]);
   });
@@ -92,7 +92,7 @@ describe("json", () => {
     expect(await world.register(subject, "string")).toMatchObject({ version: 3 });
   });
 
-  test("CheckCompatibility registers no version, and the requested mode overrides the subject's mode", async () => {
+  test("CheckCompatibility uses the requested mode instead of the subject's mode", async () => {
     const subject = await subjectOf("json", object({ id: integer }, ["id"]), "backward");
     const next = object({ name: text }, ["name"]);
     expect(await world.compatible(subject, "json", next)).toEqual([
@@ -107,7 +107,7 @@ describe("json", () => {
     expect(await world.registry.getLatestSchema({ subject })).toMatchObject({ version: 1 });
   });
 
-  test("checks only against the latest version", async () => {
+  test("checks compatibility only against the latest schema version", async () => {
     const subject = await subjectOf("json", object({ id: integer }, ["id"]), "none");
     await world.register(subject, "json", object({ id: integer, name: text }, ["id"]));
     await world.register(subject, "json", object({ id: text, name: text }, ["id"]));
@@ -128,7 +128,7 @@ test.each([
   expect(await failure(world.register(subject, next, definition))).toEqual(refused(subject, "Backward", why));
 });
 
-test("reuses the version of a schema with the same fingerprint, regardless of schema type", async () => {
+test("reuses an existing version with the same fingerprint, even if the schema type differs", async () => {
   const subject = await subjectOf("protobuf", "{}");
   expect(await world.register(subject, "json", "{}")).toMatchObject({ version: 1, isNewVersion: false });
 });
@@ -193,7 +193,7 @@ describe("avro", () => {
       notForward,
     ],
     ["int changed to date", "int", { type: "int", logicalType: "date" }, no, notForward],
-  ])("matches the real broker's result for %s", async (_what, old, next, backward, forward) => {
+  ])("matches the real broker's compatibility result for %s", async (_what, old, next, backward, forward) => {
     const subject = await subjectOf("avro", JSON.stringify(old));
     expect(await world.compatible(subject, "avro", JSON.stringify(next), "backward")).toEqual(backward);
     expect(await world.compatible(subject, "avro", JSON.stringify(next), "forward")).toEqual(forward);

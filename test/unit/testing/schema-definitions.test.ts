@@ -24,7 +24,7 @@ test.each([
   ["int", "number", "number", "Number"],
   ["float", "number", "number", "Number"],
   ["Double", "number", "number", "Number"],
-])("ignores the definition for type %s", async (type, schemaType, fingerprint, definition) => {
+])("ignores the definition for the schema type %s", async (type, schemaType, fingerprint, definition) => {
   const subject = `type-${type}`;
   expect(await world.register(subject, type, "whatever")).toMatchObject({
     version: 1,
@@ -62,7 +62,7 @@ test.each([
   expect(registered).toMatchObject({ fingerprint: `sha256:${hash}` });
 });
 
-test("avro: the fingerprint ignores formatting but covers every attribute", async () => {
+test("avro: the fingerprint does not depend on whitespace or property order", async () => {
   const schema = record([{ name: "a", type: "int" }]);
   const { fingerprint } = (await world.register("layout", "avro", schema)) as unknown as { fingerprint: string };
   expect(fingerprint).toMatch(/^sha256:[0-9a-f]{64}$/);
@@ -175,7 +175,7 @@ test.each([
       { name: "b", type: { type: "E" } },
     ]),
   ],
-])("accepts %s in Avro", async (what, definition) => {
+])("accepts an Avro schema with %s", async (what, definition) => {
   await world.register(`takes ${what}`, "avro", definition);
 });
 

@@ -62,7 +62,7 @@ test("string: requires valid UTF-8", async () => {
   }
 });
 
-test("number: requires 4 or 8 bytes", async () => {
+test("number: requires a payload of 4 or 8 bytes", async () => {
   const { send, refusal } = await checked("number", "");
   await send(new Uint8Array(4));
   await send(new Uint8Array(8));
@@ -71,7 +71,7 @@ test("number: requires 4 or 8 bytes", async () => {
   expect(await refusal("12345")).toBe(`${why}5`);
 });
 
-test("validates all messages of a subject against the schema version of the first message", async () => {
+test("validates later messages against the schema version that the first message used", async () => {
   const { send, refusal } = await checked("json", object({ name: text }, ["name"]));
   const why = /^Schema version not found: subject-\d+\/9 - Schema version 9 not found for subject: subject-\d+$/;
   expect(await refusal('{"name":"x"}', 9)).toMatch(why);
@@ -135,7 +135,7 @@ describe("json", () => {
     expect(await refusal(payload)).toContain(`Payload validation failed: ${what}`);
   });
 
-  test("asserts formats in older drafts", async () => {
+  test('validates the "format" keyword in older JSON Schema drafts', async () => {
     const $schema = "http://json-schema.org/draft-07/schema#";
     const { send, refusal } = await checked("json", { $schema, format: "email" });
     await send('"a@b.c"');
@@ -174,7 +174,7 @@ describe("avro", () => {
     await send(file(writer, Buffer.concat([datum, Buffer.from([0xff])]), { count: 2 }));
   });
 
-  test("accepts a different writer type if the value is valid against the schema", async () => {
+  test("accepts a different writer schema if the value matches the registered schema", async () => {
     const { send, refusal } = await checked("avro", record([{ name: "a", type: "string" }]));
     const wider = record([{ name: "a", type: ["null", "string"] }]);
     await send(file(wider, Buffer.concat([Buffer.from([2]), datum])));
@@ -184,7 +184,7 @@ describe("avro", () => {
     await numbers.send(file(record([{ name: "a", type: "int" }]), long(3)));
   });
 
-  test("accepts a union that avsc finds ambiguous", async () => {
+  test("accepts a union that the avsc library considers ambiguous", async () => {
     const numbers = record([{ name: "a", type: ["int", "long", "null"] }]);
     const { send } = await checked("avro", numbers);
     await send(file(numbers, Buffer.from([2, 6])));
@@ -196,7 +196,7 @@ describe("avro", () => {
     await send(file(node, Buffer.from([2, 2, 0])));
   });
 
-  test("rejects payloads that are not valid, matching containers", async () => {
+  test("rejects malformed container files and values that do not match the schema", async () => {
     const { refusal } = await checked("avro", reader);
     for (const payload of ['{"a":"x"}', datum, ""]) {
       expect(await refusal(payload)).toBe("Payload validation failed: Avro validation failed: wrong magic in header");
@@ -218,7 +218,7 @@ describe("avro", () => {
   });
 });
 
-test("protobuf: emulates the broker's panic by resetting the call but not the connection", async () => {
+test("protobuf: emulates a broker panic by resetting the stream", async () => {
   const { send } = await checked("protobuf", "message A {}");
   const reset = [Code.Canceled, "http/2 stream closed with error code CANCEL (0x8)"];
   expect(await failure(send("x"))).toEqual(reset);

@@ -76,7 +76,7 @@ describe("versions", () => {
     ]);
   });
 
-  test("hides a deleted version from lookups by number but still returns it as the latest", async () => {
+  test("still returns a deleted schema version as the latest version", async () => {
     const { registry } = world;
     const { schemaId } = await world.register("deleted", "json", user);
     const deleted = { success: true, message: "Deleted version 1 for subject deleted" };

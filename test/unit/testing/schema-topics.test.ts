@@ -27,7 +27,7 @@ async function prepared(): Promise<World> {
 }
 
 describe("the first producer", () => {
-  test("a producer assigns its subject to an existing topic, but not to a topic that it creates", async () => {
+  test("assigns the producer's subject to a topic only if the topic already exists", async () => {
     await using world = await startWorld();
     await world.register("a", "string");
     await world.produce(topic, { subject: "a" });
@@ -38,7 +38,7 @@ describe("the first producer", () => {
     await world.produce(topic, { subject: "a", name: "third" });
   });
 
-  test("rejects later producers with a different subject, but accepts producers without a subject", async () => {
+  test("rejects a later producer that uses a different subject", async () => {
     await using world = await prepared();
     await world.produce(topic, { subject: "a" });
     expect(await failure(world.produce(topic, { subject: "b" }))).toEqual([
@@ -61,13 +61,13 @@ describe("the first producer", () => {
     ]);
   });
 
-  test("checks a producer's dispatch strategy before its subject", async () => {
+  test("checks the dispatch strategy before the schema subject", async () => {
     await using world = await prepared();
     const [, why] = await failure(world.produce(topic, { subject: "c", reliable: true }));
     expect(why).toBe("Producer requested dispatch strategy does not match topic strategy");
   });
 
-  test("allows other producers to use different versions of the subject", async () => {
+  test("allows producers to use different versions of the same subject", async () => {
     await using world = await prepared();
     const { schemaId } = await world.register("a", "json", object({ a: text, more: text }));
     const one = await world.produce(topic, { subject: "a", name: "one" });
@@ -82,7 +82,7 @@ describe("the first producer", () => {
 });
 
 describe("topic schema settings", () => {
-  test("confirms and returns updated settings", async () => {
+  test("updates the schema settings of a topic", async () => {
     await using world = await prepared();
     expect(await configure(world, "a", "Enforce", true)).toMatchObject({
       success: true,
@@ -127,7 +127,7 @@ describe("topic schema settings", () => {
     expect(await failure(world.registry.getTopicSchemaConfig(elsewhere))).toEqual(notHere);
   });
 
-  test("applies a validation policy to a topic without a subject, even though the call returns an error", async () => {
+  test("applies a validation policy even if the update fails because the topic has no subject", async () => {
     await using world = await prepared();
     const update = world.registry.updateTopicValidationPolicy({ topicName: topic, validationPolicy: "enforce" });
     expect(await failure(update)).toEqual([
@@ -220,7 +220,7 @@ describe("in a cluster", () => {
     return { world, owner: () => world.broker.topics()[0]?.owner as number };
   }
 
-  test("shares schemas between brokers but keeps topic settings only on the owner", async () => {
+  test("shares schemas between brokers, but not topic schema settings", async () => {
     const { world, owner } = await cluster();
     await using _ = world;
     for (const i of [0, 1]) {
@@ -234,7 +234,7 @@ describe("in a cluster", () => {
     ]);
   });
 
-  test("loses a producer-assigned subject when the topic moves", async () => {
+  test("loses the subject that a producer assigned when the topic moves to another broker", async () => {
     const { world, owner } = await cluster();
     await using _ = world;
     await world.produce(topic, { subject: "a", reliable: true, at: owner() });

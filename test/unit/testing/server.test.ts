@@ -12,7 +12,7 @@ async function occupy(port: number): Promise<() => void> {
   return () => void other.close();
 }
 
-test("waits for its port to become free on restart", async () => {
+test("waits for the port to become free on restart", async () => {
   const server = createHttp2Server({ ...options, port: 0 });
   await server.start();
   const port = server.port();
@@ -28,7 +28,7 @@ test("waits for its port to become free on restart", async () => {
   await server.stop();
 });
 
-test("does not listen if stopped while waiting for its port", async () => {
+test("does not start listening if the server is stopped while the port is in use", async () => {
   const server = createHttp2Server({ ...options, port: 0 });
   await server.start();
   const port = server.port();

@@ -14,7 +14,7 @@ test.each([
   expect(message.payload).toEqual(payload === undefined ? new Uint8Array() : payload);
 });
 
-test("uses the bytes as the payload and assigns each message a unique ID", () => {
+test("uses the message bytes as the default payload", () => {
   const message = createTestMessage({ bytes: new TextEncoder().encode('{"a":1}') });
   expectTypeOf(message).toExtend<Message>();
   expect([message.payload, message.json()]).toEqual([message.bytes, { a: 1 }]);

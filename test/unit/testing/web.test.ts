@@ -28,7 +28,7 @@ test.each([
   ["a cluster", { brokers: 3 }],
   ["a Danube 0.15 cluster", { brokers: 3, generation: "0.15" }],
   ["a cluster behind a proxy", { brokers: 3, proxy: true }],
-])("a web client publishes and consumes a partitioned topic on %s", async (_, options) => {
+])("a web client publishes to and consumes from a partitioned topic on %s", async (_, options) => {
   const { broker, danube } = await start(options);
   await broker.createTopic(topic, { partitions: 3 });
   const orders = await danube.subscribe(billing);
@@ -39,7 +39,7 @@ test.each([
   expect(danube.status().warnings).toEqual([]);
 });
 
-test("other clients still connect to the brokers directly", async () => {
+test("non-web clients connect directly to the brokers when the web port is enabled", async () => {
   const { broker, danube } = await start({ brokers: 3 });
   await broker.createTopic(topic);
   await broker.moveTopic(topic, 2);
@@ -76,7 +76,7 @@ test("forwards broker errors to the client, including stream errors", async () =
   });
 });
 
-test("a send whose response is dropped is retried", async () => {
+test("retries a send if the response is dropped", async () => {
   const { broker, danube } = await start();
   const { send } = await danube.createProducer({ topic });
   broker.fault({ rpc: "SendMessage", drop: "response" });
@@ -152,7 +152,7 @@ test.each([
   await expect(startBroker(options as BrokerOptions)).rejects.toThrow(message);
 });
 
-test("has no webUrl unless the web option is set", async () => {
+test("does not set webUrl unless the web option is enabled", async () => {
   await using broker = await startBroker();
   expect(broker.webUrl).toBeUndefined();
 });

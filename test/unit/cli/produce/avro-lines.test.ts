@@ -47,7 +47,7 @@ describe("plain JSON and Avro JSON input", () => {
     expect(sent(definition, own)).toEqual(own);
   });
 
-  test("reads a single-entry object as a map if its key does not name a union branch", () => {
+  test("reads a single-key object as a map if the key is not the name of a union branch", () => {
     expect(sent(["null", { type: "map", values: "string" }], { string: "x" })).toEqual({ map: { string: "x" } });
   });
 
@@ -69,7 +69,7 @@ describe("values that do not match the schema", () => {
     [record(["a", "int"]), [1], 'the value must be "com.example.R", received an array'],
     [{ type: "array", items: "int" }, { 0: 1 }, "the value must be"],
     [["int", "long"], "x", "the value must be"],
-  ])("schema %j rejects %j and reports the path", (definition, json, text) => {
+  ])("reports the error path when the schema %j rejects %j", (definition, json, text) => {
     expect(() => sent(definition, json)).toThrow(text);
   });
 });

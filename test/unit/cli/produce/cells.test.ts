@@ -69,7 +69,7 @@ describe("numbers", () => {
       ["12.5", "12,5"],
       ["12.5", error("has a decimal comma, but earlier numbers have a decimal point")],
     ],
-  ])("parses %j with a single decimal separator convention", async (cells, expected) => {
+  ])("parses the cells %j using one decimal separator for the whole column", async (cells, expected) => {
     expect(await convert("number", cells)).toEqual(expected);
   });
 
@@ -112,7 +112,7 @@ test.each<[string, string, unknown]>([
   ["date", "46204", error("a plain number is ambiguous")],
   ["date", "01/07/2026", error("day and month is ambiguous")],
   ["date", "2026-07-01 10:00:00", error("time of day would be lost")],
-])("converts or rejects the %s cell %s", async (type, cell, expected) => {
+])("validates and converts a %s cell that contains %s", async (type, cell, expected) => {
   expect(await convert(type, [cell])).toEqual([expected]);
 });
 
@@ -137,7 +137,7 @@ describe("an Avro decimal in JSON", () => {
     },
   );
 
-  test("reads the decimal as bytes when the input is consume --json output", () => {
+  test("reads a decimal string as raw bytes if the input comes from consume --json", () => {
     expect(sent('"$5"', "dump")).toBe("92.69");
   });
 });
@@ -148,7 +148,7 @@ test.each([
   ["id,user,query", '1,ada,"begin;\nselect ""a"";\ncommit;"'],
   ["id|note", '1|"a, b\nc, d\ne, f"'],
   ["id;note", `1;"${"a,b\n".repeat(50)}"`],
-])("ignores quoted text when detecting the separator of %s", async (header, record) => {
+])("ignores quoted text when detecting the separator of a file with the header %s", async (header, record) => {
   const { records } = await read([header, ...Array(10).fill(record)].join("\r\n"));
   expect(records.map((one) => Buffer.from(one).toString())).toEqual(Array(10).fill(record));
 });

@@ -39,7 +39,7 @@ const file = async (content: object) => {
 };
 
 describe("--key-from", () => {
-  test("extracts each message's key from its line", patience, async () => {
+  test("extracts the message key from each input line", patience, async () => {
     const topic = newTopic();
     const lines = ['{"user":{"id":12345678901234567890}}', '{"user":{"id":"b"}}'];
     expect((await produce(topic, ["--key-from", "json:user.id"], lines)).code).toBe(0);
@@ -62,7 +62,7 @@ describe("--key-from", () => {
     }
   });
 
-  test("stops at a line without a key, after publishing the earlier lines", patience, async () => {
+  test("stops at the first line that has no key", patience, async () => {
     const topic = newTopic();
     const before = Array.from({ length: 300 }, (_, i) => `k ${i}`);
     const { code, stderr } = await produce(topic, ["--key-from", "field:2"], [...before, "nothing", "k after"]);
@@ -73,7 +73,7 @@ describe("--key-from", () => {
     expect(texts(topic)).toEqual(before);
   });
 
-  test("skips lines without a key with --keep-going, and sends them with --key-optional", patience, async () => {
+  test("continues after a line that has no key if --keep-going or --key-optional is set", patience, async () => {
     const lines = ["k a", "none", "k b"];
     const topic = newTopic();
     const { code, stderr } = await produce(topic, ["--key-from", "field:2", "--keep-going"], lines);
@@ -99,7 +99,7 @@ describe("--schema", () => {
     expect(broker.messages(topic)).toMatchObject([{ text: "é", schemaId, schemaVersion: 1 }]);
   });
 
-  test("reports invalid lines by number and publishes the others", patience, async () => {
+  test("reports the line numbers of invalid lines and publishes the valid lines", patience, async () => {
     const topic = newTopic();
     const lines = ["1", "two", "", "-3", String(2n ** 63n)];
     const { code, stderr } = await produce(topic, ["--schema", `int64:${newSubject()}`, "--keep-going"], lines);
@@ -109,36 +109,32 @@ describe("--schema", () => {
     expect(broker.messages(topic).map(({ payload }) => [...payload].at(-1))).toEqual([1, 0xfd]);
   });
 
-  test(
-    "validates JSON against --schema-file, sends it unchanged, and registers the schema once",
-    patience,
-    async () => {
-      const [topic, subject] = [newTopic(), newSubject()];
-      const path = await file({ type: "object", properties: { id: { type: "integer" } }, required: ["id"] });
-      const options = ["--schema", `json:${subject}`, "--schema-file", path];
-      const lines = ['{"id": 12345678901234567890}', '{"id":"x"}', '{"id":2}'];
-      const { code, stderr } = await produce(topic, options, lines);
-      expect(code).toBe(1);
-      expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*integer/m);
-      expect(texts(topic)).toEqual([lines[0]]);
+  test("validates JSON lines against the schema in --schema-file", patience, async () => {
+    const [topic, subject] = [newTopic(), newSubject()];
+    const path = await file({ type: "object", properties: { id: { type: "integer" } }, required: ["id"] });
+    const options = ["--schema", `json:${subject}`, "--schema-file", path];
+    const lines = ['{"id": 12345678901234567890}', '{"id":"x"}', '{"id":2}'];
+    const { code, stderr } = await produce(topic, options, lines);
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*integer/m);
+    expect(texts(topic)).toEqual([lines[0]]);
 
-      // A changed definition is registered, as version 2, only with --register evolve.
-      const changed = await file({ type: "object", properties: { id: { type: "integer" } } });
-      const other = ["--schema", `json:${subject}`, "--schema-file", changed];
-      const same = await produce(topic, other, ['{"id":3}']);
-      expect(same).toMatchObject({ code: 0, stderr: expect.stringContaining("does not match any registered version") });
-      const danube = connect(url());
-      await danube.schemas.setCompatibility(subject, "none");
-      await danube.close();
-      expect((await produce(topic, [...other, "--register", "evolve"], ['{"id":4}'])).code).toBe(0);
+    // A changed definition is registered, as version 2, only with --register evolve.
+    const changed = await file({ type: "object", properties: { id: { type: "integer" } } });
+    const other = ["--schema", `json:${subject}`, "--schema-file", changed];
+    const same = await produce(topic, other, ['{"id":3}']);
+    expect(same).toMatchObject({ code: 0, stderr: expect.stringContaining("does not match any registered version") });
+    const danube = connect(url());
+    await danube.schemas.setCompatibility(subject, "none");
+    await danube.close();
+    expect((await produce(topic, [...other, "--register", "evolve"], ['{"id":4}'])).code).toBe(0);
 
-      // Without --schema-file, lines are validated against the selected version.
-      const first = ["--schema", `json:${subject}`, "--schema-version", "1"];
-      expect((await produce(topic, first, ['{"id":5}'])).code).toBe(0);
-      expect(await produce(topic, first, ["{}"])).toMatchObject({ code: 1, stderr: expect.stringContaining("id") });
-      expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1, 2, 1]);
-    },
-  );
+    // Without --schema-file, lines are validated against the selected version.
+    const first = ["--schema", `json:${subject}`, "--schema-version", "1"];
+    expect((await produce(topic, first, ['{"id":5}'])).code).toBe(0);
+    expect(await produce(topic, first, ["{}"])).toMatchObject({ code: 1, stderr: expect.stringContaining("id") });
+    expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1, 2, 1]);
+  });
 
   test("accepts plain JSON and Avro JSON for an Avro schema", patience, async () => {
     const topic = newTopic();
@@ -197,7 +193,7 @@ describe("--schema", () => {
     expect(texts(topic)).toEqual([]);
   });
 
-  test("reports a broker's validation failure with the line number and a rejected outcome", patience, async () => {
+  test("reports the line number when the broker rejects an invalid payload", patience, async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     await produce(topic, ["--schema", `text:${subject}`], ["x"]);
     const end = broker.fault({ rpc: "SendMessage", code: 7, message: "Payload validation failed: no" });
@@ -207,7 +203,7 @@ describe("--schema", () => {
     expect(stderr).toMatch(/^danube: line 1: SCHEMA_REJECTED: .*\(rejected\)\n$/);
   });
 
-  test("requires the optional packages only for Avro and JSON Schema validation", patience, async () => {
+  test("requires optional dependencies only for Avro encoding and JSON Schema validation", patience, async () => {
     const hook = `import { registerHooks } from "node:module";
       registerHooks({ resolve(name, context, next) {
         if (name === "avsc" || name.startsWith("@cfworker/")) {
@@ -244,7 +240,7 @@ describe("usage errors", () => {
     expect((error as Error).message).toContain(text);
   });
 
-  test("exits 2 and points to produce --help", patience, async () => {
+  test("exits 2 and suggests produce --help", patience, async () => {
     const { code, stdout, stderr } = await produce(newTopic(), ["--key-from", "json:"], ["x"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);

@@ -18,7 +18,7 @@ const newTopic = () => `/default/produce-${++topics}-end`;
 const url = () => broker.urls[0] as string;
 const texts = (topic: string) => broker.messages(topic).map(({ text }) => text);
 
-test("rejects an unterminated line as soon as it exceeds the size limit", patience, async () => {
+test("rejects an oversized line without waiting for the newline", patience, async () => {
   const topic = newTopic();
   const { child, ended } = start(["produce", topic, "--broker", url()]);
   child.stdin.write("first\n");
@@ -38,7 +38,7 @@ test("rejects an unterminated line as soon as it exceeds the size limit", patien
   expect(written).toBeLessThan(30_000_000);
 });
 
-test("reports an unreachable broker promptly, and publishes once it starts", patience, async () => {
+test("waits for an unreachable broker to start and then publishes", patience, async () => {
   const port = await refusingPort();
   const topic = newTopic();
   const { child, ended } = start(["produce", topic, "--broker", `http://127.0.0.1:${port}`]);
@@ -53,7 +53,7 @@ test("reports an unreachable broker promptly, and publishes once it starts", pat
   await late.close();
 });
 
-test("publishes --message arguments and whole files with --file", patience, async () => {
+test("publishes the values of --message and the contents of --file", patience, async () => {
   const topic = newTopic();
   const texted = await run(["produce", topic, "--broker", url(), "-m", "a\nb", "--message", "", "-a", "x=y"]);
   expect(texted).toMatchObject({ code: 0, stderr: expect.stringContaining("command line to") });

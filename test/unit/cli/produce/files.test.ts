@@ -89,7 +89,7 @@ describe("text encodings", () => {
     ["a.log", []],
     ["a.csv", []],
     ["a.log", ["--key", "k"]],
-  ])("sends Latin-1 lines of %s %j unchanged, with one warning", async (name, args) => {
+  ])("sends Latin-1 lines unchanged from the file %s with the arguments %j", async (name, args) => {
     const { code, payloads, said } = await send(name, Buffer.from("a\nZo\xeb\nM\xfcller\n", "latin1"), ...args);
     expect({ code, payloads }).toEqual({ code: 0, payloads: ["a", "Zo\xeb", "M\xfcller"] });
     expect(said.match(/is not valid UTF-8/g)).toHaveLength(1);
@@ -120,7 +120,7 @@ describe("blank lines", () => {
     expect(said).toContain("2 blank lines skipped");
   });
 
-  test("skips blank lines in JSON Lines and CSV input, and with --key-from", async () => {
+  test("skips blank lines if the input is JSON Lines or CSV, or if --key-from is set", async () => {
     const json = await send("a.jsonl", '{"a":1}\n\n{"a":2}\n\n');
     expect(json).toMatchObject({ code: 0, payloads: ['{"a":1}', '{"a":2}'] });
     expect(json.said).toContain("2 blank lines skipped");
@@ -162,7 +162,7 @@ test("does not split tab-separated columns on spaces", async () => {
 describe("CSV", () => {
   const byName = ["--header", "--key-from", "csv:customer"];
 
-  test("sends a record with quoted newlines unchanged as one message", async () => {
+  test("sends a record that contains quoted newlines as a single message", async () => {
     const { payloads, keys } = await send(
       "a.csv",
       'id,note,customer\r\n1,"a\r\nb, ""c""",c-7\r\n2,x,c-8\r\n',
@@ -172,7 +172,7 @@ describe("CSV", () => {
     expect(keys).toEqual(["c-7", "c-8"]);
   });
 
-  test("splits records on CR and keeps quoted LFs (Excel for Mac)", async () => {
+  test("supports the CR line endings that Excel for Mac writes", async () => {
     const { payloads } = await send("a.csv", 'id,note\r1,"a\nb"\r2,x\r');
     expect(payloads).toEqual(["id,note", '1,"a\nb"', "2,x"]);
   });
@@ -206,7 +206,7 @@ describe("CSV", () => {
     }
   });
 
-  test("rejects a title line above the header, and skips it with --skip-lines", async () => {
+  test("rejects a file with a title above the header unless --skip-lines is set", async () => {
     const content = "Orders of July\n\nid,customer\n1,c-7\n";
     const refused = await send("a.csv", content, ...byName);
     expect(refused).toMatchObject({ code: 1, payloads: [] });
@@ -216,7 +216,7 @@ describe("CSV", () => {
     expect(await send("a.csv", content, ...byName, "--skip-lines", "2")).toMatchObject({ code: 0, keys: ["c-7"] });
   });
 
-  test("does not split on decimal commas, and warns when the separator is ambiguous", async () => {
+  test("does not treat decimal commas as column separators", async () => {
     const { keys, said } = await send("a.csv", "12,50;c-7;3,20\n1.234,00;c-8;-4,10\n", "--key-from", "csv:2");
     expect(keys).toEqual(["c-7", "c-8"]);
     expect(said).toMatch(/ambiguous column separator in .*: ";" or ","; using ";", pass --separator/);
@@ -288,7 +288,7 @@ describe("JSON", () => {
     }
   });
 
-  test("rejects multiple values on one line (AWS Firehose) unless --format is set", async () => {
+  test("rejects a line that contains multiple JSON values unless --format is set", async () => {
     for (const content of ['{"id":1}{"id":"}{"}', '{"id":1} {"id":"}{"}\n', '{"id":1},{"id":"}{"}\n']) {
       const { code, payloads, said } = await send("a.json", content);
       expect({ code, payloads }).toEqual({ code: 1, payloads: [] });
@@ -320,7 +320,7 @@ describe("JSON", () => {
     ]);
   });
 
-  test("rejects truncated or invalid JSON and reports the position of the value", async () => {
+  test("reports the position of a truncated or invalid JSON value", async () => {
     const cut = await send("a.json", '[{"a":1},{"a":', "--format", "json");
     expect(cut).toMatchObject({ code: 1, payloads: ['{"a":1}'] });
     expect(cut.said).toMatch(/^danube: value 2: unexpected end of JSON/m);
@@ -334,7 +334,7 @@ describe("consume --json output as input", () => {
   const head = '{"topic":"/default/a","offset":1,"time":"2026-12-23T13:00:30.037Z","producer":"p","attributes":{}';
   const lines = [`${head},"payload":"x"}`, `${head},"key":"k","payload":{"id":12345678901234567890, "a":[1]}}`];
 
-  test("--format messages restores the original messages, and --key overrides their keys", async () => {
+  test("--format messages restores the original messages", async () => {
     const text = `${lines.join("\n")}\n\n`;
     expect(await send("a.jsonl", text, "--format", "messages")).toMatchObject({
       payloads: ["x", '{"id":12345678901234567890, "a":[1]}'],
@@ -343,7 +343,7 @@ describe("consume --json output as input", () => {
     expect((await send("a.jsonl", text, "--format", "messages", "--key", "own")).keys).toEqual(["own", "own"]);
   });
 
-  test("sends consume --json output unchanged by default, and suggests --format messages", async () => {
+  test("suggests --format messages if the input comes from consume --json", async () => {
     const { payloads, said } = await send("a.jsonl", lines.join("\n"));
     expect(payloads).toEqual(lines);
     expect(said).toContain("--format messages");
@@ -395,7 +395,7 @@ test("--delimiter splits on NUL and on multi-character delimiters", async () => 
   expect((await send("a", "a||b|c||", "--delimiter", "||")).payloads).toEqual(["a", "b|c"]);
 });
 
-test("reports where to resume after a failure, and resumes with --from-line", async () => {
+test("prints the --from-line value for resuming after a failure", async () => {
   const lines = ["a 1", "b 2", "c", "d 4"].join("\n");
   const first = await send("a.log", lines, "--key-from", "field:2");
   expect(first).toMatchObject({ code: 1, payloads: ["a 1", "b 2"] });

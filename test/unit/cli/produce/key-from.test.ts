@@ -200,7 +200,7 @@ describe("--strip-key", () => {
     ["json:id", '{"id": 1}', "{}"],
     ["json:a.id", '{"id": 1, "a": {"b": null, "id": 5}}', '{"id": 1, "a": {"b": null}}'],
     ["json:1", '["a", "b", "c"]', '["a", "c"]'],
-  ])("removes the key %s and its separator from %s", (spec, line, rest) => {
+  ])("removes the key selected by %s from the line %s", (spec, line, rest) => {
     const { key: found, data } = parseKeyFrom(spec, {}, true)(bytes(line));
     expect(Buffer.from(data).toString()).toBe(rest);
     expect(found).toBe(key(spec, line));

@@ -138,7 +138,7 @@ describe("registered definitions (without --schema-file)", () => {
     expect(said[0]).toContain(why);
   });
 
-  test("encodes Avro as containers using the registered definition", async () => {
+  test("encodes lines as Avro container files using the registered definition", async () => {
     const avro = '{"type":"record","name":"R","fields":[{"name":"id","type":"long"}]}';
     const { said, ...world } = context({ subject: "s", type: "avro", definition: avro });
     const schema = (await lineSchema({ schema: "avro:s" }, world)) as Schema<Uint8Array>;
@@ -243,7 +243,7 @@ describe("registered definitions (without --schema-file)", () => {
     }
   });
 
-  test("warns about an unregistered subject, and rejects a subject registered with a different type", async () => {
+  test("reports a subject that is unregistered or has a different schema type", async () => {
     const { said, ...world } = context({ subject: "orders", type: "string", definition: "" });
     await lineSchema({ schema: "text:ordres" }, world);
     expect(said).toEqual([expect.stringMatching(/subject ordres not found.*--register none.*did you mean orders\?/)]);

@@ -106,14 +106,14 @@ test.each([
 });
 
 describe("ofLines", () => {
-  test("encodes the parsed line and keeps the schema's other properties", () => {
+  test("encodes the parsed line using the wrapped schema", () => {
     const schema = ofLines(int64("n", { version: 3, register: "evolve" }), wholeNumberIn);
     expect(schema.encode(bytes("258"))).toEqual(Uint8Array.of(0, 0, 0, 0, 0, 0, 1, 2));
     expect(schema).toMatchObject({ subject: "n", type: "number", version: 3, register: "evolve" });
     expect(schema.decode).toBeUndefined();
   });
 
-  test("does not report an invalid line as a TypeError, which is reserved for programming errors", () => {
+  test("does not throw a TypeError for an invalid line", () => {
     const error = thrown(() => ofLines(int64("n"), wholeNumberIn).encode(bytes(String(2n ** 63n))));
     expect(error).not.toBeInstanceOf(TypeError);
     expect((error as Error).message).toContain("signed 64-bit integer");

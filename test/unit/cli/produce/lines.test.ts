@@ -46,7 +46,7 @@ describe("lines", () => {
     ['"b\nc"\r\nd\r\n', ['"b', 'c"', "d"]],
     ['5" disk\r\nb\r\n', ['5" disk', "b"]],
     ['"a', ['"a']],
-  ])("ignores a quoted LF when detecting the line endings of %j if hasQuotes is set", async (text, expected) => {
+  ])("ignores quoted newlines when detecting the line endings of %j", async (text, expected) => {
     for (const chunks of [[bytes(text)], [...bytes(text)].map((byte) => Uint8Array.of(byte))]) {
       expect(await linesOf(stream(chunks), { hasQuotes: true })).toEqual(expected);
     }
@@ -66,7 +66,7 @@ describe("lines", () => {
     expect(await ofText("a\nb\r")).toEqual(["a", "b\r"]);
   });
 
-  test("returns the same lines wherever the chunk boundaries fall", async () => {
+  test("returns the same lines regardless of chunk boundaries", async () => {
     const text = "first\r\n\nthird \xe9\xff\r\r\n\r\n\n\nlast";
     const whole = bytes(text);
     const expected = await linesOf(stream([whole]));
@@ -117,7 +117,7 @@ describe("lines", () => {
   test.each([
     ["Uint8Array", (text: string) => Uint8Array.from(Buffer.from(text))],
     ["Buffer", (text: string) => Buffer.from(text)],
-  ])("supports a source that reuses its %s", async (_, make) => {
+  ])("supports a source that reuses one %s for all chunks", async (_, make) => {
     async function* reused(): AsyncGenerator<Uint8Array> {
       const buffer = make("abc");
       yield buffer;

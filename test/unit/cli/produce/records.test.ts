@@ -41,34 +41,28 @@ async function produce(line: string, more = {}) {
   return { broker, consume, ...(await danube(`produce /default/t -r ${line}`)) };
 }
 
-test.each(["json", "avro", "protobuf"])(
-  "converts CSV files, each with its own header, to %s messages",
-  async (kind) => {
-    const produced = await produce(`a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind}`);
-    expect(produced.code, produced.stderr).toBe(0);
-    const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
-    expect(code, stderr).toBe(0);
-    const got = stdout
-      .trim()
-      .split("\n")
-      .map((line) => JSON.parse(line));
-    expect(got).toMatchObject([
-      { id: "007", total: 12.5, paid: true },
-      { id: "a\nb", total: -0.5, paid: true },
-    ]);
-    expect([new Date(got[0].at), JSON.stringify(got[0].tags)]).toEqual([
-      new Date(at),
-      expect.stringContaining('["x"]'),
-    ]);
-  },
-);
+test.each(["json", "avro", "protobuf"])("converts multiple CSV files with headers to %s messages", async (kind) => {
+  const produced = await produce(`a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind}`);
+  expect(produced.code, produced.stderr).toBe(0);
+  const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
+  expect(code, stderr).toBe(0);
+  const got = stdout
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  expect(got).toMatchObject([
+    { id: "007", total: 12.5, paid: true },
+    { id: "a\nb", total: -0.5, paid: true },
+  ]);
+  expect([new Date(got[0].at), JSON.stringify(got[0].tags)]).toEqual([new Date(at), expect.stringContaining('["x"]')]);
+});
 
 test.each([
   ["id;total\n1;1,250", 'column "total": the comma may be a decimal or a thousands separator'],
   ["id,total\n1,12,5", "column 3 has no name"],
   ["id,total\n1", "too few columns: the header has 2, the record has 1"],
   ["id,id\n1,2", 'duplicate column "id"'],
-])("rejects the CSV %j and does not read the next file", async (text, why) => {
+])("stops at the invalid CSV file %j without reading the next file", async (text, why) => {
   const { broker, code, stderr } = await produce("c.csv a.csv --header --schema json:s --schema-file json", {
     "c.csv": text,
   });

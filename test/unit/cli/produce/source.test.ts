@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { readingOf } from "../../../../src/cli/produce/reading-options.ts";
 import { readSource, wholeSource } from "../../../../src/cli/produce/source.ts";
 
-test("reports progress by lines processed, not by bytes read ahead", async () => {
+test("does not count read-ahead bytes as progress", async () => {
   const folder = await mkdtemp(join(tmpdir(), "danube-source-"));
   const file = join(folder, "lines.txt");
   const count = 50_000;

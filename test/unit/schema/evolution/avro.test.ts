@@ -66,7 +66,7 @@ test.each<[string, unknown, unknown, string[]]>([
     ["a: written as decimal with scale 2, read as decimal with scale 4"],
   ],
   ["recursive records", list("int"), list("string"), ["value: written as string, read as int"]],
-])("checks compatibility of %s", (_, reader, writer, expected) => {
+])("checks Avro schema compatibility for %s", (_, reader, writer, expected) => {
   expect(faults(reader, writer)).toEqual(expected);
 });
 

@@ -104,11 +104,11 @@ test.each<[string, unknown, unknown, string[]]>([
   ["recursive schemas", node({ type: "null" }), node(text), ["value: written as string, read as null"]],
   ["an external $ref", { $ref: "https://example.com/a" }, text, []],
   ["the false schema", false, true, ["written as anything, but rejected by the reader"]],
-])("checks compatibility of %s", (_, reader, writer, expected) => {
+])("checks JSON Schema compatibility for %s", (_, reader, writer, expected) => {
   expect(faults(reader, writer)).toEqual(expected);
 });
 
-test("compares many combined anyOf schemas without exponential blowup", () => {
+test("compares schemas with many anyOf keywords without taking exponential time", () => {
   const choice = { anyOf: Array.from({ length: 10 }, (_, i) => ({ const: i })) };
   const schema = { allOf: Array.from({ length: 30 }, () => choice) };
   expect(faults(schema, schema)).toEqual([]);

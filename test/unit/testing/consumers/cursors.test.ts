@@ -31,7 +31,7 @@ async function killedAt53(options: BrokerOptions) {
 test.each([
   [[], ["next"]],
   [["cursor-is-stored-late"], ["50", "51", "52", "next"]],
-] as const)("with faults %j, delivers %j after the broker is killed", async (faults, expected) => {
+] as const)("with the faults %j, delivers the messages %j after a broker crash", async (faults, expected) => {
   await using world = await killedAt53({ faults });
   await world.broker.publish(topic, "next");
   await eventually(world.stream.texts, [...expected]);
@@ -59,7 +59,7 @@ test.each([
   [0, 40],
   [3, 32],
 ])(
-  "with a new subscription on a topic with %i messages, the broker responds to %i of 40 nacks",
+  "on a topic with %i existing messages, responds to %i of 40 nacks from a new subscription",
   async (count, expected) => {
     const { topic, send } = await publisher();
     await send(...numbered(count));
@@ -76,7 +76,7 @@ test.each([
 test.each([
   ["0.17", 10],
   ["0.19", 0],
-] as const)("after ten acknowledged messages, Danube %s reports a backlog of %i", async (generation, backlog) => {
+] as const)("Danube %s reports a backlog of %i after ten messages are acknowledged", async (generation, backlog) => {
   await using broker = await startBroker({ generation });
   await using danube = connect(broker.urls);
   await using admin = connectAdmin(broker.adminUrl);

@@ -260,7 +260,7 @@ test("emulates unread-stream-blocks-subscription", async () => {
   }
 });
 
-test("each version preset includes only the faults that are not fixed in that version", () => {
+test("each emulated broker version enables only the faults that affect that version", () => {
   const mended = (version: "0.17" | "0.19") => {
     const left = resolveFaults(version, "0.19");
     return [...resolveFaults("0.15.1", "0.19")].filter((fault) => !left.has(fault));

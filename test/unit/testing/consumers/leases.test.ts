@@ -44,7 +44,7 @@ test.concurrent.each([
   ["shared", Type.Shared],
   ["failover", Type.Failover],
   ["key-shared", Type.KeyShared],
-] as const)("%s: deadline extensions accumulate, and the message is redelivered after they expire", async (_, type) => {
+] as const)("%s: adds up ack deadline extensions before redelivering a message", async (_, type) => {
   await using world = await start(type);
   for (let i = 0; i < 2; i++) {
     const before = Date.now();
@@ -89,11 +89,14 @@ test.concurrent.each([
   ["0.15", "Unimplemented: ", /^Canceled/],
   ["0.17", "InvalidArgument: missing msg_id", /^InvalidArgument: missing msg_id$/],
   ["0.19", "InvalidArgument: missing msg_id", /^InvalidArgument: missing msg_id$/],
-] as const)("%s: rejects calls without a message ID", async (generation, extending, acknowledging) => {
-  await using world = await start(Type.Exclusive, generation);
-  const { consumers } = world.over;
-  expect(await failure(consumers.extendVisibility({ subscriptionName: "s" }))).toBe(extending);
-  expect(await failure(consumers.ack({ subscriptionName: "s" }))).toMatch(acknowledging);
-  expect(await failure(consumers.nack({ subscriptionName: "s" }))).toMatch(acknowledging);
-  expect(world.broker.calls("ExtendVisibility")).toBe(1);
-});
+] as const)(
+  "Danube %s rejects acks and deadline extensions that have no message ID",
+  async (generation, extending, acknowledging) => {
+    await using world = await start(Type.Exclusive, generation);
+    const { consumers } = world.over;
+    expect(await failure(consumers.extendVisibility({ subscriptionName: "s" }))).toBe(extending);
+    expect(await failure(consumers.ack({ subscriptionName: "s" }))).toMatch(acknowledging);
+    expect(await failure(consumers.nack({ subscriptionName: "s" }))).toMatch(acknowledging);
+    expect(world.broker.calls("ExtendVisibility")).toBe(1);
+  },
+);

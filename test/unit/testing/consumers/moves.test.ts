@@ -37,7 +37,7 @@ async function publishThree(broker: EmbeddedBroker): Promise<void> {
   }
 }
 
-test("drops consumers when a topic moves, and redelivers unacknowledged messages from the new owner", async () => {
+test("redelivers unacknowledged messages after a topic moves to another broker", async () => {
   await using world = await cluster();
   const { broker, owner, subscribe } = world;
   const first = await subscribe();
@@ -55,7 +55,7 @@ test("drops consumers when a topic moves, and redelivers unacknowledged messages
   expect(rest.messages.map(({ msgId }) => msgId?.topicOffset)).toEqual([1n, 2n]);
 });
 
-test("fails the stream when the topic's owner is killed, and redelivers messages from the new owner", async () => {
+test("redelivers messages from the new topic owner after the previous owner is killed", async () => {
   await using world = await cluster();
   const { broker, owner, subscribe } = world;
   const first = await subscribe();

@@ -50,21 +50,18 @@ test.concurrent.each(types)(
 test.concurrent.each([
   ["0.15", ["early", "late"], "CLOSE"],
   ["0.17", ["late"], "OK"],
-] as const)(
-  "Danube %s: emulates delivery before a consumer's stream opens and its health status after the stream ends",
-  async (generation, got, health) => {
-    await using world = await start(generation, "non-reliable");
-    const consumer = await world.subscribe();
-    await world.broker.publish(topic, "early");
-    const stream = consumer.receive();
-    await stream.accepted;
-    await world.broker.publish(topic, "late");
-    await stream.count(got.length);
-    expect(stream.texts()).toEqual(got);
-    stream.leave();
-    await stream.ended;
-    await eventually(consumer.health, health);
-    await sleep(100);
-    expect(await consumer.health()).toBe(health);
-  },
-);
+] as const)("emulates how Danube %s treats a consumer that has no open stream", async (generation, got, health) => {
+  await using world = await start(generation, "non-reliable");
+  const consumer = await world.subscribe();
+  await world.broker.publish(topic, "early");
+  const stream = consumer.receive();
+  await stream.accepted;
+  await world.broker.publish(topic, "late");
+  await stream.count(got.length);
+  expect(stream.texts()).toEqual(got);
+  stream.leave();
+  await stream.ended;
+  await eventually(consumer.health, health);
+  await sleep(100);
+  expect(await consumer.health()).toBe(health);
+});

@@ -58,7 +58,7 @@ test.concurrent.each([
   expect(stream.texts()).toEqual(Array(6).fill("0"));
 });
 
-test.concurrent("honors a longer nack delay, and counts delayed messages as unacknowledged", async () => {
+test.concurrent("delays redelivery for the duration specified in a nack", async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const stream = consumer.receive();

@@ -57,7 +57,7 @@ test.concurrent("rejects a stream with a trailers-only response", async () => {
   expect(flags & constants.NGHTTP2_FLAG_END_STREAM).toBe(constants.NGHTTP2_FLAG_END_STREAM);
 });
 
-test.concurrent("rejects acks for unknown topics and subscriptions, and ignores unknown offsets", async () => {
+test.concurrent("rejects acks for unknown topics and subscriptions", async () => {
   const { topic, send } = await publisher();
   const { consumers } = connection();
   const nowhere = newTopicName();
@@ -89,7 +89,7 @@ test.concurrent("rejects acks for unknown topics and subscriptions, and ignores 
   await stream.count(2);
 });
 
-test.concurrent("resets the stream but not the connection for an ack without a message ID", async () => {
+test.concurrent("resets only the affected stream when an ack has no message ID", async () => {
   const { topic } = await publisher();
   await subscriber({ topic });
   const { consumers, health } = connection();

@@ -10,7 +10,7 @@ const types = [
   ["failover", Type.Failover],
 ] as const;
 
-test.concurrent("starts a subscription with the first message published after Subscribe", async () => {
+test.concurrent("starts a new subscription at the next published message", async () => {
   const { topic, send } = await publisher();
   await send("before");
   const consumer = await subscriber({ topic });
@@ -30,7 +30,7 @@ test.concurrent("accepts a stream before any message is available", async () => 
   expect(await stream.ended).toMatch(/^Canceled/);
 });
 
-test.concurrent("delivers messages as published, with an offset and no subscription name", async () => {
+test.concurrent("delivers each message with its offset, key and attributes", async () => {
   const { topic, producerId, sendOne } = await publisher();
   const consumer = await subscriber({ topic });
   await sendOne("a", { key: "k", attributes: { a: "1" } });
@@ -62,7 +62,7 @@ test.concurrent.each(types)("%s: allows ten unacknowledged messages at a time", 
 });
 
 test.concurrent.each(types)(
-  "%s: resubscribing with the same name keeps the consumer ID and ends the old stream",
+  "%s: keeps the consumer ID when a consumer resubscribes with the same name",
   async (_, type) => {
     const { topic, send } = await publisher();
     const first = await subscriber({ topic, type });
@@ -97,7 +97,7 @@ test.concurrent.each(types)("%s: redelivers unacknowledged messages after a reco
   expect(new Set(again.texts())).toEqual(new Set(["0", "1", "2"]));
 });
 
-test.concurrent("reports a consumer as healthy from Subscribe until its connection drops", async () => {
+test.concurrent("reports a subscribed consumer as healthy until its connection drops", async () => {
   const { topic } = await publisher();
   const over = connection();
   const consumer = await subscriber({ topic, over });
@@ -113,7 +113,7 @@ test.concurrent("reports a consumer as healthy from Subscribe until its connecti
   expect(await consumer.health()).toBe("OK");
 });
 
-test.concurrent("ends a consumer's first stream when it opens a second one", async () => {
+test.concurrent("ends a consumer's first stream when the consumer opens a second stream", async () => {
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic });
   const first = consumer.receive();

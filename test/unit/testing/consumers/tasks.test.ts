@@ -31,7 +31,7 @@ test.concurrent.each([
   ["exclusive", Type.Exclusive],
   ["shared", Type.Shared],
   ["key-shared", Type.KeyShared],
-] as const)("%s: skips and settles messages whose deadline has expired", async (_, type) => {
+] as const)("%s: skips messages whose deadline has expired", async (_, type) => {
   await using world = await start();
   const consumer = await world.subscribe(type);
   const past = { "x-danube-deadline-ms": String(Date.now() - 1) };
@@ -56,7 +56,7 @@ test.concurrent("Danube 0.15 ignores deadlines and does not implement the task R
   expect(await failure(consumers.cancelTaskTree({}))).toBe("Unimplemented: ");
 });
 
-test.concurrent("evicts or skips the messages of a cancelled task in all subscriptions", async () => {
+test.concurrent("stops delivering the messages of a cancelled task to any subscription", async () => {
   await using world = await start({ maxUnackedMessages: 3 });
   const consumers = [await world.subscribe(), await world.subscribe(Type.Shared, "d", "other")];
   const streams = consumers.map((consumer) => consumer.receive());
@@ -88,7 +88,7 @@ const checkpointsOf = ({ messages }: Stream) =>
     ({ attributes }) => attributes["x-danube-checkpoint-b64"] && atob(attributes["x-danube-checkpoint-b64"]),
   );
 
-test.concurrent("redelivers a message with its checkpoint, which survives a topic move but not a broker crash", async () => {
+test.concurrent("includes the latest checkpoint when redelivering a message", async () => {
   await using world = await start({ brokers: 2, failoverMs: 50 });
   const consumer = await world.subscribe();
   const stream = consumer.receive();

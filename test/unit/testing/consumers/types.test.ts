@@ -38,7 +38,7 @@ test.concurrent("shared: distributes messages evenly between consumers", async (
   expect(textsOf(consumers).sort()).toEqual(numbered(10));
 });
 
-test.concurrent("shared: redelivers a disconnected consumer's messages to the others", async () => {
+test.concurrent("shared: redelivers a disconnected consumer's messages to the remaining consumers", async () => {
   const { topic, send } = await publisher();
   const [a, b] = await group(topic, Type.Shared, ["a", "b"]);
   await send(...numbered(4));
@@ -69,7 +69,7 @@ test.concurrent("failover: the standby consumer receives no messages, even after
   expect(again.texts()).toEqual(["2"]);
 });
 
-test.concurrent("key-shared: delivers each key to one consumer, one message at a time", async () => {
+test.concurrent("key-shared: delivers messages with the same key to one consumer, one at a time", async () => {
   const { topic, sendOne } = await publisher();
   const consumers = await group(topic, Type.KeyShared, ["a", "b"]);
   const keys = numbered(5);
@@ -99,7 +99,7 @@ test.concurrent("key-shared: delivers each key to one consumer, one message at a
   }
 });
 
-test.concurrent("key-shared: routes by key filters and skips keys that match no filter", async () => {
+test.concurrent("key-shared: delivers only messages whose key matches a consumer's key filter", async () => {
   const { topic, sendOne } = await publisher();
   const [a, b] = await group(topic, Type.KeyShared, ["a", "b"], [["user-*"], ["order-??", "p"]]);
   const keys = ["user-", "user-17", "order-1", "order-12", "other", "other", "User-1"];

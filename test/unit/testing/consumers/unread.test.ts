@@ -27,7 +27,7 @@ test.concurrent.each([
   await sendOne("free", { key: "free" });
 });
 
-test.concurrent("non-reliable: buffers four messages until a stream opens", async () => {
+test.concurrent("non-reliable: buffers up to four messages until the consumer opens a stream", async () => {
   const { topic, send } = await publisher("non-reliable");
   const consumer = await subscriber({ topic });
   await send(...numbered(7));

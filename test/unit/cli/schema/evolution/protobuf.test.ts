@@ -64,7 +64,7 @@ test.each<[string, string, string, string[]]>([
     [],
   ],
   ["a renamed message", message(), "message Other {}", ["written as Other, read as Order"]],
-])("reports the incompatibilities, if any, for %s", (_, reader, writer, expected) => {
+])("checks the compatibility of a Protobuf schema with %s", (_, reader, writer, expected) => {
   expect(protobufFaults(reader, writer)).toEqual(expected);
 });
 
@@ -72,7 +72,7 @@ test.each<[string, DescMessage]>([
   ["danube/danube_api.proto", StreamMessageSchema],
   ["danube_admin/danube_admin.proto", BrokerInfoSchema],
   ["danube_schema/schema_registry.proto", RegisterSchemaRequestSchema],
-])("treats the source of %s as equivalent to its descriptors", (file, descriptor) => {
+])("treats the source file %s as equivalent to its compiled descriptors", (file, descriptor) => {
   const text = readFileSync(new URL(`../../../../../proto/${file}`, import.meta.url), "utf8");
   const descriptors = protobuf("s", descriptor).definition as string;
   expect(protobufFaults(text, descriptors)).toEqual([]);
@@ -85,7 +85,7 @@ test.each(["{}", "message A {", "message A { string = 1; }"])("rejects %s as an 
   expect(() => protobufFaults(text, message())).toThrow("invalid .proto file: illegal");
 });
 
-test("requires the definition to contain a message type, but does not require its imported files", () => {
+test("requires a definition to contain at least one message type", () => {
   expect(() => protobufFaults("enum A { B = 0; }", message())).toThrow("contains no message types");
   const imports = 'syntax = "proto3"; import "shop/money.proto"; message Order { shop.Money m = 1; }';
   expect(protobufFaults(imports, imports.replace("Money", "Price"))).toEqual([
@@ -156,7 +156,7 @@ test.each<[string, string, string, boolean]>([
     edition("Line a = 1;", "option features.message_encoding = DELIMITED;"),
     false,
   ],
-])("checks compatibility from source and from descriptors when %s", (_, reader, writer, fits) => {
+])("checks Protobuf compatibility when %s", (_, reader, writer, fits) => {
   const described = (text: string) => bundleProto(text, () => undefined);
   expect(protobufFaults(reader, writer).length === 0).toBe(fits);
   expect(protobufFaults(described(reader), described(writer))).toEqual(protobufFaults(reader, writer));
