@@ -186,7 +186,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(await outcomeOf(client.send("p", 1))).toEqual({ values: name === "TCP" ? [] : [null] });
   });
 
-  test("delivers events and requests to both event handlers and message handlers", async () => {
+  test("delivers events and requests to both kinds of handler", async () => {
     const seen: string[] = [];
     const note = (who: string) => (data: string) => {
       seen.push(`${who} ${data}`);
@@ -229,7 +229,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
       ]);
   });
 
-  test("unsubscribes from infinite observables when callers leave, and serves later requests", async () => {
+  test("unsubscribes from a handler's infinite observable when the caller disconnects", async () => {
     let ended = 0;
     const handler = (follow: boolean) => (follow ? interval(50).pipe(finalize(() => ended++)) : "done");
     const { client, within } = await start([[[MessagePattern("progress")], handler]]);
@@ -250,7 +250,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(await lastValueFrom(client.send("p", 1))).toBe(true);
   });
 
-  test("a client and a strategy can be reused after close(), and only the new application's handlers run", async () => {
+  test("allows a client and a transport strategy to be reused after close()", async () => {
     const setup = await setUp();
     const strategy = setup.server();
     const seen: string[] = [];
@@ -274,7 +274,7 @@ describe.each(Object.entries(transports))("over %s", (name, setUp) => {
     expect(seen).toEqual(["first", "second"]);
   });
 
-  test("reports connections and disconnections through the status observable and event listeners", async () => {
+  test("reports connection changes to status subscribers and event listeners", async () => {
     const { client, app, breakDown } = await start([[[MessagePattern("p")], () => 1]]);
     const seen = { client: [] as unknown[], server: [] as unknown[], events: [] as string[] };
     client.status.subscribe((status) => seen.client.push(status));

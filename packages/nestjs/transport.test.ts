@@ -17,7 +17,7 @@ async function service(add: (server: DanubeServer) => void) {
   return { broker, server, client, failure: await new Promise((resolve) => server.listen(resolve)) };
 }
 
-test("forwards all values and the error of an observable to the caller", async () => {
+test("forwards an observable's values and final error to the caller", async () => {
   const { client } = await service((server) =>
     server.addHandler("count", async () =>
       concat(
@@ -34,7 +34,7 @@ test("forwards all values and the error of an observable to the caller", async (
   expect(got).toEqual([1, 2, { code: 7 }]);
 });
 
-test("does not acknowledge events whose observables fail, and fails the liveness check once they block delivery", async () => {
+test("fails the liveness check when a failing event handler blocks delivery", async () => {
   const failing = async () =>
     concat(
       of(1).pipe(delay(10)),
@@ -45,7 +45,7 @@ test("does not acknowledge events whose observables fail, and fails the liveness
   await expect.poll(() => server.health("live"), soon).toMatchObject({ danube: { status: "down" } });
 });
 
-test("close() sends an event that was just emitted", async () => {
+test("close() flushes a pending event", async () => {
   const { client, broker } = await service(() => {});
   client.emit("orders", "tea");
   await client.close();
@@ -71,7 +71,7 @@ test("resumes event delivery when a failing handler recovers", async () => {
   expect(server.health()).toMatchObject({ danube: { status: "up" } });
 });
 
-test("merges the options of handlers for one pattern, and rejects conflicting values", async () => {
+test("merges the options of handlers that share a pattern", async () => {
   const two = (first: object, second: object) =>
     service((server) => [first, second].map((danube) => server.addHandler("orders", async () => {}, true, { danube })));
   const { server } = await two(

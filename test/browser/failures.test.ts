@@ -79,7 +79,7 @@ describe("failures for which the browser reports no reason", () => {
     ]);
   });
 
-  test("suggests gRPC-Web if the URL is a plain gRPC proxy, a broker or an unrelated site", async () => {
+  test("suggests a gRPC-Web proxy if the server does not support gRPC-Web", async () => {
     const port = await freePort();
     const broker = await startBroker({ brokers: 3, connectUrl: `http://127.0.0.1:${port}` });
     closing.push(() => broker.close());
@@ -94,7 +94,7 @@ describe("failures for which the browser reports no reason", () => {
     expect(broker.topics()).toEqual([]);
   });
 
-  test("lists mixed content as a possible cause if an https page calls an http proxy", async () => {
+  test("mentions mixed content in the error if an HTTPS page calls an HTTP proxy", async () => {
     const { url } = await cluster({}, (port) => `http://proxy.test:${port}`);
     const { code, words } = await publishIn(await open(secureSite.origin), { url, timeoutMs: 500 });
     expect(code).toBe("TIMEOUT");
@@ -103,7 +103,7 @@ describe("failures for which the browser reports no reason", () => {
     expect(await publishIn(await open(site.origin), { url, timeoutMs: 20_000 })).toMatchObject({ sent: 1 });
   });
 
-  test("lists an untrusted certificate as a possible cause", async () => {
+  test("mentions an untrusted certificate as a possible cause of a failed call", async () => {
     const { url } = await cluster({ tls: true }, (port) => `https://127.0.0.1:${port}`);
     const untrusting = await chromium.open({ trusts: false });
     closing.push(() => untrusting.close());
@@ -174,7 +174,7 @@ describe("invalid gRPC-Web responses", () => {
 });
 
 describe("a page with messages in flight", () => {
-  test("publishes 1,000 concurrent messages once each, and preserves order by default", async () => {
+  test("publishes 1,000 concurrent messages without loss or duplicates", async () => {
     const { broker, url } = await cluster();
     const texts = Array.from({ length: 1_000 }, (_, i) => `${i}`);
     const page = await open();
@@ -187,7 +187,7 @@ describe("a page with messages in flight", () => {
     expect(broker.messages(`${topic}-2`).map(({ text }) => text)).toEqual(some);
   });
 
-  test("reports that the device is offline, and publishes pending messages once it is online", async () => {
+  test("publishes pending messages when the device comes back online", async () => {
     const { broker, url } = await cluster();
     const page = await open();
     await publishIn(page, { url, texts: ["before"], timeoutMs: 20_000 });
@@ -201,7 +201,7 @@ describe("a page with messages in flight", () => {
     expect(textsAt(broker)).toEqual(["before", "kept"]);
   });
 
-  test("publishes the leading messages without gaps if the page navigates away", async () => {
+  test("leaves no gaps in the published messages if the page navigates away", async () => {
     const { broker, url } = await cluster();
     const page = await open();
     const texts = Array.from({ length: 2_000 }, (_, i) => `${i}`);

@@ -31,10 +31,9 @@ async function chat(args: string[], cwd?: string): Promise<void> {
   }
 }
 
-test("the Hono example broadcasts to all pages and deletes the subscription of a closed page", () =>
-  chat(["examples/hono/server.ts"]));
+test("the Hono example broadcasts messages to all open pages", () => chat(["examples/hono/server.ts"]));
 
-test("the Next.js example broadcasts to all pages and cleans up subscriptions", { timeout: 400_000 }, async () => {
+test("the Next.js example broadcasts messages to all open pages", { timeout: 400_000 }, async () => {
   const folder = await install("nextjs", ["."]);
   await must("npm", ["run", "build"], folder);
   await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder);

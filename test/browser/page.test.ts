@@ -83,7 +83,7 @@ test("shows broker errors and client validation errors", async () => {
   expect(await publish(page, { topic: "/default/topic" })).toContain("acknowledged");
 });
 
-test("shows possible causes while the proxy is down, and publishes again once it is back", async () => {
+test("resumes publishing after a proxy outage", async () => {
   const { broker, page, proxy, again } = await start();
   const topic = "/default/outage";
   await publish(page, { topic, text: "before", seconds: "1" });

@@ -49,7 +49,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "rejects a value that violates its Avro schema with SCHEMA_REJECTED before sending it",
+    name: "rejects a value that violates the Avro schema with SCHEMA_REJECTED",
     async run({ connect, topic, subject }) {
       const danube = connect();
       const schema = avro<object>(subject(), { schema: row, encoding: "container" });
@@ -59,7 +59,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "omits unknown Avro fields with a single warning, and rejects them in strict mode",
+    name: "omits unknown Avro fields unless strict mode is enabled",
     async run({ connect, topic, subject, read }) {
       const warnings: string[] = [];
       const danube = connect({ onEvent: noteWarnings(warnings) });
@@ -100,7 +100,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "registers an Avro schema as version 1 and tags messages with it, in every encoding",
+    name: "tags Avro messages with the schema version in every encoding",
     needs: ["registry"],
     async run(context) {
       const danube = context.connect();
@@ -111,7 +111,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "an Avro definition mismatch fails with SCHEMA_MISMATCH in the datum encoding, but only warns for containers",
+    name: "the Avro datum encoding rejects an unregistered definition with SCHEMA_MISMATCH",
     needs: ["registry"],
     async run({ connect, topic, subject }) {
       const warnings: string[] = [];
@@ -143,7 +143,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: 'the "enforce" policy accepts an Avro datum with a schema ID if payload validation is off',
+    name: 'the "enforce" policy accepts an Avro datum if payload validation is off',
     needs: ["topicSchemaConfig"],
     async run(context) {
       const schema = avro(context.subject(), { schema: row, encoding: "datum" });
@@ -152,7 +152,7 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "declares an Avro schema as bytes on a broker without a schema registry, and warns once",
+    name: "falls back to a bytes schema for Avro if the broker has no schema registry",
     needs: ["inlineSchema"],
     run: (context) => bytesToTheTopic(context, avro(context.subject(), { schema: row, encoding: "datum" })),
   },

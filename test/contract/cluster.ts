@@ -5,7 +5,7 @@ import type { Case } from "./world.ts";
 /** Owner lookup and producer creation. */
 export const clusterCases: Case[] = [
   {
-    name: "connect() performs no I/O, and the client's methods work when destructured",
+    name: "connect() performs no I/O",
     async run({ urls, refusing: [nobody], connect }) {
       const { ready, status, close } = connect({ brokers: [`http://${nobody}`, ...urls] });
       equal(status().counters.transports, 0, "transports");
@@ -28,7 +28,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "accepts seeds without a scheme, and tolerates an unreachable seed",
+    name: "accepts seed addresses without a URL scheme",
     async run({ urls, refusing: [nobody], connect, topic }) {
       const bare = urls.map((url) => url.replace("http://", ""));
       const { send } = await connect({ brokers: [nobody, ...bare] }).createProducer({ topic: topic() });
@@ -36,7 +36,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "createProducer() fails with TIMEOUT, caused by UNAVAILABLE, if no broker is reachable",
+    name: "createProducer() fails with TIMEOUT if no broker is reachable",
     async run({ refusing: [nobody], connect, topic }) {
       const error = await rejection(
         connect({ brokers: `http://${nobody}` }).createProducer({ topic: topic(), createTimeoutMs: 1_500 }),
@@ -46,7 +46,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "a topic created through one seed is reachable through every seed",
+    name: "a topic created through one seed broker is reachable through all seed brokers",
     async run({ urls, connect, topic, read }) {
       const name = topic();
       await connect({ brokers: [urls[0] as string] }).createProducer({ topic: name, dispatch: "reliable" });
@@ -95,7 +95,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "concurrent producers of a new topic create it once, on a single broker",
+    name: "concurrent producers create a new topic only once",
     async run({ connect, topic, read, brokersThatServe }) {
       const danube = connect();
       const names = Array.from({ length: 8 }, (_, i) => `p${i}`);
@@ -145,7 +145,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "enforces exclusive producer access within a client until the producer is closed",
+    name: "enforces exclusive producer access within a client",
     async run({ connect, topic }) {
       const name = topic();
       const danube = connect();
@@ -162,7 +162,7 @@ export const clusterCases: Case[] = [
     },
   },
   {
-    name: "sends a token to a local broker, which ignores it if authentication is off",
+    name: "accepts a token even if the broker does not require authentication",
     async run({ connect, topic }) {
       let asked = 0;
       const danube = connect({ token: async () => `token-${++asked}` });

@@ -23,7 +23,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "int64() round-trips the full 64-bit range, from a bigint or a number",
+    name: "int64() round-trips the full 64-bit range",
     needs: ["registry"],
     async run(context) {
       const numbers = [0, -1, 2n ** 63n - 1n, -(2n ** 63n), Number.MAX_SAFE_INTEGER];
@@ -70,7 +70,7 @@ export const codecCases: Case[] = [
     },
   },
   {
-    name: "protobuf() round-trips a plain object as a generated message type",
+    name: "protobuf() encodes a plain object and decodes a typed message",
     async run(context) {
       const schema = protobuf(context.subject("proto"), StreamMessageSchema);
       const payload = Uint8Array.of(1, 2, 3);

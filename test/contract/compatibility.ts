@@ -46,7 +46,7 @@ export const compatibilityCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "backward compatibility, the default, only allows adding or removing optional properties",
+      name: "backward compatibility allows adding or removing only optional properties",
       async run(context) {
         const rules = {
           from: person,
@@ -104,7 +104,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "backward compatibility rejects a renamed Avro record, or a new field without a default",
+      name: "backward compatibility rejects breaking changes to an Avro record",
       run: (context) =>
         evolve(context, {
           compatibility: "backward",
@@ -129,7 +129,7 @@ export const compatibilityCases: Case[] = needing(
         }),
     },
     {
-      name: "the registry does not parse Protobuf definitions or check their compatibility",
+      name: "the registry does not check the compatibility of Protobuf definitions",
       run: (context) =>
         evolve(context, {
           compatibility: "full",

@@ -9,11 +9,11 @@ import { casesFor, runCase } from "./world.ts";
 const { runtime, generation } = inject("run");
 const world = await useBrokers(inject("run"));
 
-test("runs on the runtime that the test project specifies", () => {
+test("runs on the configured runtime", () => {
   expect("Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node").toBe(runtime);
 });
 
-test("cases have unique names, run on at least one broker version, and cover the other clients' tests", () => {
+test("the list of contract cases is complete and has no duplicate names", () => {
   expect(world.urls).not.toEqual([]);
   expect(generations).toContain(generation);
   expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);

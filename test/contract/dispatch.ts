@@ -55,7 +55,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "every subscription receives every message of plain and partitioned topics",
+    name: "every subscription receives every message, with or without partitions",
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();
       const subscriptions = ["one", "two", "three"];
@@ -80,7 +80,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "uses the topic's dispatch mode by default, and rejects a different mode with DISPATCH_MISMATCH",
+    name: "rejects a dispatch mode that differs from the topic's mode with DISPATCH_MISMATCH",
     needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const danube = connect();
@@ -103,7 +103,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "reliable() creates a reliable topic that accepts producers with different options",
+    name: "a reliable topic accepts producers with different reliable() options",
     async run({ connect, topic, read }) {
       const danube = connect();
       const [first] = options;
@@ -120,7 +120,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "warns once with RETENTION_IGNORED if the broker ignores the options of reliable()",
+    name: "warns with RETENTION_IGNORED if the broker ignores the retention options",
     needs: ["ownRetention"],
     async run(context) {
       equal(await warningsOf(context, options.map(reliable)), ["RETENTION_IGNORED"]);
@@ -128,7 +128,7 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "does not warn about the options of reliable() if the broker supports per-topic retention",
+    name: "does not warn about retention options if the broker supports them",
     needs: ["reliableOptions"],
     run: async (context) => equal(await warningsOf(context, [...options.map(reliable), "reliable"]), []),
   },

@@ -11,7 +11,7 @@ export const inlineSchemaCases: Case[] = needing(
   ["inlineSchema"],
   [
     {
-      name: "int64() encodes decimal digits on a broker without a schema registry",
+      name: "int64() encodes values as decimal text if the broker has no schema registry",
       async run({ connect, topic, subject, read }) {
         const schema = int64(subject());
         const { send } = await connect().createProducer({ topic: topic(), schema, dispatch: "reliable" });
@@ -29,14 +29,14 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "declares double and Protobuf schemas as bytes on a broker without a schema registry, and warns once",
+      name: "falls back to a bytes schema for double and Protobuf if the broker has no schema registry",
       async run(context) {
         await bytesToTheTopic(context, double(context.subject("double")));
         await bytesToTheTopic(context, protobuf(context.subject("protobuf"), MsgIDSchema));
       },
     },
     {
-      name: "rejects schema versions above 1 with UNSUPPORTED on a broker without a schema registry",
+      name: "rejects schema versions above 1 if the broker has no schema registry",
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         for (const version of [2, { min: 2 }]) {
@@ -55,7 +55,7 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "registry calls fail with UNSUPPORTED before Danube 0.6, and report the required version",
+      name: "registry calls fail with UNSUPPORTED before Danube 0.6",
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         await createProducer({ topic: topic() });
@@ -79,7 +79,7 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "rejects a name or type that differs from a topic's inline schema with SCHEMA_MISMATCH",
+      name: "fails with SCHEMA_MISMATCH if the topic's inline schema has a different name or type",
       needs: ["safeGetSchema"],
       async run({ connect, topic, subject }) {
         const is = text(subject("is"));
@@ -99,7 +99,7 @@ export const inlineSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "warns with SCHEMA_DIFFERS if a topic has a different inline definition or no schema",
+      name: "warns with SCHEMA_DIFFERS if the topic's inline schema is different or missing",
       needs: ["safeGetSchema"],
       async run({ connect, topic, subject }) {
         const warnings: string[] = [];

@@ -41,7 +41,7 @@ export const keyCases: Case[] = [
     },
   },
   {
-    name: "delivers the key from send() and writable() on plain and partitioned topics",
+    name: "delivers the message key to consumers, with or without partitions",
     needs: ["routingKey"],
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();

@@ -5,7 +5,7 @@ import type { Case } from "./world.ts";
 /** Flushing, closing, backpressure and status. */
 export const lifecycleCases: Case[] = [
   {
-    name: "flush() waits for pending sends, and resolves if there are none",
+    name: "flush() waits for pending sends",
     async run({ connect, topic }) {
       const { send, flush } = await connect().createProducer({ topic: topic() });
       await flush();
@@ -36,7 +36,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "client.close() is idempotent, closes producers and rejects later calls with CLOSED",
+    name: "client.close() closes all producers and rejects later calls with CLOSED",
     async run({ connect, topic }) {
       const danube = connect();
       const { send } = await danube.createProducer({ topic: topic() });
@@ -73,7 +73,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "send() rejects with QUEUE_FULL beyond maxQueuedMessages, and ready() waits for capacity",
+    name: "send() rejects with QUEUE_FULL when maxQueuedMessages is exceeded",
     async run({ connect, topic }) {
       const producer = await connect().createProducer({ topic: topic(), maxQueuedMessages: 4 });
       const sends = Array.from({ length: 6 }, (_, i) => codeOf(producer.send(String(i))).catch(() => "sent"));
@@ -88,7 +88,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "writable() publishes a piped stream with attributes and leaves the producer open",
+    name: "writable() publishes a piped stream and leaves the producer open",
     async run({ connect, topic, read }) {
       const name = topic();
       const producer = await connect().createProducer({ topic: name, dispatch: "reliable", maxQueuedMessages: 4 });
@@ -169,7 +169,7 @@ export const lifecycleCases: Case[] = [
     },
   },
   {
-    name: "message IDs, status, events and errors are JSON-serializable, with bigints as strings",
+    name: "message IDs, status, events and errors are JSON-serializable",
     async run({ connect, topic }) {
       const events: DanubeEvent[] = [];
       const danube = connect({ onEvent: (event) => events.push(event) });

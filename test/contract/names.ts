@@ -46,7 +46,7 @@ async function oneOwnerEach({ brokersThatServe }: CaseContext, topics: readonly 
 /** Topics with a common prefix, which brokers confuse in owner lookups. */
 export const nameCases: Case[] = [
   {
-    name: "topics with a common name prefix each have one owner and receive only their own messages",
+    name: "topics with a common name prefix receive only their own messages",
     async run(context) {
       const random = () => `x${Math.random().toString(36).slice(2, 6)}`;
       const bases = ["orders", `${random()}-${random()}`];
@@ -62,7 +62,7 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "publishes to 14 partitions through every seed, with one owner per partition",
+    name: "publishes to a topic with 14 partitions through every seed broker",
     async run(context) {
       const { urls, connect, topic, readPartitions } = context;
       const name = topic("many");
@@ -83,7 +83,7 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "supports topic names with dots and multiple path segments, with and without partitions",
+    name: "supports topic names with dots and multiple path segments",
     needs: ["topicPaths"],
     async run({ connect, topic, subscription, read, readPartitions }) {
       const danube = connect();
@@ -108,7 +108,7 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "keeps topics separate when one name contains the other",
+    name: "keeps two topics separate when one name contains the other",
     needs: ["topicPaths"],
     knowsBrokers: true,
     async run(context) {

@@ -4,7 +4,7 @@ import type { Case } from "./world.ts";
 /** Partitioned topics. Each partition is a separate topic with its own owner. */
 export const partitionCases: Case[] = [
   {
-    name: "routes keyless messages round-robin and reports the partition in the message ID",
+    name: "distributes messages without a key across partitions in round-robin order",
     async run({ connect, topic, read }) {
       const name = topic();
       const danube = connect();
@@ -35,7 +35,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: 'uses the topic\'s partition count by default, and increases it only if "grow" is set',
+    name: 'increases the partition count only if the "grow" option is set',
     async run({ connect, topic }) {
       const name = topic();
       await connect().createProducer({ topic: name, partitions: 2 });
@@ -82,7 +82,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: 'adding partitions requires the "dispatch" option if the broker does not report the dispatch mode',
+    name: 'requires the "dispatch" option to add partitions if the topic\'s mode is unknown',
     needs: ["reliableOptions"],
     async run({ connect, topic }) {
       const name = topic("grown");
@@ -106,7 +106,7 @@ export const partitionCases: Case[] = [
     },
   },
   {
-    name: "route() selects the partition, and an out-of-range result is a TypeError",
+    name: "a custom route() function selects the partition",
     async run({ connect, topic }) {
       const { send } = await connect().createProducer({
         topic: topic(),

@@ -5,10 +5,8 @@
 export const peers: Record<string, Record<string, string>> = {
   // The broker's own tests of the Rust client: danube-broker/tests.
   "partitioned_basic.rs": {
-    partitioned_basic_exclusive:
-      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
-    partitioned_basic_shared:
-      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
+    partitioned_basic_exclusive: "a subscription receives the messages of every partition in order",
+    partitioned_basic_shared: "a subscription receives the messages of every partition in order",
   },
   "partitioned_variants.rs": {
     partitioned_queue_shared_distribution_and_partition_coverage:
@@ -19,36 +17,32 @@ export const peers: Record<string, Record<string, string>> = {
   "partitioning_validation.rs": {
     "partitioning_validation, a plain topic": "publishes a message with the default producer options",
     "partitioning_validation, a partitioned one":
-      "routes keyless messages round-robin and reports the partition in the message ID",
+      "distributes messages without a key across partitions in round-robin order",
   },
   "producer_reconnect.rs": {
     producer_reconnection_reuse: "two producers with the same name can both send to a topic",
   },
   "schema_registry_basic.rs": {
-    schema_registration_multiple_types: "registers every schema type as version 1 and returns the definition unchanged",
+    schema_registration_multiple_types: "registers and retrieves a schema of every type",
     producer_with_registered_schema_succeeds: "producers reuse an existing subject without adding a version",
-    producer_with_unregistered_schema_fails:
-      "register: false requires an existing subject, and creates no topic if it is missing",
-    producer_without_schema_works:
-      "messages have no schema ID if the producer has no schema or uses bytes() without a subject",
-    schema_versioning_evolution:
-      "registers a new definition as the next version, and reuses the version of an existing definition",
-    consumer_receives_schema_metadata: "registers each codec's schema as version 1 and tags messages with that version",
+    producer_with_unregistered_schema_fails: 'requires an existing subject if the "register" option is false',
+    producer_without_schema_works: "messages have no schema ID if the producer has no schema subject",
+    schema_versioning_evolution: "creates a new schema version only for a new definition",
+    consumer_receives_schema_metadata: "tags messages with the registered schema version for every codec",
     multiple_producers_same_schema: "producers reuse an existing subject without adding a version",
   },
   "schema_compatibility.rs": {
     backward_compatibility_add_optional_field:
-      "backward compatibility, the default, only allows adding or removing optional properties",
+      "backward compatibility allows adding or removing only optional properties",
     backward_compatibility_remove_required_field_fails:
-      "backward compatibility, the default, only allows adding or removing optional properties",
+      "backward compatibility allows adding or removing only optional properties",
     forward_compatibility_remove_optional_field:
       "forward compatibility allows removing properties and adding optional ones",
     forward_compatibility_add_required_field_fails:
       "forward compatibility allows removing properties and adding optional ones",
     full_compatibility_strict_evolution: "full compatibility requires both backward and forward compatibility",
     compatibility_none_allows_breaking_changes: 'compatibility "none" accepts breaking changes',
-    avro_backward_compatibility:
-      "backward compatibility rejects a renamed Avro record, or a new field without a default",
+    avro_backward_compatibility: "backward compatibility rejects breaking changes to an Avro record",
     check_compatibility_before_registration:
       "schemas.check() reports every incompatibility without registering a version",
     multiple_versions_evolution: "checks a new schema version against the latest version only",
@@ -61,28 +55,21 @@ export const peers: Record<string, Record<string, string>> = {
     avro_schema_end_to_end: "round-trips an Avro record in the datum, container and JSON encodings",
     string_schema_type: "text() round-trips strings as UTF-8",
     bytes_schema_type: "bytes() with a subject round-trips payloads unchanged",
-    verify_schema_metadata_in_messages:
-      "registers each codec's schema as version 1 and tags messages with that version",
-    second_producer_different_subject_fails:
-      "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
+    verify_schema_metadata_in_messages: "tags messages with the registered schema version for every codec",
+    second_producer_different_subject_fails: "fails with SCHEMA_MISMATCH if the topic is bound to another subject",
   },
   "schema_version_selection.rs": {
-    producer_pin_to_specific_version:
-      "a producer pinned to a schema version tags messages with that version, even if newer versions exist",
-    producer_minimum_version_uses_latest: "version: { min } selects the latest schema version if it meets the minimum",
+    producer_pin_to_specific_version: "a producer uses its pinned schema version even if newer versions exist",
+    producer_minimum_version_uses_latest: "selects the latest schema version if it satisfies the minimum version",
     multiple_producers_different_versions: "a topic accepts producers that use different versions of its subject",
-    producer_invalid_version_fails: "an unknown pinned schema version fails with SCHEMA_NOT_FOUND and creates no topic",
-    producer_no_version_uses_latest:
-      'uses the latest schema version, unless "version" is omitted and the definition matches an older version',
-    producer_minimum_version_at_boundary: "version: { min } selects the latest schema version if it meets the minimum",
+    producer_invalid_version_fails: "fails with SCHEMA_NOT_FOUND if the pinned schema version does not exist",
+    producer_no_version_uses_latest: "uses the latest schema version if no version or definition is specified",
+    producer_minimum_version_at_boundary: "selects the latest schema version if it satisfies the minimum version",
   },
   "topic_schema_config.rs": {
-    first_producer_assigns_schema:
-      "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
-    second_producer_different_schema_fails:
-      "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
-    producer_without_schema_can_connect:
-      "producers with and without a schema can share a topic, regardless of creation order",
+    first_producer_assigns_schema: "fails with SCHEMA_MISMATCH if the topic is bound to another subject",
+    second_producer_different_schema_fails: "fails with SCHEMA_MISMATCH if the topic is bound to another subject",
+    producer_without_schema_can_connect: "producers with and without a schema can share a topic",
     topic_allows_different_versions_same_subject:
       "a topic accepts producers that use different versions of its subject",
   },
@@ -93,21 +80,19 @@ export const peers: Record<string, Record<string, string>> = {
       "shared and exclusive subscriptions receive a message's payload, attributes and metadata",
   },
   "reliable_dispatch_basic.rs": {
-    reliable_basic_exclusive:
-      "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
-    reliable_basic_shared: "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
+    reliable_basic_exclusive: "delivers all 20 identical messages of a reliable topic",
+    reliable_basic_shared: "delivers all 20 identical messages of a reliable topic",
   },
   "pubsub_fanout_exclusive.rs": {
     pubsub_fanout_exclusive_unique_subscriptions:
       "each exclusive subscription of a topic receives every message, in order",
   },
   "queuing_shared_round_robin.rs": {
-    queue_shared_round_robin_distribution: "a shared subscription distributes messages evenly, each to one consumer",
+    queue_shared_round_robin_distribution: "a shared subscription distributes messages evenly among its consumers",
   },
   "consumer_churn.rs": {
     churn_shared_queue_join_leave: "a shared subscription delivers each message once while consumers join and leave",
-    churn_exclusive_fanout_join_leave:
-      "a new subscription starts at the next message and does not affect other subscriptions",
+    churn_exclusive_fanout_join_leave: "a new subscription receives only messages published after its creation",
   },
   "reliable_dispatch_reconnection.rs": {
     reliable_exclusive_reconnection_resends_pending_message:
@@ -118,10 +103,8 @@ export const peers: Record<string, Record<string, string>> = {
       "redelivers an unacknowledged message with the same ID on every reconnect",
   },
   "reliable_dispatch_failure_handling.rs": {
-    reliable_exclusive_nack_redelivers_same_message:
-      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
-    reliable_shared_nack_redelivers_same_message:
-      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
+    reliable_exclusive_nack_redelivers_same_message: "nack() redelivers a message with an incremented attempt count",
+    reliable_shared_nack_redelivers_same_message: "nack() redelivers a message with an incremented attempt count",
     reliable_exclusive_ack_timeout_redelivers_same_message:
       "handles a message once even if the handler exceeds the ack timeout",
     reliable_retry_exhausted_drop_skips_poisoned_message:
@@ -138,10 +121,9 @@ export const peers: Record<string, Record<string, string>> = {
     test_poll_next_returns_none_recovery: "delivers every message in order when bursts are separated by pauses",
   },
   "reliable_topic_move_shared_fs.rs": {
-    reliable_topic_move_shared_fs_continues_offsets:
-      "resumes at the first unacknowledged message, with contiguous offsets, after a topic moves",
+    reliable_topic_move_shared_fs_continues_offsets: "resumes at the first unacknowledged message after a topic moves",
     reliable_topic_move_shared_fs_redelivers_unacked_message:
-      "resumes at the first unacknowledged message, with contiguous offsets, after a topic moves",
+      "resumes at the first unacknowledged message after a topic moves",
   },
   "key_shared_basic.rs": {
     key_shared_basic_single_consumer_non_reliable:
@@ -150,13 +132,14 @@ export const peers: Record<string, Record<string, string>> = {
       "key-shared, non-reliable: delivers the messages of a key to one consumer, in order",
     key_shared_reliable_per_key_affinity:
       "key-shared, reliable: delivers the messages of a key to one consumer, in order",
-    key_shared_reliable_out_of_order_ack: "key-shared: redelivers a nacked message before the next message of its key",
+    key_shared_reliable_out_of_order_ack:
+      "key-shared: redelivers a nacked message before later messages with the same key",
   },
   "key_shared_filtering.rs": {
     key_shared_filter_glob_non_reliable: 'key-shared, non-reliable: the "keys" option filters messages by glob pattern',
     key_shared_filter_glob_reliable: 'key-shared, reliable: the "keys" option filters messages by glob pattern',
     key_shared_filter_mixed_with_unfiltered:
-      'key-shared: a consumer without "keys" receives the messages that match no filter',
+      "key-shared: an unfiltered consumer receives the messages that match no key filter",
     key_shared_filter_multiple_patterns: 'key-shared, non-reliable: the "keys" option filters messages by glob pattern',
   },
   "key_shared_partitioned.rs": {
@@ -170,7 +153,7 @@ export const peers: Record<string, Record<string, string>> = {
   },
   "key_shared_safety.rs": {
     key_shared_reliable_nack_redelivers_same_message:
-      "key-shared: redelivers a nacked message before the next message of its key",
+      "key-shared: redelivers a nacked message before later messages with the same key",
   },
   // The Go client's integration_tests; the Java client's are the same set.
   "subscription_basic_test.go": {
@@ -183,25 +166,19 @@ export const peers: Record<string, Record<string, string>> = {
     TestFanoutExclusive: "each exclusive subscription of a topic receives every message, in order",
   },
   "partitioned_basic_test.go": {
-    TestPartitionedBasicExclusive:
-      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
-    TestPartitionedBasicShared:
-      "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
+    TestPartitionedBasicExclusive: "a subscription receives the messages of every partition in order",
+    TestPartitionedBasicShared: "a subscription receives the messages of every partition in order",
   },
   "reliable_dispatch_test.go": {
-    TestReliableDispatchExclusive:
-      "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
-    TestReliableDispatchShared:
-      "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
+    TestReliableDispatchExclusive: "delivers all 20 identical messages of a reliable topic",
+    TestReliableDispatchShared: "delivers all 20 identical messages of a reliable topic",
   },
   "queue_shared_test.go": {
-    TestQueueSharedRoundRobin: "a shared subscription distributes messages evenly, each to one consumer",
+    TestQueueSharedRoundRobin: "a shared subscription distributes messages evenly among its consumers",
   },
   "reliable_nack_test.go": {
-    TestReliableNackExclusive:
-      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
-    TestReliableNackShared:
-      "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
+    TestReliableNackExclusive: "nack() redelivers a message with an incremented attempt count",
+    TestReliableNackShared: "nack() redelivers a message with an incremented attempt count",
   },
   "key_shared_test.go": {
     TestKeySharedBasic: "key-shared, reliable: delivers the messages of a key to one consumer, in order",
@@ -209,15 +186,11 @@ export const peers: Record<string, Record<string, string>> = {
   },
   "schema_subject_test.go": {
     TestProducerWithRegisteredSchema: "producers reuse an existing subject without adding a version",
-    TestProducerWithoutSchema:
-      "messages have no schema ID if the producer has no schema or uses bytes() without a subject",
-    TestSchemaVersionEvolution:
-      "registers a new definition as the next version, and reuses the version of an existing definition",
+    TestProducerWithoutSchema: "messages have no schema ID if the producer has no schema subject",
+    TestSchemaVersionEvolution: "creates a new schema version only for a new definition",
   },
   "schema_version_test.go": {
-    TestProducerPinToVersion:
-      "a producer pinned to a schema version tags messages with that version, even if newer versions exist",
-    TestProducerLatestVersion:
-      'uses the latest schema version, unless "version" is omitted and the definition matches an older version',
+    TestProducerPinToVersion: "a producer uses its pinned schema version even if newer versions exist",
+    TestProducerLatestVersion: "uses the latest schema version if no version or definition is specified",
   },
 };

@@ -75,7 +75,7 @@ export const protocolCases: Case[] = [
     },
   },
   {
-    name: "emits one protocol-found event for concurrent producers and caches the detected version",
+    name: 'emits a single "protocol-found" event for concurrent producers',
     needs: ["inlineSchema"],
     async run(context) {
       const { topic } = context;
@@ -91,32 +91,32 @@ export const protocolCases: Case[] = [
     },
   },
   {
-    name: 'protocol: "0.4" connects to Danube 0.4 without version detection',
+    name: 'skips version detection on Danube 0.4 if "protocol" is "0.4"',
     needs: ["reliableOptions"],
     run: (context) => toldRight(context, "0.4"),
   },
   {
-    name: 'protocol: "0.5" connects to Danube 0.5 without version detection',
+    name: 'skips version detection on Danube 0.5 if "protocol" is "0.5"',
     needs: ["inlineSchema", "ownRetention"],
     run: (context) => toldRight(context, "0.5"),
   },
   {
-    name: 'protocol: "0.6" connects to Danube 0.6 or later without version detection',
+    name: 'skips version detection on Danube 0.6 or later if "protocol" is "0.6"',
     needs: ["registry"],
     run: (context) => toldRight(context, "0.6"),
   },
   {
-    name: 'protocol: "0.5" and "0.6" fail with PROTOCOL on Danube 0.4, and suggest a fix',
+    name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.4',
     needs: ["reliableOptions"],
     run: (context) => toldWrong(context, "0.5", "0.6"),
   },
   {
-    name: 'protocol: "0.4" and "0.6" fail with PROTOCOL on Danube 0.5, and suggest a fix',
+    name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.5',
     needs: ["inlineSchema", "ownRetention"],
     run: (context) => toldWrong(context, "0.4", "0.6"),
   },
   {
-    name: 'protocol: "0.4" and "0.5" fail with PROTOCOL on Danube 0.6 or later, and suggest a fix',
+    name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.6 or later',
     needs: ["registry"],
     run: (context) => toldWrong(context, "0.4", "0.5"),
   },

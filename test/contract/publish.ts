@@ -5,7 +5,7 @@ import type { Case } from "./world.ts";
 /** Publishing: payloads, ordering, limits and validation. */
 export const publishCases: Case[] = [
   {
-    name: "publishes a string as UTF-8, with its attributes",
+    name: "publishes a UTF-8 string with attributes",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, name: "contract", dispatch: "reliable" });
@@ -22,7 +22,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "publishes bytes unchanged, including an empty and a 1 MiB payload",
+    name: "publishes binary payloads unchanged",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -132,7 +132,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: 'order: "key" preserves the order of the messages of each key',
+    name: 'order: "key" preserves message order per key',
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable", order: "key" });
@@ -152,7 +152,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "accepts an encoded message of exactly 4 MiB and rejects a larger one with MESSAGE_TOO_LARGE",
+    name: "rejects an encoded message larger than 4 MiB with MESSAGE_TOO_LARGE",
     async run({ connect, topic, read }) {
       const name = topic();
       const { send } = await connect().createProducer({ topic: name, dispatch: "reliable" });
@@ -170,7 +170,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "reports MESSAGE_TOO_LARGE when the broker rejects an oversized message, and keeps the producer usable",
+    name: "reports MESSAGE_TOO_LARGE when the broker rejects an oversized message",
     async run({ connect, topic }) {
       const { send } = await connect({ maxMessageBytes: 16_000_000 }).createProducer({ topic: topic() });
       const error = await rejection(send(new Uint8Array(5_000_000)));
@@ -180,7 +180,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "createProducer() and send() reject invalid arguments with a TypeError that names the option",
+    name: "createProducer() and send() reject invalid arguments with a TypeError",
     async run({ connect, topic }) {
       const danube = connect();
       const producer = await danube.createProducer({ topic: topic() });
@@ -210,7 +210,7 @@ export const publishCases: Case[] = [
     },
   },
   {
-    name: "an aborted signal cancels a send with CANCELED",
+    name: "send() rejects with CANCELED when its signal is aborted",
     async run({ connect, topic }) {
       const { send } = await connect().createProducer({ topic: topic() });
       const error = await rejection(send("x", { signal: AbortSignal.abort() }));

@@ -10,7 +10,7 @@ export const registryCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "registers every schema type as version 1 and returns the definition unchanged",
+      name: "registers and retrieves a schema of every type",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const avroText = JSON.stringify(recordOf({ name: "name", type: "string", doc: "kept" }));
@@ -56,7 +56,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "registers a new definition as the next version, and reuses the version of an existing definition",
+      name: "creates a new schema version only for a new definition",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -104,7 +104,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "schemas.get() finds a version by schema ID, and defaults to the latest",
+      name: "schemas.get() finds a schema by ID",
       needs: ["schemaByNumber"],
       async run({ connect, subject }) {
         const { schemas } = connect();
@@ -135,7 +135,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "rejects an invalid definition with SCHEMA_REJECTED without creating the subject",
+      name: "rejects an invalid schema definition with SCHEMA_REJECTED",
       async run({ connect, subject }) {
         const { schemas } = connect();
         for (const [type, definition] of [
@@ -151,7 +151,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "schemas.setCompatibility() changes the mode that applies to later versions",
+      name: "schemas.setCompatibility() changes the compatibility mode for later versions",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -166,7 +166,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "schemas.subjects() lists each subject once, sorted, with its latest version",
+      name: "schemas.subjects() lists each subject with its latest version",
       needs: ["listSubjects"],
       async run({ connect, subject }) {
         const { schemas } = connect();
@@ -196,7 +196,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "schemas.delete() removes a version from versions() but not from latest(), and ignores unknown versions",
+      name: "schemas.delete() removes a version from the subject's version list",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
@@ -213,7 +213,7 @@ export const registryCases: Case[] = needing(
       },
     },
     {
-      name: "registry calls fall back to the next seed if one is unreachable",
+      name: "registry calls skip an unreachable seed broker",
       async run({ urls, refusing: [nobody], connect, subject }) {
         const { schemas } = connect({ brokers: [nobody, ...urls] });
         await schemas.register(subject(), { type: "string" });
@@ -225,7 +225,7 @@ export const registryCases: Case[] = needing(
 /** Registry calls that never reach a broker. */
 export const registryCallCases: Case[] = [
   {
-    name: "registry calls fail with TIMEOUT if no seed is reachable, and with CLOSED after close()",
+    name: "registry calls fail with TIMEOUT if no seed broker is reachable",
     async run({ urls, refusing: [nobody], connect, subject }) {
       const alone = connect({ brokers: nobody, createTimeoutMs: 1_500 });
       const error = await rejection(alone.schemas.latest(subject()));
@@ -238,7 +238,7 @@ export const registryCallCases: Case[] = [
     },
   },
   {
-    name: "registry methods reject invalid arguments with a TypeError that names the argument",
+    name: "registry methods reject invalid arguments with a TypeError",
     async run({ refusing: [nobody], connect }) {
       const { schemas } = connect({ brokers: nobody });
       const wrong: [string, () => Promise<unknown>][] = [

@@ -41,7 +41,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "producers with and without a schema can share a topic, regardless of creation order",
+    name: "producers with and without a schema can share a topic",
     async run({ connect, topic, subject, read }) {
       const danube = connect();
       const dispatch = "reliable";
@@ -60,7 +60,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "messages have no schema ID if the producer has no schema or uses bytes() without a subject",
+    name: "messages have no schema ID if the producer has no schema subject",
     async run({ connect, topic, read }) {
       const name = topic();
       const danube = connect();
@@ -82,7 +82,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "rejects a value that violates its JSON Schema with SCHEMA_REJECTED before sending it",
+    name: "rejects a value that violates the JSON Schema with SCHEMA_REJECTED",
     async run({ connect, topic, subject, read }) {
       const danube = connect();
       const dispatch = "reliable";
@@ -114,7 +114,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "delivers every message when eight clients concurrently add the same subject to a topic",
+    name: "delivers every message when eight clients concurrently bind a topic to a subject",
     async run({ urls, connect, topic, subject, read }) {
       const name = topic();
       const dispatch = "reliable";

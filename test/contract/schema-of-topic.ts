@@ -29,12 +29,12 @@ async function tellsWhatWasCreated({ connect, topic, subject }: CaseContext): Pr
 /** `schemas.ofTopic`. */
 export const schemaOfTopicCases: Case[] = [
   {
-    name: "schemas.ofTopic() returns the inline schema that a topic was created with",
+    name: "schemas.ofTopic() returns a topic's inline schema",
     needs: ["inlineSchema"],
     run: tellsWhatWasCreated,
   },
   {
-    name: "schemas.ofTopic() returns the schema of the subject that a topic is bound to",
+    name: "schemas.ofTopic() returns the schema of a topic's subject",
     needs: ["topicSchemaConfig"],
     run: tellsWhatWasCreated,
   },

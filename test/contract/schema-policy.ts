@@ -30,7 +30,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: "payload validation rejects malformed payloads with SCHEMA_REJECTED, and the producer stays usable",
+      name: "payload validation rejects malformed payloads with SCHEMA_REJECTED",
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -56,7 +56,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: "json() validation agrees with the broker's payload validation across JSON Schema drafts",
+      name: "client and broker validation agree across JSON Schema drafts",
       async run(context) {
         const danube = context.connect();
         for (const [label, schema, good, bad] of judgedAlike) {
@@ -87,7 +87,7 @@ export const schemaPolicyCases: Case[] = needing(
       },
     },
     {
-      name: 'the default "warn" policy accepts messages without a schema ID, and "none" disables all validation',
+      name: 'the "warn" and "none" policies accept messages without a schema ID',
       async run(context) {
         const { connect, topic, subject } = context;
         const danube = connect();

@@ -32,7 +32,7 @@ export const schemaVersionCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "a producer pinned to a schema version tags messages with that version, even if newer versions exist",
+      name: "a producer uses its pinned schema version even if newer versions exist",
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;
@@ -45,7 +45,7 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: 'uses the latest schema version, unless "version" is omitted and the definition matches an older version',
+      name: "uses the latest schema version if no version or definition is specified",
       needs: ["schemaByNumber"],
       async run(context) {
         const { connect, topic, subject, read } = context;
@@ -71,7 +71,7 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: "version: { min } selects the latest schema version if it meets the minimum",
+      name: "selects the latest schema version if it satisfies the minimum version",
       async run(context) {
         const { connect, topic, subject, read } = context;
         await registerVersions(context, 3);
@@ -92,11 +92,11 @@ export const schemaVersionCases: Case[] = needing(
       },
     },
     {
-      name: "an unmet minimum schema version fails with SCHEMA_NOT_FOUND and creates no topic",
+      name: "fails with SCHEMA_NOT_FOUND if no schema version satisfies the minimum",
       run: (context) => refusesMissing(context, { min: 2 }),
     },
     {
-      name: "an unknown pinned schema version fails with SCHEMA_NOT_FOUND and creates no topic",
+      name: "fails with SCHEMA_NOT_FOUND if the pinned schema version does not exist",
       needs: ["schemaByNumber"],
       run: (context) => refusesMissing(context, 99),
     },

@@ -11,7 +11,7 @@ export const schemaCases: Case[] = needing(
   ["registry"],
   [
     {
-      name: "createProducer() registers an unknown subject as version 1, with its type and definition",
+      name: "createProducer() registers an unknown subject as version 1",
       async run({ connect, topic, subject }) {
         const danube = connect();
         const schema = objectOf({ id: "integer" });
@@ -87,7 +87,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "register: false requires an existing subject, and creates no topic if it is missing",
+      name: 'requires an existing subject if the "register" option is false',
       async run({ connect, topic, subject }) {
         const name = topic();
         const danube = connect();
@@ -101,7 +101,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "warns once with SCHEMA_DIFFERS and uses the latest version if the definition is not registered",
+      name: "warns with SCHEMA_DIFFERS if the producer's definition is not registered",
       async run({ connect, topic, subject, read }) {
         const name = topic();
         const warnings: string[] = [];
@@ -119,7 +119,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: 'register: "evolve" adds compatible versions and rejects others with SCHEMA_INCOMPATIBLE',
+      name: 'register: "evolve" registers only compatible schema versions',
       needs: ["schemaByNumber"],
       async run({ connect, topic, subject, read }) {
         const name = topic();
@@ -148,7 +148,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: 'rejects a subject of a different type with SCHEMA_MISMATCH, even with register: "evolve"',
+      name: "fails with SCHEMA_MISMATCH if the subject has a different schema type",
       async run({ connect, topic, subject }) {
         const name = topic();
         const { schemas, createProducer } = connect();
@@ -165,7 +165,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "registers each codec's schema as version 1 and tags messages with that version",
+      name: "tags messages with the registered schema version for every codec",
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
@@ -202,7 +202,7 @@ export const schemaCases: Case[] = needing(
       },
     },
     {
-      name: "every schema ID resolves when eight clients concurrently add the same subject to a topic",
+      name: "every schema ID is valid when eight clients concurrently bind a topic to a subject",
       needs: ["schemaByNumber"],
       async run({ urls, connect, topic, subject, read }) {
         const name = topic();

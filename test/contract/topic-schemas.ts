@@ -13,7 +13,7 @@ export const topicSchemaCases: Case[] = needing(
   ["topicSchemaConfig"],
   [
     {
-      name: "the first producer binds a topic to its subject, and other subjects fail with SCHEMA_MISMATCH",
+      name: "fails with SCHEMA_MISMATCH if the topic is bound to another subject",
       async run({ connect, topic, subject }) {
         const { createProducer, schemas } = connect();
         const [a, b] = [json(subject("a"), { schema: objectOf({ a: "string" }) }), json(subject("b"))];
@@ -34,7 +34,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a topic created without a schema is bound to the subject of the first producer with a schema",
+      name: "the first producer with a schema binds a schemaless topic to a subject",
       async run({ connect, topic, subject }) {
         const danube = connect();
         const plain = await danube.createProducer({ topic: topic(), name: "plain" });
@@ -48,7 +48,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: 'rejects messages without a schema ID with SCHEMA_REJECTED only while the policy is "enforce"',
+      name: 'the "enforce" policy rejects messages without a schema ID',
       async run({ connect, topic, subject, read }) {
         const danube = connect();
         const { schemas } = danube;
@@ -72,7 +72,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: 'schemas.configureTopic() rebinds a topic, and the "enforce" policy then rejects the previous subject',
+      name: "schemas.configureTopic() binds a topic to a different subject",
       async run({ connect, topic, subject }) {
         const danube = connect();
         const { schemas } = danube;
@@ -89,7 +89,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "topic schema settings made through one seed are visible through every seed",
+      name: "a topic's schema settings are visible through every seed broker",
       async run({ urls, connect, topic, subject }) {
         const topics = ["a", "b", "c"].map((label) => topic(label));
         const all = connect();
@@ -136,7 +136,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "a producer with a schema binds every partition, including partitions that it adds",
+      name: "binds newly added partitions to the producer's subject",
       async run({ connect, topic, subject, readPartitions }) {
         const name = topic();
         const danube = connect();
@@ -156,7 +156,7 @@ export const topicSchemaCases: Case[] = needing(
       },
     },
     {
-      name: "topic schema calls report a missing topic or subject as TOPIC_NOT_FOUND or SCHEMA_NOT_FOUND",
+      name: "topic schema calls fail if the topic or subject does not exist",
       async run({ connect, topic, subject }) {
         const { schemas, createProducer } = connect();
         await schemas.register(subject(), { type: "string" });

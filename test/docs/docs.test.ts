@@ -139,14 +139,14 @@ const programs = blocks.filter(isProgram).flatMap((block) => {
   return on.map((runtime) => ({ runtime, block }));
 });
 
-test("every link in the docs has a target", links);
+test("the docs contain no broken links", links);
 
 test("every TypeScript block in the docs compiles", async () => {
   expect(programs).not.toEqual([]);
   await compile(blocks);
 });
 
-test("the CLI accepts the options that the docs use", commands);
+test("the CLI accepts every option used in the docs", commands);
 
 for (const { runtime, block } of programs) {
   test.concurrent(`${block.name} runs on ${runtime}`, () => runProgram(runtime, block));

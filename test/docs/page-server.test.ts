@@ -20,7 +20,7 @@ async function startExample(scope: object): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("the server-sent events example survives a rejected subscription and a missing topic", async () => {
+test("the server-sent events example keeps running when a subscription fails", async () => {
   await using broker = await startBroker({ generation: "0.19" });
   const danube = connect({ brokers: broker.urls, onEvent() {} });
   onTestFinished(() => danube.close({ timeoutMs: 0 }));

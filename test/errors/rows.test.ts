@@ -5,7 +5,7 @@ import { errorRows } from "./rows.ts";
 // Runs each row of `npm run error-rows -- table` on the embedded broker. scripts/error-rows.ts runs the same rows on
 // real brokers.
 
-test("every error table row has a unique ID, and either a way to trigger the error or a reason why there is none", () => {
+test("every row of the error table is complete and has a unique ID", () => {
   expect(new Set(errorRows.map(({ id }) => id)).size).toBe(errorRows.length);
   for (const { id, provoke, unreal, onDemand, rpcs } of errorRows) {
     expect({ id, told: [unreal !== undefined, onDemand !== undefined || provoke !== undefined] }).toEqual({

@@ -52,7 +52,7 @@ function saying(rpc: Rpc, code: Code): { text: string; times: number }[] {
 
 describe.concurrent.each(tested)("%s with reworded broker errors", (rpc) => {
   test.each(codes.map((code) => ({ code, name: Code[code] })))(
-    "settles within the timeout when the broker returns status $name",
+    "a pending call settles within its timeout when the broker returns status $name",
     async ({ code }) => {
       for (const { text, times } of saying(rpc, code)) {
         await using broker = await startBroker();

@@ -23,7 +23,7 @@ async function serve(generation: "0.15" | "0.17" | "0.19", stepMs: number) {
 }
 
 test.each(["0.15", "0.17", "0.19"] as const)(
-  "Danube %s: completes a job even if workers are killed during a step or an RPC",
+  "completes a job on Danube %s even if workers are killed",
   async (generation) => {
     const { broker, start, id, shown } = await serve(generation, 100);
     const moments = ["step", "ReportProgress", "SendMessage", "Ack"] as const;

@@ -26,7 +26,7 @@ const post = async (body: BodyInit, headers: Record<string, string> = {}) => {
   return [response.status, await response.json()] as const;
 };
 
-test("publishes the request body with its content type, and responds with the message ID", async () => {
+test("publishes the request body and responds with the message ID", async () => {
   const topic = "/default/events";
   await using reader = await readFrom(brokers, topic);
   const id = { topic, session: expect.stringMatching(/^[0-9a-f]{16}$/) };

@@ -64,7 +64,7 @@ async function publish(topic: string, texts: readonly string[], optionsOf: (i: n
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `message ${i}`);
 
-test("the loop example prints each message once until it is interrupted", async () => {
+test("the loop example prints each message exactly once", async () => {
   const loop = start("loop");
   await loop.prints("waiting");
   await publish("/default/orders", ["one", "two"], () => ({ key: "user-1" }));
@@ -77,7 +77,7 @@ test("the loop example prints each message once until it is interrupted", async 
   ]);
 });
 
-test("the worker example preserves per-key order and finishes in-flight jobs on SIGTERM", async () => {
+test("the worker example finishes in-flight jobs on SIGTERM", async () => {
   const worker = start("worker");
   await worker.prints("waiting");
   await publish("/default/jobs", numbered(40), (i) => ({ key: `key ${i % 4}` }));
@@ -158,7 +158,7 @@ test("the database example stores each message exactly once across two runs", as
   database.close();
 });
 
-test("the scheduled example processes at most 100 messages per run and leaves the rest for the next run", async () => {
+test("the scheduled example processes at most 100 messages per run", async () => {
   const empty = start("scheduled");
   await empty.end();
   expect(empty.lines()).toEqual(["0 reports"]);

@@ -43,7 +43,7 @@ test.each(["file", "standard input"] as const)("publishes each line from %s as o
   expect((await reader.take(lines.length)).map(({ text }) => text)).toEqual(lines);
 });
 
-test("exits immediately and reports the missing permission when network access is denied", async () => {
+test("reports the missing permission when network access is denied", async () => {
   const { code, output } = await publish("/default/not-allowed", "standard input", [
     `127.0.0.1:${await refusingPort()}`,
   ]);

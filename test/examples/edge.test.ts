@@ -26,7 +26,7 @@ const post = async (body: string) => {
   return [response.status, await response.json()] as const;
 };
 
-test("publishes request bodies and responds with message IDs, including for concurrent requests", async () => {
+test("publishes request bodies and responds with message IDs", async () => {
   const topic = "/default/clicks";
   await using reader = await readFrom(brokers, topic);
   // Each request creates a client, so each message is the first of its session.

@@ -8,7 +8,7 @@ import { install, must, startProgram } from "./project.ts";
 
 // Installs, builds and runs packages/nestjs as a user would, with examples/nestjs and the README's example.
 
-test("supports events, requests, retries, dead letters, health checks and shutdown", { timeout: 300_000 }, async () => {
+test("the NestJS example works end to end", { timeout: 300_000 }, async () => {
   await must("tsc", ["-p", "packages/nestjs"]);
   const folder = await install("nestjs", [".", "./packages/nestjs"]);
   const brokers = await startBrokers();

@@ -73,7 +73,7 @@ function start(file: string, settings: Record<string, string> = {}) {
   return program;
 }
 
-test("records one trace across both services, and exposes metrics and health endpoints", async () => {
+test("records a single trace across two services", async () => {
   const [port, metricsPort] = [await freePort(), await freePort()];
   const service = start("service.ts", {
     PORT: String(port),

@@ -90,7 +90,7 @@ const scenarios: Record<string, Scenario> = {
       }
     },
   },
-  "the first seed brokers are unreachable": {
+  "the first brokers in the seed list are unreachable": {
     client: ({ urls }) => ({ brokers: [nowhere, refusing, ...urls] }),
     act: (world) => killed(world, [2]),
   },

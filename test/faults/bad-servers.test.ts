@@ -74,7 +74,7 @@ describe("a server that is not a Danube broker", () => {
     });
   }
 
-  test("fails with UNAVAILABLE or TIMEOUT and closes the connection if the server never responds", async () => {
+  test("times out and closes the connection if the server never responds", async () => {
     const { url, connections } = await serve(() => {});
     const { ready, create } = await tryBoth({ brokers: url, ...short });
     expect(ready.code).toBe("UNAVAILABLE");
@@ -87,7 +87,7 @@ describe("a server that is not a Danube broker", () => {
     ["after 50 ms", 50],
   ] as const) {
     // A forwarded port does this while its broker starts, so the client retries and warns about other possible causes.
-    test(`warns, and fails with a TLS hint, if the server disconnects ${what}`, async () => {
+    test(`mentions TLS in the error if the server disconnects ${what}`, async () => {
       const { url, connections } = await serve((socket) => setTimeout(() => socket.destroy(), afterMs));
       const warnings: string[] = [];
       const onEvent = (event: DanubeEvent) => event.type === "warning" && warnings.push(event.code);
@@ -100,7 +100,7 @@ describe("a server that is not a Danube broker", () => {
     });
   }
 
-  test("uses the next seed if the first one sends malformed data", async () => {
+  test("tries the next seed broker if the first sends malformed data", async () => {
     const broker = await startBroker();
     closing.push(() => broker.close());
     const { url } = await serve((socket) => socket.end(noise));
@@ -144,7 +144,7 @@ describe("TLS", () => {
     });
   }
 
-  test("times out and suggests https:// when an http:// URL points to a TLS port", async () => {
+  test("suggests https:// when an http:// URL points to a TLS port", async () => {
     const { ready, create } = await tryBoth({ brokers: url(secure).replace("https", "http"), ...short });
     expect(ready.message).toContain("if it requires TLS, use an https:// URL");
     expect(create.code).toBe("TIMEOUT");
@@ -176,7 +176,7 @@ describe("TLS", () => {
     });
   }
 
-  test("rejects a missing or invalid token with UNAUTHENTICATED, and refreshes a rejected token once", async () => {
+  test("rejects a missing or invalid token with UNAUTHENTICATED", async () => {
     const tls = { ca };
     expect((await tryBoth({ brokers: url(secure), tls })).create).toMatchObject({ code: "UNAUTHENTICATED" });
     expect((await tryBoth({ brokers: url(secure), tls, token: "wrong" })).create).toMatchObject({

@@ -66,7 +66,7 @@ describe("the producer cache", () => {
     ["a cluster", { brokers: 3 }, undefined],
     ["partitions", { brokers: 3 }, 3],
     ["a proxy", { brokers: 3, proxy: true }, undefined],
-  ])("skips lookups, producer creation and cache writes on a cache hit with %s", async (_, options, partitions) => {
+  ])("skips the topic lookup on a cache hit with %s", async (_, options, partitions) => {
     const broker = await start(options);
     const { store, written } = createStore();
     const more = { messages: ["1", "2", "3"], ...(partitions !== undefined && { partitions }) };
@@ -148,7 +148,7 @@ describe("the producer cache", () => {
       expect(asked(broker)).toEqual(before);
     });
 
-    test("corrects a wrong cached dispatch mode on the next CreateProducer call (Danube 0.17)", async () => {
+    test("corrects a stale dispatch mode in the cache on Danube 0.17", async () => {
       const { broker, store, written, options, before } = await startWith("reliable");
       await publish(store, options);
       expect(asked(broker)).toEqual(before);
@@ -172,7 +172,7 @@ describe("the producer cache", () => {
 });
 
 describe("an invalid or failing producer cache", () => {
-  test("treats malformed, incompatible and foreign entries as cache misses", async () => {
+  test("treats an invalid cache entry as a cache miss", async () => {
     const broker = await start();
     const other = await start();
     const options = { brokers: broker.urls };
@@ -214,7 +214,7 @@ describe("an invalid or failing producer cache", () => {
     expect(other.messages(topic)).toHaveLength(1);
   });
 
-  test("detects an unknown producer or a stale owner on the first send", async () => {
+  test("detects a stale cache entry on the first send", async () => {
     const broker = await start();
     const nobody = await start();
     await nobody.close();

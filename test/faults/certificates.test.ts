@@ -132,7 +132,7 @@ describe("client certificates", () => {
     await (await danube.createProducer({ topic })).send("x");
   });
 
-  test("accepts a function for every TLS setting and calls it lazily", async () => {
+  test("accepts a function for every TLS setting", async () => {
     const broker = await serve({ ...identity("server"), ca });
     const asked: string[] = [];
     const say = (name: string, value: string) => () => {
@@ -165,7 +165,7 @@ describe("functions in the tls option", () => {
     throw new Error("the token s3cr3t is refused");
   }
 
-  test.each(misdeeds)("retries until the timeout and reports the cause if a tls function %s", async (_, tls, words) => {
+  test.each(misdeeds)("retries until the timeout if a TLS callback %s", async (_, tls, words) => {
     const broker = await serve(identity("server"));
     const danube = client({ brokers: broker.urls, tls, createTimeoutMs: 2_000 });
     const error = await refused(danube.createProducer({ topic }));
@@ -182,7 +182,7 @@ describe("functions in the tls option", () => {
     ["a misspelt setting", () => ({ CA: ca }) as never, /unknown property "CA" in "tls"/],
     ["a certificate without its key", () => ({ ca, cert: pem("client.pem") }), /must be set together/],
     ["a mismatched key", () => ({ ca, cert: pem("client.pem"), key: pem("server.key") }), /does not match "tls.cert"/],
-  ])("fails immediately with PROTOCOL if a tls function returns %s", async (_, tls, words) => {
+  ])("fails immediately with PROTOCOL if a TLS callback returns %s", async (_, tls, words) => {
     const broker = await serve(identity("server"));
     const danube = client({ brokers: broker.urls, tls });
     const error = await refused(danube.createProducer({ topic }));
@@ -190,7 +190,7 @@ describe("functions in the tls option", () => {
     expect(error.message).toMatch(words);
   });
 
-  test("resumes sending after a tls function fails temporarily", async () => {
+  test("resumes sending after a TLS callback fails temporarily", async () => {
     const broker = await serve(identity("server"));
     let away = false;
     const danube = client({ brokers: broker.urls, tls: { ca: () => (away ? fail() : ca) } });
@@ -208,7 +208,7 @@ describe("functions in the tls option", () => {
   });
 });
 
-test("passes the current, resolved TLS settings to each new custom transport", async () => {
+test("passes the current TLS settings to each new custom transport", async () => {
   let file = ca;
   const given: unknown[] = [];
   const enough = new AbortController();

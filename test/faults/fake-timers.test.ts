@@ -47,13 +47,13 @@ describe.each<[string, Parameters<typeof vi.useFakeTimers>[0]]>([
   ["", { toFake: [...usual] }],
   [" and microtasks", { toFake: [...usual, "queueMicrotask"] }],
 ])("with fake timers%s", (_, options) => {
-  test("publishes, fails over and times out if the modules load before timers are faked", async () => {
+  test("works if the client is imported before fake timers are installed", async () => {
     await import("@danube-messaging/client/testing");
     vi.useFakeTimers(options);
     await inTime(publish());
   });
 
-  test("publishes, fails over and times out if the modules load after timers are faked", async () => {
+  test("works if the client is imported after fake timers are installed", async () => {
     vi.resetModules();
     vi.useFakeTimers(options);
     await inTime(publish());

@@ -113,7 +113,7 @@ describe("protocol version detection", () => {
     }
   });
 
-  test("retries an unsupported schema version after the broker is upgraded", async () => {
+  test("no longer rejects a schema version as UNSUPPORTED after a broker upgrade", async () => {
     let broker = await startBroker({ generation: "0.4", loadMs: 10 });
     const port = portOf(broker);
     const danube = connect({ brokers: broker.urls, ...soon });
@@ -141,7 +141,7 @@ describe("protocol version detection", () => {
     expect(broker.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable", "reliable", "reliable"]);
   });
 
-  test("skips detection if the protocol option is set, and fails with PROTOCOL on a mismatch", async () => {
+  test('skips version detection if the "protocol" option is set', async () => {
     await using broker = await startBroker({ generation: "0.5", loadMs: 10 });
     await using right = connect({ brokers: broker.urls, protocol: "0.5", ...soon });
     const { send } = await right.createProducer({ topic, schema: text("s") });
@@ -159,7 +159,7 @@ describe("protocol version detection", () => {
 describe("API keys", () => {
   const withKey: BrokerOptions = { generation: "0.4", apiKeys: ["the key"], loadMs: 10 };
 
-  test("exchanges the API key once for all producers", async () => {
+  test("exchanges the API key for a token only once for all producers", async () => {
     await using broker = await startBroker({ ...withKey, brokers: 2 });
     await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
     const create = (i: number) => danube.createProducer({ topic: `${topic}${i}`, schema: text("s") });
@@ -168,7 +168,7 @@ describe("API keys", () => {
     expect(broker.calls("Authenticate")).toBe(1);
   });
 
-  test("exchanges the API key again when a restarted broker rejects the token", async () => {
+  test("requests a new token when a restarted broker rejects the old token", async () => {
     let broker = await startBroker(withKey);
     const danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
     try {
@@ -213,7 +213,7 @@ describe("API keys", () => {
     }
   });
 
-  test("suggests the token option if the broker does not support API keys", async () => {
+  test('suggests the "token" option if the broker does not support API keys', async () => {
     await using broker = await startBroker({ tokens: ["a token"] });
     await using danube = connect({ brokers: broker.urls, apiKey: "the key", ...soon });
     const error = await danube.createProducer({ topic }).catch((e) => e);
@@ -236,7 +236,7 @@ describe("API keys", () => {
 
 describe("an existing topic", () => {
   test.each(["0.4", "0.5", "0.6", "0.15"] as const)(
-    "uses the existing partitions instead of creating a non-partitioned topic on Danube %s",
+    "uses the existing partitions of a topic on Danube %s",
     async (generation) => {
       await using broker = await startBroker({ generation, brokers: 2, loadMs: 10 });
       await using danube = connect({ brokers: broker.urls, ...soon });

@@ -88,14 +88,14 @@ for (const [way, options] of Object.entries(ways)) {
       expect(calls.filter(({ rpc }) => rpc === "SendMessage").length).toBe(1);
     });
 
-    test("does not probe for an older protocol version after HTTP 404 for CreateProducer", async () => {
+    test("does not treat HTTP 404 as a sign of an older protocol version", async () => {
       const { url, calls } = await serve((call) => (call.rpc === "CreateProducer" ? http(404) : served(call)));
       expect(await refusal({ ...options, brokers: url })).toMatchObject({ code: "PROTOCOL" });
       expect(calls.filter(({ rpc }) => rpc === "CreateProducer").length).toBe(1);
       expect(calls.filter(({ rpc }) => rpc === "ListVersions")).toEqual([]);
     });
 
-    test("uses the next seed if the first one responds with HTTP 401", async () => {
+    test("tries the next seed broker if the first responds with HTTP 401", async () => {
       const [web, broker] = [await serve(() => http(401)), await serve(served)];
       const danube = connect({ ...options, brokers: [web.url, broker.url], onEvent: () => {} });
       closing.unshift(() => danube.close());

@@ -49,7 +49,7 @@ describe("connecting through an HTTP proxy", () => {
   test.each([
     ["with TLS", { tls: { cert: pem("server.pem"), key: pem("server.key") } }, { tls }],
     ["without TLS", {}, {}],
-  ] as const)("publishes %s and leaves name resolution to the proxy", async (what, served, options) => {
+  ] as const)("publishes %s and lets the proxy resolve the host name", async (what, served, options) => {
     const broker = await serve(served);
     const port = portOf(broker.urls[0]);
     const proxy = await proxyTo(() => port);
@@ -65,7 +65,7 @@ describe("connecting through an HTTP proxy", () => {
     await expect.poll(proxy.open).toBe(0);
   });
 
-  test("includes default ports and bracketed IPv6 addresses in the CONNECT target", async () => {
+  test("includes the default port and IPv6 brackets in the CONNECT request", async () => {
     const broker = await serve();
     const proxy = await proxyTo(() => portOf(broker.urls[0]));
     for (const url of ["http://danube.invalid", "http://[2001:db8::1]:6650", "http://[2001:db8::1]"]) {
@@ -88,7 +88,7 @@ describe("connecting through an HTTP proxy", () => {
     }
   });
 
-  test("reaches advertised brokers through the proxy, including after a failover", async () => {
+  test("connects to advertised broker addresses through the proxy", async () => {
     const cluster = await serve({ brokers: 3, advertisedHost: "inside.invalid", failoverMs: 300 });
     const proxy = await proxyTo((target) => Number(target.split(":")[1]));
     const danube = client({ brokers: `http://seed.invalid:${portOf(cluster.urls[0])}`, proxy: proxy.url });
@@ -103,7 +103,7 @@ describe("connecting through an HTTP proxy", () => {
     await Promise.all(Array.from({ length: 30 }, (_, key) => producer.send("y", { key: `${key}` })));
   });
 
-  test("sends proxy credentials to the proxy, and omits them from errors, events and status()", async () => {
+  test("omits proxy credentials from errors, events and status()", async () => {
     const broker = await serve();
     const asked: (string | undefined)[] = [];
     const proxy = await connectProxy(({ authorization }) => {

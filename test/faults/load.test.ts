@@ -42,7 +42,7 @@ describe("1,000 topics on 3 brokers", () => {
   /** Maximum number of attempts per call: on a busy machine, a silent broker can cause a disconnect and retries. */
   const times = () => 1 + danube.status().counters.disconnected;
 
-  test("creates topics concurrently with two lookups per topic and one connection per broker", async () => {
+  test("creates topics concurrently using one connection per broker", async () => {
     const { createProducer, status } = await client();
     await Promise.all(
       topics.map(async (topic) => {
@@ -62,7 +62,7 @@ describe("1,000 topics on 3 brokers", () => {
     }
   });
 
-  test("creates 2,000 producers concurrently with one lookup per topic and one connection per broker", async () => {
+  test("creates 2,000 producers concurrently with one lookup per topic", async () => {
     const { createProducer, status } = await client();
     const before = broker.calls("CreateProducer");
     const names = ["one", "other"];
@@ -123,7 +123,7 @@ describe("a broker that is slower than the producer", () => {
     },
   );
 
-  test("keeps the connection open and does not duplicate other messages when 2,000 sends time out together", async () => {
+  test("keeps the connection open when 2,000 sends time out simultaneously", async () => {
     broker = await startBroker();
     danube = connect({ ...patient, brokers: broker.urls });
     const impatient = await danube.createProducer({ topic, order: "none", maxInFlight: 2_000, sendTimeoutMs: 1_000 });

@@ -93,7 +93,7 @@ const soon = (work: () => void) => setTimeout(work, 20);
 describe("retries a send when", () => {
   const odd: Record<string, (stream: ServerHttp2Stream, cut: () => void) => void> = {
     "the stream is closed with NO_ERROR before a response": (stream) => stream.close(0),
-    "the stream is closed after the message": (stream) => {
+    "the stream is closed after the response message": (stream) => {
       stream.respond(headers, { waitForTrailers: true });
       stream.write(framed(acknowledgement));
       soon(() => stream.close(0));
@@ -106,11 +106,11 @@ describe("retries a send when", () => {
       stream.respond(headers);
       stream.end();
     },
-    "the connection is cut after the headers": (stream, cut) => {
+    "the connection drops after the response headers": (stream, cut) => {
       stream.respond(headers);
       soon(cut);
     },
-    "the connection is cut after the message": (stream, cut) => {
+    "the connection drops after the response message": (stream, cut) => {
       stream.respond(headers, { waitForTrailers: true });
       stream.write(framed(acknowledgement));
       soon(cut);

@@ -25,7 +25,7 @@ function client(options: ConnectOptions) {
 }
 
 describe("a proxy in front of the cluster", () => {
-  test("routes all calls through the proxy and reaches the owner of each topic", async () => {
+  test("routes all calls to the topic's owner through the proxy", async () => {
     const broker = await start({ brokers: 3, proxy: true });
     const { danube } = client({ brokers: broker.urls });
     const topics = Array.from({ length: 6 }, (_, i) => `/default/proxied${i}`);
@@ -63,7 +63,7 @@ describe("a proxy in front of the cluster", () => {
 });
 
 describe("advertised addresses", () => {
-  test("does not connect to the advertised address 0.0.0.0 if the responding broker owns the topic", async () => {
+  test("does not connect to the advertised address 0.0.0.0 if the seed broker owns the topic", async () => {
     const broker = await start({ brokers: 1, advertisedHost: "0.0.0.0" });
     const { danube } = client({ brokers: broker.urls });
     const { send } = await danube.createProducer({ topic: "/default/unspecified" });
@@ -71,7 +71,7 @@ describe("advertised addresses", () => {
     expect(danube.status().connections.map(({ url }) => url)).toEqual(broker.urls);
   });
 
-  test("reports the address and the seed, and suggests mapBrokerUrl, if an advertised host does not resolve", async () => {
+  test("suggests mapBrokerUrl if an advertised host name does not resolve", async () => {
     const broker = await start({ brokers: 3, advertisedHost: "danube-broker.invalid" });
     // A seed that is not the owner.
     const { danube: any } = client({ brokers: broker.urls });
@@ -121,7 +121,7 @@ describe("topic names that share a prefix", () => {
   }
 
   for (const turn of [0, 1, 2]) {
-    test(`keeps one owner per topic regardless of seed order (assignment ${turn})`, async () => {
+    test(`keeps one owner per topic regardless of seed order (topic placement ${turn})`, async () => {
       const broker = await withNames(turn);
       for (const i of [0, 1, 2]) {
         const { danube } = client({ brokers: [...broker.urls.slice(i), ...broker.urls.slice(0, i)] });
@@ -136,7 +136,7 @@ describe("topic names that share a prefix", () => {
       }
     });
 
-    test(`finds the topic's owner from a single seed, or reports AMBIGUOUS_OWNER (assignment ${turn})`, async () => {
+    test(`finds the topic's owner or warns with AMBIGUOUS_OWNER (topic placement ${turn})`, async () => {
       const broker = await withNames(turn);
       for (const seed of broker.urls) {
         const { danube, events } = client({ brokers: seed });
@@ -156,7 +156,7 @@ describe("topic names that share a prefix", () => {
     });
   }
 
-  test("finds a topic's owner from a single seed if every broker can be discovered through other topics", async () => {
+  test("finds a topic's owner from a single seed if the other brokers are discoverable", async () => {
     const broker = await withNames(1);
     const { danube: all } = client({ brokers: broker.urls });
     await Promise.all(Array.from({ length: 6 }, (_, i) => all.createProducer({ topic: `/default/beside${i}` })));
@@ -172,7 +172,7 @@ describe("topic names that share a prefix", () => {
     }
   });
 
-  test("finds the owner behind a proxy that picks the broker for each lookup", async () => {
+  test("finds the topic's owner behind a load-balancing proxy", async () => {
     const broker = await withNames(1, { proxy: true });
     for (let i = 0; i < 5; i++) {
       const { danube } = client({ brokers: broker.urls });
@@ -186,7 +186,7 @@ describe("topic names that share a prefix", () => {
     }
   });
 
-  test("does not give a moved topic a second owner when a new producer is created", async () => {
+  test("keeps a single owner when a producer is created for a moved topic", async () => {
     const broker = await start({ brokers: 3 });
     const { danube } = client({ brokers: broker.urls });
     await danube.createProducer({ topic: "/default/first" });

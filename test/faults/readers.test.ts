@@ -46,7 +46,7 @@ describe.each<[string, (stream: ReadableStream<Message>, write: Write) => Promis
         .pipeTo(new WritableStream({ write })),
   ],
 ])("readable() in %s", (_, pipe) => {
-  test("resumes with the unwritten message after the destination stream fails", async () => {
+  test("redelivers a message that the destination stream failed to write", async () => {
     const { rows, warnings, broker } = await setUp(30);
     const written: string[] = [];
     const failing = async ({ text }: Message) => {
@@ -118,7 +118,7 @@ describe.each<[string, (rows: Subscription, handle: Write) => Promise<unknown>]>
   });
 });
 
-test("runs each handler in the async context of run(), isolated from earlier handlers", async () => {
+test("runs each handler in the async context of the run() call", async () => {
   const { rows } = await setUp(3);
   const storage = new AsyncLocalStorage<string>();
   const found: unknown[] = [];

@@ -79,7 +79,7 @@ describe("send recovery", () => {
     expect(texts(broker)).toEqual(["1", "2", "3"]);
   });
 
-  test("completes a pending send after all brokers are killed and restarted", async () => {
+  test("completes a pending send after all brokers restart", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await send("before");
@@ -119,7 +119,7 @@ describe("send recovery", () => {
 });
 
 describe("send outcomes", () => {
-  test("retries a send whose response is lost, which duplicates the message", async () => {
+  test("duplicates a message when retrying after a lost response", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     broker.fault({ rpc: "SendMessage", drop: "response" });
@@ -127,7 +127,7 @@ describe("send outcomes", () => {
     expect(texts(broker)).toEqual(["twice", "twice"]);
   });
 
-  test("retries a send whose request is lost, without a duplicate", async () => {
+  test("does not duplicate a message when retrying after a lost request", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     broker.fault({ rpc: "SendMessage", drop: "request" });
@@ -135,7 +135,7 @@ describe("send outcomes", () => {
     expect(texts(broker)).toEqual(["once"]);
   });
 
-  test('times out with outcome "not-sent" and cause UNAVAILABLE if no broker is reachable', async () => {
+  test('times out with outcome "not-sent" if no broker is reachable', async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     await Promise.all([0, 1, 2].map((i) => broker.kill(i)));
@@ -146,7 +146,7 @@ describe("send outcomes", () => {
     expect(error.cause).toMatchObject({ code: "UNAVAILABLE" });
   });
 
-  test('times out with outcome "unknown" while waiting for the response', async () => {
+  test('times out with outcome "unknown" if the broker does not respond', async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
@@ -164,7 +164,7 @@ describe("send outcomes", () => {
     expect(texts(broker)).toContain("x");
   });
 
-  test('reports outcome "unknown" for an aborted in-flight send, and "not-sent" for a queued one', async () => {
+  test("reports whether an aborted send may have reached the broker", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", delayMs: 600_000 });
@@ -203,7 +203,7 @@ describe("send outcomes", () => {
 });
 
 describe("a partitioned topic", () => {
-  test("leaves no producer behind and allows a retry if one partition cannot be created", async () => {
+  test("cleans up the producer if one partition cannot be created", async () => {
     const broker = await cluster();
     const { danube } = client(broker);
     // Fails the third partition. The cluster responds to the first two CreateProducer calls with "redo the lookup".
@@ -216,7 +216,7 @@ describe("a partitioned topic", () => {
     expect(producer.partitions).toBe(6);
   });
 
-  test("recovers a failed broker's partitions and preserves message order, without blocking other partitions", async () => {
+  test("keeps sending to healthy partitions while a failed partition recovers", async () => {
     const broker = await cluster({ failoverMs: 2_000 });
     const { danube } = client(broker);
     const { send } = await danube.createProducer({ topic, partitions: 6, dispatch: "reliable" });
@@ -260,7 +260,7 @@ describe("cleanup after failures", () => {
     expect(texts(broker)).toEqual(["first"]);
   });
 
-  test("times out a send if the token function hangs, and recovers afterwards", async () => {
+  test("times out a send if the token function hangs", async () => {
     const broker = await cluster();
     let hang = false;
     const token = () => (hang ? new Promise<string>(() => {}) : { token: "t", expiresAtMs: Date.now() + 5_100 });
@@ -277,7 +277,7 @@ describe("cleanup after failures", () => {
     expect([...new Set(texts(broker))]).toEqual(["before", "after"]);
   });
 
-  test("retries a failing token function and omits its error message from events", async () => {
+  test("omits the error message of a failing token function from events", async () => {
     const broker = await cluster({ tokens: ["good"] });
     let asked = 0;
     const token = () => {
@@ -296,7 +296,7 @@ describe("cleanup after failures", () => {
 
 describe("closing during createProducer()", () => {
   for (const microtasks of [0, 1, 2, 4, 8, 16, 32]) {
-    test(`rejects with CLOSED or returns a closed producer if closed ${microtasks} microtasks after the lookup`, async () => {
+    test(`leaves no open producer if the client is closed ${microtasks} microtasks after the lookup`, async () => {
       const broker = await cluster({ brokers: 1 });
       let found = () => {};
       const owner = new Promise<void>((resolve) => (found = resolve));
@@ -336,7 +336,7 @@ describe("persistent and unrecognized failures", () => {
     expect(error.message).toContain("no broker serves it");
   });
 
-  test("fails a send on an unrecognized error if the broker still has the producer", async () => {
+  test("fails a send on an unrecognized error if the producer is still registered", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", code: 7, message: "Unable to publish the message: the stars are wrong" });
@@ -345,7 +345,7 @@ describe("persistent and unrecognized failures", () => {
     await send("y");
   });
 
-  test("recreates the producer after an unrecognized error if the broker no longer has the producer", async () => {
+  test("recreates an unregistered producer after an unrecognized error", async () => {
     const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await broker.moveTopic(topic, (ownerOf(broker) + 1) % 3);
@@ -354,7 +354,7 @@ describe("persistent and unrecognized failures", () => {
     expect(texts(broker)).toEqual(["x"]);
   });
 
-  test("stops retrying a transient error that persists", async () => {
+  test("limits the number of retries for a recurring error", async () => {
     const broker = await cluster();
     const { send } = await client(broker, { backoff: { initialMs: 1 } }).danube.createProducer({ topic });
     broker.fault({
@@ -386,7 +386,7 @@ describe("creating a producer", () => {
     });
   });
 
-  test("fails with PRODUCER_LIMIT at the producer limit, and with TOPIC_NOT_FOUND if topic auto-creation is off", async () => {
+  test("reports PRODUCER_LIMIT and TOPIC_NOT_FOUND errors from the broker", async () => {
     const broker = await cluster({ maxProducersPerTopic: 1, autoCreateTopics: true });
     const { danube } = client(broker);
     await danube.createProducer({ topic, name: "first" });
@@ -404,7 +404,7 @@ describe("creating a producer", () => {
     expect(await creating).toMatchObject({ code: "CANCELED" });
   });
 
-  test("queries the next seed while the first one hangs", async () => {
+  test("tries the next seed broker if the first hangs", async () => {
     const broker = await cluster();
     broker.fault({ rpc: "TopicLookup", broker: 0, delayMs: 600_000 });
     // Both the delay and the attempt timeout exceed the test timeout.

@@ -121,7 +121,7 @@ test("redacts a token that the broker echoes in status messages, headers and tra
   expect(found.filter(({ text: words }) => words.includes("who is Bearer [secret]?")).length).toBeGreaterThan(10);
 });
 
-test("handles non-gRPC and malformed responses that echo the token", async () => {
+test("handles malformed responses that contain the token", async () => {
   const odd: Record<string, (call: Came) => Answer> = {
     "HTTP 403": ({ header }) => ({
       by(stream) {
@@ -182,7 +182,7 @@ test("handles non-gRPC and malformed responses that echo the token", async () =>
   }
 });
 
-test("reports TIMEOUT or UNAVAILABLE if a broker is unresponsive, is unreachable or resets the connection", async () => {
+test("reports connection failures as TIMEOUT or UNAVAILABLE", async () => {
   expect(await use("silence", { brokers: await serve("*", () => undefined) })).toContain("TIMEOUT");
   expect(await use("silent sends", { brokers: await serve("SendMessage", () => undefined) })).toContain("TIMEOUT");
   expect(await use("nobody", { brokers: `http://127.0.0.1:${await refusingPort()}` })).toContain("UNAVAILABLE");
@@ -190,7 +190,7 @@ test("reports TIMEOUT or UNAVAILABLE if a broker is unresponsive, is unreachable
   expect(await use("reset", { brokers: await serve("SendMessage", () => calls) })).toContain("TIMEOUT");
 });
 
-test("rejects invalid messages that contain secrets before sending them", async () => {
+test("rejects invalid messages without revealing their contents", async () => {
   const brokers = await serve("none", served);
   const { payload, number, attribute, key } = canaries;
   let topics = 0;
@@ -266,7 +266,7 @@ test("reports SCHEMA_REJECTED when the broker's validation error quotes the payl
   expect(await use("quoted", { ...patient, brokers })).toContain("SCHEMA_REJECTED");
 });
 
-test("rejects invalid tokens, API keys and URLs that contain secrets", async () => {
+test("rejects invalid credentials and URLs without revealing secrets", async () => {
   const brokers = await serve("none", served);
   const { password, apiKey } = canaries;
   const made = (options: object) => {

@@ -111,7 +111,7 @@ describe("invalid broker addresses in lookup responses", () => {
     ["a host name of a million characters", () => `https://${"a".repeat(1_000_000)}:1`],
     ["a string of a million characters", () => `\n${"x".repeat(1_000_000)}`],
   ];
-  test.each(addresses)("fails with a short, printable error if a lookup returns %s", async (_, address) => {
+  test.each(addresses)("fails with a sanitized error if a lookup returns %s", async (_, address) => {
     const elsewhere = await serve(served);
     const seed = await serve(leadingTo(() => redirectTo(address(elsewhere.port))));
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token, createTimeoutMs: 2_000 });
@@ -121,7 +121,7 @@ describe("invalid broker addresses in lookup responses", () => {
     expect(elsewhere.calls).toEqual([]);
   });
 
-  test("does not connect to an address for which mapBrokerUrl throws", async () => {
+  test("does not connect to an address if mapBrokerUrl throws", async () => {
     const elsewhere = await serve(served);
     const seed = await serve(leadingTo(() => redirectTo(`http://127.0.0.1:${elsewhere.port}`)));
     const error = await refusal({
@@ -147,7 +147,7 @@ describe("invalid broker addresses in lookup responses", () => {
   }
 });
 
-test("fails with PROTOCOL and creates no producer if a partition number is out of range", async () => {
+test("fails with PROTOCOL if the broker reports an out-of-range partition number", async () => {
   const partitions = [`${topic}-part-4294967295`];
   const seed = await serve((call) =>
     call.rpc === "TopicLookup"
@@ -165,7 +165,7 @@ describe("error messages from a broker", () => {
   const failing = (words: string, header = {}) =>
     serve((call) => (call.rpc === "CreateProducer" ? { status: 7, words, header } : served(call)));
 
-  test("terminal escape sequences and line breaks are removed", async () => {
+  test("strips terminal escape sequences and line breaks from broker errors", async () => {
     const seed = await failing("no\r\n\u001b[31mroot\u001b[0m\u0007\u009b2J\u2028\u202elogged in");
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
@@ -175,7 +175,7 @@ describe("error messages from a broker", () => {
     }
   });
 
-  test("overlong messages are truncated", async () => {
+  test("truncates long broker error messages", async () => {
     const seed = await failing("long,".repeat(2_400));
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}` });
     expect(error).toMatchObject({ code: "PERMISSION_DENIED" });
@@ -183,7 +183,7 @@ describe("error messages from a broker", () => {
     expect(error.message).toContain("more characters");
   });
 
-  test("trailers larger than 64 KiB fail only the affected call", async () => {
+  test("fails only the affected call if its trailers exceed 64 KiB", async () => {
     let odd = true;
     const seed = await serve((call) =>
       call.rpc === "CreateProducer" && odd ? { status: 7, words: "x".repeat(200_000) } : served(call),
@@ -199,7 +199,7 @@ describe("error messages from a broker", () => {
 });
 
 describe("tokens", () => {
-  test("refreshes the token once and completes all in-flight sends when the token is rotated", async () => {
+  test("completes all in-flight sends when the token is rotated", async () => {
     let good = "first-token";
     const seed = await serve((call) =>
       call.header.authorization === `Bearer ${good}` ? served(call) : { status: 16, words: "Invalid token" },
@@ -230,7 +230,7 @@ describe("tokens", () => {
     expect(refused).toBeLessThan(1_000);
   });
 
-  test("fails after one token refresh and one retry with the alternate header format", async () => {
+  test("stops retrying if the broker rejects every token", async () => {
     const seed = await serve(() => ({ status: 16, words: "Invalid token" }));
     let asked = 0;
     const error = await refusal({ brokers: `http://127.0.0.1:${seed.port}`, token: () => `token-${++asked}` });
@@ -245,7 +245,7 @@ describe("tokens", () => {
   });
 });
 
-test("delivers names, keys and attributes with control characters intact, and rejects lone surrogates", async () => {
+test("preserves control characters in names, keys and attributes", async () => {
   const broker = await startBroker();
   closing.push(() => broker.close());
   const danube = connect({ brokers: broker.urls, onEvent: () => {} });

@@ -23,7 +23,7 @@ async function setUp(options: Partial<ConnectOptions> = {}) {
   return { broker, relay, danube, end };
 }
 
-test("detects a connection dropped by a NAT while a send is in flight", async () => {
+test("detects that a NAT dropped the connection during a send", async () => {
   // The node transport sends no keepalive pings: Deno's node:http2 crashes when a ping timeout ends a session.
   // The attempt timeout exceeds the test timeout. For the timing, see test/unit/transport/socket/keepalive.test.ts.
   const { broker, relay, danube, end } = await setUp({ transport: "socket", attemptTimeoutMs: 600_000 });
@@ -70,20 +70,17 @@ test("keeps the connection to a slow broker when several sends are aborted", asy
   await end();
 });
 
-test.each(["plain", "intercepted"])(
-  "does not time out or retry %s calls whose responses arrived while the event loop was blocked",
-  async (how) => {
-    const broker = await startBroker();
-    broker.fault({ rpc: "SendMessage", delayMs: 300, times: 1_000 });
-    const topic = "/default/held-up";
-    const child = fileURLToPath(new URL("./held-up-child.ts", import.meta.url));
-    const command = "Deno" in globalThis ? ["run", "-A", child] : [child];
-    const { stdout } = await promisify(execFile)(process.execPath, [...command, broker.urls[0] as string, topic, how]);
-    expect(stdout.trim()).toBe("20 acknowledged");
-    expect(broker.messages(topic)).toHaveLength(21);
-    await broker.close();
-  },
-);
+test.each(["plain", "intercepted"])("does not time out %s calls because of a blocked event loop", async (how) => {
+  const broker = await startBroker();
+  broker.fault({ rpc: "SendMessage", delayMs: 300, times: 1_000 });
+  const topic = "/default/held-up";
+  const child = fileURLToPath(new URL("./held-up-child.ts", import.meta.url));
+  const command = "Deno" in globalThis ? ["run", "-A", child] : [child];
+  const { stdout } = await promisify(execFile)(process.execPath, [...command, broker.urls[0] as string, topic, how]);
+  expect(stdout.trim()).toBe("20 acknowledged");
+  expect(broker.messages(topic)).toHaveLength(21);
+  await broker.close();
+});
 
 test("sends no duplicates to a broker whose event loop was blocked", async () => {
   const child = fileURLToPath(new URL("./held-up-broker.ts", import.meta.url));

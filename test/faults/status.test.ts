@@ -4,7 +4,7 @@ import { connect } from "./connect.ts";
 
 // The client's status(), from the first connection to the end of a recovery.
 
-test("status() reports recovering partitions with their errors, and updates its counters", async () => {
+test("status() reports the errors of recovering partitions", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 600_000, loadMs: 10 });
   await using danube = connect({ brokers: broker.urls, onEvent: () => {} });
   const topic = "/default/told";

@@ -59,7 +59,7 @@ test("serves 150 subscriptions and a producer behind a proxy that allows 100 str
   expect([danube.status().connections.length, proxy.open().length]).toEqual([2, 2]);
 });
 
-test("uses an independent connection per subscription if the proxy allows only one stream", async () => {
+test("opens a connection per subscription if the proxy allows only one concurrent stream", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 1);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic });
@@ -92,19 +92,16 @@ test("queues 10,000 concurrent sends on one connection without retries or duplic
 test.each([
   ["plain", []],
   ["intercepted", [pass]],
-])(
-  "%s calls do not time out when they wait longer than attemptTimeoutMs for a free stream",
-  async (_, interceptors) => {
-    proxy = await limitStreams(broker.urls[0] as string, 4);
-    start(proxy.url, { attemptTimeoutMs: 2_000, interceptors });
-    const { send } = await danube.createProducer({ topic, order: "none" });
-    broker.fault({ rpc: "SendMessage", delayMs: 200, times: 100 });
-    await Promise.all(Array.from({ length: 100 }, () => send("order")));
-    expect([broker.messages(topic).length, happened("disconnected")]).toEqual([100, 0]);
-  },
-);
+])("does not time out %s calls that are waiting for an HTTP/2 stream", async (_, interceptors) => {
+  proxy = await limitStreams(broker.urls[0] as string, 4);
+  start(proxy.url, { attemptTimeoutMs: 2_000, interceptors });
+  const { send } = await danube.createProducer({ topic, order: "none" });
+  broker.fault({ rpc: "SendMessage", delayMs: 200, times: 100 });
+  await Promise.all(Array.from({ length: 100 }, () => send("order")));
+  expect([broker.messages(topic).length, happened("disconnected")]).toEqual([100, 0]);
+});
 
-test("adapts when the proxy raises its stream limit, lowers it, or sets it to zero", async () => {
+test("keeps sending when the proxy changes its stream limit", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 4);
   start(proxy.url);
   const { send } = await danube.createProducer({ topic });
@@ -122,7 +119,7 @@ test("adapts when the proxy raises its stream limit, lowers it, or sets it to ze
   expect([happened("disconnected"), happened("retrying"), happened("attached")]).toEqual([0, 0, 5]);
 });
 
-test("recovers each of several connections dropped by a NAT", async () => {
+test("reconnects after a NAT drops several connections", async () => {
   proxy = await limitStreams(broker.urls[0] as string, 4);
   const relay = await startRelay(proxy.url);
   start(relay.url, { attemptTimeoutMs: 1_000 });

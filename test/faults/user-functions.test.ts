@@ -105,33 +105,34 @@ async function use(options: Partial<ConnectOptions>, wanted: Partial<ProducerOpt
 describe.each(Object.entries(misdeeds))("a callback that %s", (_, misdeed) => {
   const mischief = misdeed as () => never;
 
-  test.concurrent("calls settle despite a faulty onEvent listener", () => use({ onEvent: mischief }));
-  test.concurrent("calls settle despite a faulty token function", () => use({ token: mischief }));
-  test.concurrent("calls settle despite a faulty mapBrokerUrl function", () => use({ mapBrokerUrl: mischief }));
-  test.concurrent("calls settle despite a faulty interceptor", () => use({ interceptors: [mischief] }));
-  test.concurrent("calls settle despite a faulty interceptor handler", () => use({ interceptors: [() => mischief] }));
-  test.concurrent("calls settle despite a faulty transport factory", () => use({ transport: mischief }));
-  test.concurrent("calls settle despite faulty transport methods", () =>
+  test.concurrent("a faulty onEvent listener does not hang the client", () => use({ onEvent: mischief }));
+  test.concurrent("a faulty token function does not hang the client", () => use({ token: mischief }));
+  test.concurrent("a faulty mapBrokerUrl function does not hang the client", () => use({ mapBrokerUrl: mischief }));
+  test.concurrent("a faulty interceptor does not hang the client", () => use({ interceptors: [mischief] }));
+  test.concurrent("a faulty interceptor handler does not hang the client", () =>
+    use({ interceptors: [() => mischief] }));
+  test.concurrent("a faulty transport factory does not hang the client", () => use({ transport: mischief }));
+  test.concurrent("faulty transport methods do not hang the client", () =>
     use({ transport: () => ({ unary: mischief, stream: mischief }) }));
-  test.concurrent("calls settle despite a faulty transport close()", async () => {
+  test.concurrent("a faulty transport close() method does not hang the client", async () => {
     const unary = () => Promise.reject(new Error("only ends"));
     await use({ transport: () => ({ unary, stream: unary, close: mischief }) });
   });
-  test.concurrent("calls settle despite an invalid response message from a transport", async () => {
+  test.concurrent("an invalid response from a custom transport does not hang the client", async () => {
     const answer = async () => ({ message: misdeed() }) as never;
     await use({ transport: () => ({ unary: answer, stream: answer }) });
   });
-  test.concurrent("calls settle despite a faulty schema encode() or prepare()", async () => {
+  test.concurrent("a faulty schema codec does not hang the client", async () => {
     await use({}, { schema: { subject: undefined, encode: mischief } });
     await use({}, { schema: { subject: undefined, encode: () => new Uint8Array(1), prepare: mischief } });
   });
 
-  test.concurrent("calls settle despite a faulty backoff function", async () => {
+  test.concurrent("a faulty backoff function does not hang the client", async () => {
     broker.fault({ rpc: "SendMessage", drop: "request" });
     await use({ backoff: mischief });
   });
 
-  test.concurrent("sends settle despite a faulty route, key or attributes function", async () => {
+  test.concurrent("a faulty route, key or attributes callback does not hang the producer", async () => {
     // A long timeout, because creating the producers must succeed even on a slow machine.
     const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits, createTimeoutMs: 20_000 });
     const routed = await danube.createProducer({ topic, partitions: 2, route: mischief });
@@ -156,7 +157,7 @@ describe.each(Object.entries(misdeeds))("a callback that %s", (_, misdeed) => {
 });
 
 test.each([undefined, null, "why", Object.create(null), hostile])(
-  "calls settle when a signal is aborted with a non-Error reason",
+  "pending calls settle when a signal is aborted with a non-Error reason",
   async (reason) => {
     broker.fault({ rpc: "TopicLookup", delayMs: 300, times: 2 });
     const danube = connect({ brokers: broker.urls, onEvent: () => {}, ...limits });

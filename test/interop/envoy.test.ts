@@ -43,7 +43,7 @@ const arrived = (broker: EmbeddedBroker) => [...new Set(broker.messages(topic).m
 const texts = (count: number) => Array.from({ length: count }, (_, i) => `${i}`);
 
 describe.each(["socket", "node"] as const)("over %s", (transport) => {
-  test("queues messages while a broker is down and sends them after it restarts", async () => {
+  test("delivers queued messages after a broker restarts", async () => {
     const { broker, url } = await start({ failoverMs: 60_000 });
     const { send } = await client(url, transport).createProducer({ topic, dispatch: "reliable" });
     await send("0");
@@ -73,7 +73,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
     expect(ownerOf(broker)).not.toBe(dead);
   });
 
-  test("retries an interrupted send, and reports an unknown outcome if it times out", async () => {
+  test("retries a send that was interrupted", async () => {
     const { broker, url } = await start();
     const danube = client(url, transport);
     const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
@@ -102,7 +102,7 @@ describe.each(["socket", "node"] as const)("over %s", (transport) => {
     expect(arrived(broker)).toEqual(texts(20));
   });
 
-  test("createProducer times out with Envoy's error as the cause if no broker is up", async () => {
+  test("reports Envoy's error as the cause of a timeout if all brokers are down", async () => {
     const { broker, url } = await start();
     await broker.close();
     const creating = client(url, transport).createProducer({ topic, createTimeoutMs: 1_000 });

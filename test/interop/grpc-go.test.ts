@@ -44,7 +44,7 @@ function message(bytes: number): Buffer {
   return body;
 }
 
-test("neither loses nor duplicates concurrent calls when the maximum connection age is 0.4 s", async () => {
+test("neither loses nor duplicates calls when the server closes connections every 0.4 s", async () => {
   const { post } = await serve(["--age=400ms"]);
   const end = performance.now() + 10_000;
   let calls = 0;
@@ -64,7 +64,7 @@ test("neither loses nor duplicates concurrent calls when the maximum connection 
   expect(Math.max(...counts)).toBe(calls);
 });
 
-test("pings less often after a server that limits pings drops a call on the fourth ping", async () => {
+test("sends fewer keepalive pings after the server enforces its ping limit", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
   const { post } = await serve();
   /** Advances the keepalive clock by `seconds`, leaving time for pings to be acknowledged. */

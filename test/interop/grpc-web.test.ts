@@ -79,7 +79,7 @@ test("sends to the new owner of a topic after a broker behind the proxy dies", a
   expect(ownerOf(broker)).not.toBe(dead);
 });
 
-test("retries an interrupted send, and reports an unknown outcome if it times out", async () => {
+test("retries a send that was interrupted", async () => {
   const { broker, url } = await start();
   const { send } = await client(url).danube.createProducer({ topic, dispatch: "reliable" });
   for (const drop of ["request", "response"] as const) {
@@ -190,7 +190,7 @@ describe("requests that the proxy forwards", () => {
     expect(asked[1]).toMatchObject({ authorization: "Bearer x", "content-type": "application/grpc" });
   });
 
-  test("forwards only listed RPCs to listed brokers", async () => {
+  test("forwards only RPCs that match the allowlists", async () => {
     const { url, host, asked } = await noting();
     const to = (broker: string) => ({ "x-danube-broker-url": broker });
     const other = await freePort();
@@ -212,7 +212,7 @@ describe("requests that the proxy forwards", () => {
 });
 
 describe("misconfiguration", () => {
-  test("reports that gRPC-Web is required if the URL is a plain gRPC proxy or a broker", async () => {
+  test("reports that gRPC-Web is required if the server supports only gRPC", async () => {
     const port = await freePort();
     const broker = await startBroker({ brokers: 3, connectUrl: `http://127.0.0.1:${port}` });
     closing.push(() => broker.close());
@@ -228,7 +228,7 @@ describe("misconfiguration", () => {
     }
   });
 
-  test("times out with a connection error as the cause if no proxy is listening", async () => {
+  test("reports a connection error as the cause of a timeout if the proxy is down", async () => {
     const creating = client(`http://127.0.0.1:${await freePort()}`).danube.createProducer({
       topic,
       createTimeoutMs: 500,
@@ -241,7 +241,10 @@ describe("misconfiguration", () => {
   test("fails with PROTOCOL if an https URL points to a proxy without TLS", async () => {
     const { url } = await start();
     const error = await failureOf(client(url.replace("http:", "https:")).danube.createProducer({ topic }));
-    expect(error).toMatchObject({ code: "PROTOCOL", message: expect.stringMatching(/TLS handshake with https:\S+ failed/) });
+    expect(error).toMatchObject({
+      code: "PROTOCOL",
+      message: expect.stringMatching(/TLS handshake with https:\S+ failed/),
+    });
   });
 
   test("rejects TLS settings for the fetch transport", () => {

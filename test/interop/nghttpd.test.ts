@@ -53,7 +53,7 @@ const settings: Record<string, string[]> = {
 };
 
 describe.each(Object.entries(settings))("%s", (_, options) => {
-  test("completes 200 concurrent requests with responses of up to 3 MB and some slow readers", async () => {
+  test("completes 200 concurrent requests with responses of up to 3 MB", async () => {
     const { post } = await serve(options);
     const bodies = [0, 10, 200_000].map((size) => Buffer.alloc(size, "x"));
     const paths = ["/big", "/small", "/none"];
@@ -71,7 +71,7 @@ describe.each(Object.entries(settings))("%s", (_, options) => {
   });
 });
 
-test("echoes 100 concurrent requests with bodies that exceed the flow-control windows", async () => {
+test("sends 100 concurrent request bodies that exceed the flow-control window", async () => {
   const { post } = await serve(["--echo-upload", "-w12", "-b20"]);
   const bodies = Array.from({ length: 100 }, (_, i) => Buffer.alloc((i * i * 37) % 400_000, `number ${i};`));
   const answers = await Promise.all(bodies.map((body) => post("/echo", { body })));

@@ -29,7 +29,7 @@ test("10,000 idle producers on 1,000 topics use less than 4 KiB each", async () 
   await danube.close();
 });
 
-test("10,000 producers that are idle for an hour after a send make no calls and use no extra timers or memory", async () => {
+test("10,000 producers make no RPCs during an idle hour", async () => {
   const time = virtualTime();
   const { danube, broker, bytesEach } = await idleProducers(10_000, 1_000, 1);
   const before = broker.calls();
@@ -46,12 +46,12 @@ test("10,000 producers that are idle for an hour after a send make no calls and 
   expect(time.timers()).toBe(0);
 });
 
-test("releases producers immediately if they are closed before the first send", async () => {
+test("frees the memory of producers that are closed without sending", async () => {
   // Only the owners of their topics stay cached, for a minute.
   expect(await leftByClosedProducers(1_000)).toBeLessThan(1_536);
 });
 
-test("10,000 idle subscriptions use less than 8 KiB each and about 50 health checks per second in total", async () => {
+test("10,000 idle subscriptions use less than 8 KiB each", async () => {
   const { bytesEach, calls, end } = await idleSubscriptions(10_000);
   expect(await bytesEach()).toBeLessThan(8_192);
   const [before, since] = [await calls("HealthCheck"), performance.now()];

@@ -10,7 +10,7 @@ const large: Scale = { brokers: 200, topics: 2_000 };
 afterEach(() => void vi.useRealTimers());
 
 describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, topics }) => {
-  test("uses one lookup per topic, one transport per broker and two timers in total", async () => {
+  test("uses one lookup per topic and one transport per broker", async () => {
     const time = virtualTime();
     const { danube, cluster } = await scaledClient({ brokers, topics });
     expect(danube.status().counters).toMatchObject({ lookups: topics, transports: brokers });
@@ -41,7 +41,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await client.danube.close();
   });
 
-  test("repeats the lookup and releases the transport when a broker crashes during sends", async () => {
+  test("releases the transport of a broker that crashes during sends", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { danube, cluster } = client;
     const { lost, dead } = deaths(client);
@@ -57,7 +57,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await danube.close();
   });
 
-  test("queries a bounded number of brokers per lookup while topics have no owner for 35 s", async () => {
+  test("limits lookup traffic while topics have no owner", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { cluster } = client;
     const { lost, dead } = deaths(client);
@@ -76,7 +76,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
     await client.danube.close();
   });
 
-  test("performs at most one lookup per move while topics move and brokers die", async () => {
+  test("performs at most one lookup per topic move", async () => {
     const { client, time, since } = await begin({ brokers, topics });
     const { cluster } = client;
     for (let round = 0; round < 5; round++) {
@@ -94,7 +94,7 @@ describe.each([small, large])("$topics topics on $brokers brokers", ({ brokers, 
   });
 });
 
-test("memory usage per topic is the same for 100 and 2,000 topics, both after sending and when idle", async () => {
+test("uses the same amount of memory per topic for 100 and 2,000 topics", async () => {
   const held = async (count: number, scale: Scale) => {
     const time = virtualTime();
     const clients = await scaledClients(count, scale);

@@ -34,16 +34,14 @@ test("publint --strict reports no problems", () => must("node", [join(toolbox, "
 
 test("attw reports no problems", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
 
-test("installs on Node 20 with each package manager, and runs the CLI without installing it first", () =>
-  byEachManager(folder, tarball));
+test("installs on Node 20 with each package manager", () => byEachManager(folder, tarball));
 
 test("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
 
-test("runs on Node 20 and later, Deno and Bun", () => onRuntimes(plain));
+test("runs on Deno, Bun and every supported Node version", () => onRuntimes(plain));
 
-test.each(["node", node20])(
-  "shares classes and state across entry points, and between import and require, on %s",
-  (node) => printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
+test.each(["node", node20])("loads a single instance of the package for import and require on %s", (node) =>
+  printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
 );
 
 test("reports that Node 20 is required when run on Node 18", () => onOldNode(plain));

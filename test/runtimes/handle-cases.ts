@@ -206,7 +206,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     await danube.close();
   },
 
-  async "closes cleanly with a suspended iterator, a scheduled retry and a queued message"() {
+  async "closes cleanly while several consumer operations are pending"() {
     const { danube, send, subscription } = await consumer();
     const other = await danube.subscribe({ topic: subscription.topic, subscription: "other" });
     const waiting = subscription[Symbol.asyncIterator]().next();
@@ -237,7 +237,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("the loop", (await loop).done, true);
   },
 
-  async "closes cleanly when a handler closes its subscription and client twice"() {
+  async "closes cleanly when a handler calls close() repeatedly"() {
     const { danube, send, subscription } = await consumer();
     await send("a");
     const { handled } = await subscription.run(async () => {
@@ -247,7 +247,7 @@ export const cases: Record<string, (context: TestContext) => Promise<void>> = {
     same("handled", handled, 1);
   },
 
-  async "closes cleanly after a message loop and a batch loop threw"() {
+  async "closes cleanly after an exception in a consumer loop"() {
     const { danube, send, subscription } = await consumer();
     await send("a");
     const fail = async (messages: AsyncIterable<unknown>) => {

@@ -12,7 +12,7 @@ async function outputOf(args: string[], timeoutMs: number): Promise<string> {
   return output;
 }
 
-test("resolves the package name to this runtime's entry point, and recovers after a broker is killed", async () => {
+test("recovers from a broker crash when imported by package name", async () => {
   const output = await outputOf(["test/runtimes/smoke.ts"], 30_000);
   const entry = { node: "dist/src/entries/main.js", deno: "src/entries/main.ts", bun: "src/entries/main.js" }[runtime];
   expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
@@ -34,7 +34,7 @@ test("handlers and message loops run in the OpenTelemetry context of the current
   expect(await outputOf(["test/runtimes/telemetry.ts"], 30_000)).toContain("in context");
 });
 
-test("danube quickstart delivers every line", async () => {
+test('"danube quickstart" delivers every input line', async () => {
   const output = await outputOf(["src/cli/main.ts", "quickstart"], 60_000);
   expect(output).toContain("1,024 lines: every line arrived, once and in order");
 });

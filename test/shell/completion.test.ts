@@ -48,7 +48,7 @@ test.each(cases)("bash completes %j", (line, expected) => {
   expect(printed("bash", code, "bash", ...line.split(" ")).toSorted()).toEqual(expected);
 });
 
-test("bash offers no file names or other completions for a free-form value", () => {
+test("bash offers no completions for a free-form value", () => {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: bash parameter expansion
   const code = 'source ./bash; COMP_WORDS=(danube consume --name ""); COMP_CWORD=3; _danube; echo ${#COMPREPLY[@]}';
   expect(printed("bash", code)).toEqual(["0"]);
@@ -73,7 +73,7 @@ describe("zsh", () => {
   });
 });
 
-test("accepts the official CLI's command names, and completes topic and subscription names", async () => {
+test("completes topic and subscription names for the official CLI's commands", async () => {
   const { broker, danube } = await world();
   for (const subscription of ["billing", "$(false)"]) {
     await danube.subscribe({ topic: "/default/orders", subscription, create: { dispatch: "reliable", partitions: 2 } });
@@ -105,7 +105,7 @@ describe("when invoked as danube-js", () => {
   afterAll(() => rmSync(folder, { recursive: true }));
   const printed = (...args: string[]) => spawnSync(process.execPath, [named, ...args], { encoding: "utf8", env: {} });
 
-  test("shows the invoked program name in every command in the help text", () => {
+  test("uses the invoked program name in the help text", () => {
     for (const args of [["--help"], ["produce", "--help"], ["topics", "--help"], ["completion", "--help"]]) {
       const { stdout } = printed(...args);
       expect(stdout).toMatch(/^danube-js /);

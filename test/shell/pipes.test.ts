@@ -44,7 +44,7 @@ test("copies binary payloads, keys and attributes between topics through a pipe"
 
 describe("consume with a pipe as standard output", () => {
   test.each(["head -n 3", "{ sleep 0.3; for i in 1 2 3; do read -r line; echo $line; done; }"])(
-    "exits quietly when the reader exits, and leaves unread messages for other consumers: %s",
+    "exits quietly when the downstream command exits: %s",
     async (reader) => {
       const topic = await newTopic();
       const work = `danube consume ${topic} --subscription work`;
@@ -64,7 +64,7 @@ describe("consume with a pipe as standard output", () => {
     },
   );
 
-  test("exits and deletes its temporary subscription when the reader exits while the topic is idle", async () => {
+  test("deletes its temporary subscription when the downstream command exits", async () => {
     const topic = await newTopic();
     const sign = join(tmpdir(), `danube-read-${process.pid}`);
     const reader = `while [ ! -e ${sign} ]; do sleep 0.1; done; rm ${sign}`;
@@ -86,7 +86,7 @@ describe("consume with a pipe as standard output", () => {
   });
 });
 
-test("copies payloads, keys, attributes, publish times and schemas to another cluster", async () => {
+test("copies messages and their metadata to another cluster", async () => {
   const topic = "/default/orders";
   const [from, to] = [await world({ brokers: 3 }), await world()];
   const versions = ["a", "b"].map((title) => json("orders", { schema: { title }, register: "evolve" }));

@@ -3,7 +3,7 @@ import { broker, consuming, environment, newTopic, subscriptionsOf, texts } from
 import { run, start } from "../unit/support/command.ts";
 
 describe("consume", () => {
-  test("exits 130 on SIGINT after writing its messages, and deletes its temporary subscription", async () => {
+  test("deletes its temporary subscription and exits 130 on SIGINT", async () => {
     const topic = await newTopic();
     const { child, ended } = await consuming(topic);
     const first = new Promise((resolve) => child.stdout.once("data", resolve));
@@ -14,7 +14,7 @@ describe("consume", () => {
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
-  test("refuses to suspend on SIGTSTP, which would block producers", async () => {
+  test("does not suspend on SIGTSTP", async () => {
     const topic = await newTopic();
     const { child, ended } = await consuming(topic, "--count", "1");
     const told = new Promise((resolve) => child.stderr.on("data", (text) => /would block/.test(text) && resolve(text)));
@@ -27,7 +27,7 @@ describe("consume", () => {
 });
 
 describe("produce on SIGINT", () => {
-  test("sends the lines already read, prints a summary and exits 130 while input is still open", async () => {
+  test("sends buffered lines before exiting with code 130", async () => {
     const topic = await newTopic();
     // When the signal arrives, the first message is in flight and the others are queued.
     const end = broker.fault({ rpc: "SendMessage", delayMs: 300 });
@@ -72,7 +72,7 @@ test("the broker command accepts messages until SIGINT", async () => {
   expect(await ended).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("the broker command serves gRPC-Web to the origin set with --web-origin", async () => {
+test("the broker command allows gRPC-Web requests from the --web-origin origin", async () => {
   const origin = "https://app.example.com";
   const { child, ended } = start(["broker", "--port", "0", "--web-origin", origin, "--json"]);
   let output = "";
@@ -84,7 +84,7 @@ test("the broker command serves gRPC-Web to the origin set with --web-origin", a
   expect(await ended).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("schema register exits on SIGINT while waiting for standard input", async () => {
+test('"schema register" exits on SIGINT while waiting for standard input', async () => {
   const words = ["schema", "register", "orders", "--type", "avro"];
   const { child, ended } = start(words, environment());
   child.stdin.write("{");

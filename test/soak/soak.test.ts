@@ -11,12 +11,12 @@ const { title, args } = {
     args: [...random, "--seconds", "30", "--generation", generation],
   },
   bugs: {
-    title: "loses messages only to known broker bugs, and resumes every subscription",
+    title: "loses no messages except through known broker bugs",
     // Seeded, because some combinations of failures block such a broker in ways that no client can repair.
     args: [...random, "--bugs", "--seconds", "1", "--seed", "519211451"],
   },
   failover: {
-    title: "completes orders after a broker is killed and another is restarted",
+    title: "processes all orders despite a broker crash and a broker restart",
     args: ["test/soak/failover.ts"],
   },
 }[scenario ?? "faultless"];

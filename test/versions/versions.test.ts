@@ -76,7 +76,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     return output;
   }
 
-  test.concurrent("the README's consumer example receives the messages that the publisher example sent earlier", async () => {
+  test.concurrent("the README's consumer example receives the publisher example's messages", async () => {
     await using broker = await startBroker({ generation: "0.19" });
     const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) =>
       code.replace(docsBroker, broker.urls.join()),
@@ -95,13 +95,13 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     ["over TLS", { tls: serverTls }, { tls: { ca } }],
     ["over TLS with a server name", { tls: serverTls }, { tls: { ca, serverName: "broker.test" } }],
     ["over mTLS", { tls: { ...serverTls, ca } }, { tls: clientTls }],
-  ])("publishes and consumes 1 MB messages %s, and exits", async (_, brokerOptions, options) => {
+  ])("publishes and consumes 1 MB messages %s", async (_, brokerOptions, options) => {
     await using broker = await startBroker(brokerOptions);
     await succeeds(start("round-trip.mjs", { brokers: broker.urls, ...options }));
   });
 
   if (runtime === "node") {
-    test.concurrent("the CLI keeps every digit of a 64-bit integer, in payloads and keys", async () => {
+    test.concurrent("the CLI preserves the precision of 64-bit integers", async () => {
       await using broker = await startBroker();
       const id = 1_234_567_890_123_456_789n;
       const record = { type: "record", name: "Id", fields: [{ name: "producerId", type: "long" }] };
@@ -174,11 +174,11 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   });
 
   if (runtime === "bun" && isBefore(version, "1.2.23")) {
-    test.concurrent("rejects the embedded broker's web option", async () => {
+    test.concurrent('rejects the embedded broker\'s "web" option on older Bun versions', async () => {
       expect((await start("web-gateway.mjs")).output).toContain('TypeError: "web" requires Bun 1.2.23');
     });
   } else {
-    test.concurrent("serves gRPC-Web from the embedded broker, and exits", async () => {
+    test.concurrent("serves gRPC-Web from the embedded broker", async () => {
       await succeeds(start("web-gateway.mjs"));
     });
   }
@@ -206,14 +206,14 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   });
 
   test.concurrent.each(globSync("*/*.ts", { cwd: "test/released" }))(
-    "runs the program %s, written for an earlier release",
+    "runs %s from an earlier release unchanged",
     async (file) => {
       await succeeds(start(join("released", file.replace(/\.ts$/, ".js")), {}, ["-A"]));
     },
   );
 
   if (runtime !== "node") {
-    test.concurrent("runs the quickstart in a clone, with no other runtime on the PATH", async () => {
+    test.concurrent("runs the quickstart from a git clone with no other runtime on the PATH", async () => {
       const bin = mkdtempSync(join(folder, "bin-"));
       symlinkSync(executable, join(bin, runtime));
       symlinkSync("/bin/sh", join(bin, "sh"));
@@ -261,7 +261,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       expect(output).toMatch(new RegExp(`^PERMISSION_DENIED: .*"${missing}:\\d+".*--allow-net`, "m"));
     });
 
-    test.concurrent("needs permission only for the broker's host name and port", async () => {
+    test.concurrent("requires network permission only for the broker's host and port", async () => {
       await using broker = await startBroker({ advertisedHost: "localhost" });
       const host = `localhost:${new URL(String(broker.urls[0])).port}`;
       expect(await succeeds(start("never-closes.mjs", { brokers: host }, [`--allow-net=${host}`]))).toContain("sent");
@@ -278,7 +278,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   if (runtime === "deno" && version === current) {
-    test("deno check accepts the documented way to pass a payload to a web API", async () => {
+    test('the documented use of a payload with web APIs passes "deno check"', async () => {
       const block = blocksOf("docs/consuming.md").find(({ code }) => code.includes("new Response(payload)"));
       const imports = 'import { connect } from "@danube-messaging/client";\nconst danube = connect("localhost");';
       expect(block).toBeDefined();

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Step } from "./flusher.ts";
 import { startWorker } from "./workerd.ts";
 
-test("delivers the messages of 300 concurrent requests in order across a broker restart", async () => {
+test("preserves message order for 300 concurrent requests during a broker restart", async () => {
   const [worker, broker] = await Promise.all([startWorker("flusher.ts"), startBroker({ generation: "0.19" })]);
   onTestFinished(async () => void (await Promise.all([worker.close(), broker.close()])));
   const ask = (step: Step) => worker.ask(step);

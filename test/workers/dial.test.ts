@@ -43,7 +43,7 @@ async function listen(greet: (socket: Socket) => void, certificate?: string): Pr
 
 const echo = (socket: Socket) => void socket.pipe(socket);
 
-test("reports a refused connection as unreachable exactly once", async () => {
+test('emits a single "unreachable" error for a refused connection', async () => {
   const url = `http://127.0.0.1:${await refusingPort()}`;
   const told = await dial({ url, first: [10, 1_000_000] });
   expect(told.words).toEqual(["close unreachable"]);
@@ -55,7 +55,7 @@ test("reports an unknown host as unreachable", async () => {
   expect((await dial({ url: "http://no-such-host.invalid:6650" })).words).toEqual(["close unreachable"]);
 });
 
-test("reports a connection attempt outside a request as unreachable, with the reason", async () => {
+test("explains why connecting outside a request fails", async () => {
   expect(await dial({ url: "at start" })).toMatchObject({
     words: ["close unreachable"],
     failure: expect.stringMatching(/global scope/),
@@ -85,7 +85,7 @@ test("connects to an IPv6 address", async () => {
   expect((await dial({ url, first: [1], on: { bytes: ["destroy"] } })).words[0]).toBe("open");
 });
 
-test("reports a certificate for another host as unreachable, with a certificate hint", async () => {
+test("reports a certificate host name mismatch as unreachable", async () => {
   const { words, failure } = await dial({ url: await listen(echo, "client"), first: [1] });
   expect([words, failure]).toEqual([
     ["close unreachable"],
@@ -93,12 +93,12 @@ test("reports a certificate for another host as unreachable, with a certificate 
   ]);
 });
 
-test("reports TLS to a plaintext server as unreachable", async () => {
+test("reports a TLS connection to a plaintext server as unreachable", async () => {
   const url = (await listen((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"))).replace("http", "https");
   expect((await dial({ url, first: [1] })).words).toEqual(["close unreachable"]);
 });
 
-test("destroy() closes without an error, before or after the connection opens", async () => {
+test("destroy() closes the connection without an error", async () => {
   const mute = (await listen((socket) => socket.pause())).replace("http", "https");
   expect((await dial({ url: mute, first: [1, "destroy", 1] })).words).toEqual(["close undefined"]);
   const url = await listen(() => {});
@@ -115,7 +115,7 @@ test("destroy() closes the connection before the request ends", async () => {
   expect(events).toEqual(["end", "answer"]);
 });
 
-test("emits close without an error when the peer closes, whether or not it sent data", async () => {
+test('emits "close" without an error when the peer closes the connection', async () => {
   expect((await dial({ url: await listen((socket) => socket.end("bye")) })).words).toEqual([
     "open",
     "bytes bye",
@@ -127,13 +127,13 @@ test("emits close without an error when the peer closes, whether or not it sent 
   ]);
 });
 
-test("emits close when the peer resets the connection", async () => {
+test('emits "close" when the peer resets the connection', async () => {
   const url = await listen((socket) => socket.once("data", () => socket.resetAndDestroy()));
   const { words } = await dial({ url, on: { open: [1] } });
   expect(words).toEqual(["open", expect.stringMatching(/^close (lost|undefined)$/)]);
 });
 
-test("closes despite pending writes when the peer ends the connection without reading", async () => {
+test("closes the socket despite pending writes when the peer disconnects", async () => {
   const url = await listen((socket) => {
     socket.pause();
     setTimeout(() => socket.end("bye"), 50);
@@ -148,7 +148,7 @@ test("write() signals backpressure when the peer does not read", async () => {
   expect([words, writes]).toEqual([["open"], [true, true, false, false]]);
 });
 
-test("emits drain once, and flushes data written before end()", async () => {
+test('emits "drain" once after flushing buffered writes', async () => {
   let got = 0;
   let changed = 0;
   const url = await listen((socket) => {

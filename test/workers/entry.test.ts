@@ -5,7 +5,7 @@ import { optionsFor } from "../bundle.ts";
 import { blocksOf, docsBroker } from "../docs/blocks.ts";
 import { bundle, serveWorker } from "./workerd.ts";
 
-test("in a Worker, the package's name resolves to the full client, without Node's modules", async () => {
+test("the package resolves to the full client in a Worker", async () => {
   const { files, imports } = await bundle("publisher.ts");
   const entries = files.filter((file) => file.includes("dist/src/entries/"));
   expect(entries.map((file) => file.split("/").at(-1))).toEqual(["edge-full.js"]);

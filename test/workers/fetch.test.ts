@@ -43,7 +43,7 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("reports a refused connection as UNAVAILABLE, with possible causes but no browser hints", async () => {
+test("reports a refused connection as UNAVAILABLE without browser-specific hints", async () => {
   const url = `http://127.0.0.1:${await refusingPort()}`;
   const failure = await failureAt(url);
   expect(failure).toMatch(/^UNAVAILABLE: .* the server is unavailable, or it is not an Envoy proxy with gRPC-Web/);
@@ -64,7 +64,7 @@ test("lists an untrusted certificate as a possible cause of a failed HTTPS call"
   expect(await failureAt(broker.urls[0] as string)).toMatch(/^UNAVAILABLE: .* its certificate is not trusted/);
 });
 
-test("reports an HTML response as PROTOCOL", async () => {
+test("fails with PROTOCOL on an HTML response", async () => {
   const url = await serve((_, response) => response.setHeader("content-type", "text/html").end("<p>hello</p>"));
   expect(await failureAt(url)).toMatch(/^PROTOCOL: .* responded with text\/html instead of gRPC-Web/);
 });

@@ -59,7 +59,7 @@ describe.each<[string, BrokerOptions]>([
   ["h2c", {}],
   ["TLS", { tls: { cert: pem("server.pem"), key: pem("server.key") } }],
 ])("over %s", (_, brokerOptions) => {
-  test.each(keeping)("serves 200 requests across an owner restart (reuses %s)", async (keeps) => {
+  test.each(keeping)("serves 200 requests during a broker restart (reusing: %s)", async (keeps) => {
     const broker = await cluster(brokerOptions);
     const producer = { topic, dispatch: "reliable" } as const;
     const ask = errands(broker.urls, { keeps, producer });
@@ -105,7 +105,7 @@ describe.each([
     return { dials: wire.dials(), turns: wire.turns() };
   }
 
-  test("a cold send takes three round trips, and a warm send takes one", async () => {
+  test("the first send takes three round trips, and later sends take one", async () => {
     const broker = await cluster({ brokers: 1 });
     const { wire, options } = await counted(broker);
     const others = errands(broker.urls);
@@ -121,13 +121,13 @@ describe.each([
     expect(await count(wire, () => ask({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 3 });
   });
 
-  test("a cold send to a new topic takes an extra round trip to query partitions", async () => {
+  test("the first send to a new topic takes an extra round trip to query partitions", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
     const { wire, options } = await counted(broker);
     expect(await count(wire, () => errands([], options)({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 4 });
   });
 
-  test("a cold send follows the redirect to the topic's owner, and a warm send connects to the owner directly", async () => {
+  test("connects directly to the topic's owner after the first redirect", async () => {
     const broker = await cluster();
     const others = errands(broker.urls);
     expect(await others({ messages: ["the topic is there"] })).not.toHaveProperty("error");
@@ -141,7 +141,7 @@ describe.each([
     expect(await count(wire, () => ask({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
   });
 
-  test("a warm send with a schema and partitions takes one round trip", async () => {
+  test("later sends take one round trip even with a schema and partitions", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
     const { wire, options } = await counted(broker);
     const ask = errands([], { ...options, subject: "words", producer: { topic, partitions: 3 } });
@@ -151,7 +151,7 @@ describe.each([
     expect(messages.map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1]);
   });
 
-  test("a new client that finds the producer cached in KV sends in one round trip", async () => {
+  test("a new client sends in one round trip if the producer is cached in Workers KV", async () => {
     const broker = await cluster();
     const { wire, options } = await counted(broker);
     expect(await errands([], { ...options, cached: true })({ messages: ["cold"] })).not.toHaveProperty("error");
@@ -186,7 +186,7 @@ test("1,000 requests register only one producer per partition on the broker", as
 });
 
 describe("concurrent requests", () => {
-  test("a shared producer sends each message once, in per-request order, with a unique ID", async () => {
+  test("a shared producer sends each message exactly once", async () => {
     const broker = await cluster();
     const ask = errands(broker.urls, { keeps: "producer", pauseMs: 3, reuses: true });
     const all = await inLanes(40, 40, (i) => ask({ messages: upTo(5).map((n) => `${i}.${n}`) }));
@@ -200,7 +200,7 @@ describe("concurrent requests", () => {
     }
   });
 
-  test("20 requests for a new topic create it once, on a single broker", async () => {
+  test("20 concurrent requests create a new topic only once", async () => {
     const broker = await cluster({ loadMs: 200 });
     const ask = errands(broker.urls);
     const all = await inLanes(20, 20, (i) => ask({ messages: [String(i)] }));
@@ -209,7 +209,7 @@ describe("concurrent requests", () => {
     expect(broker.messages(topic)).toHaveLength(20);
   });
 
-  test.each(keeping)("aborted requests do not affect other requests (reuses %s)", async (keeps) => {
+  test.each(keeping)("aborted requests do not affect other requests (reusing: %s)", async (keeps) => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps });
     expect(await ask({ messages: ["first"] })).not.toHaveProperty("error");
@@ -258,7 +258,7 @@ describe("stale cached state", () => {
     expect(await lost()).toMatchObject({ messagesAcknowledged: "3", messagesFailed: "0" });
   });
 
-  test("uses added partitions if the producer requests them or the client is new", async () => {
+  test("a new client discovers added partitions", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls);
     expect(await ask({ producer: { topic, partitions: 2 }, messages: ["one"] })).not.toHaveProperty("error");
@@ -284,7 +284,7 @@ describe("stale cached state", () => {
 });
 
 describe("client lifecycle", () => {
-  test("allows connect() outside a request, but rejects I/O there with an explanation", async () => {
+  test("rejects network calls outside a request with a descriptive error", async () => {
     expect(await worker.look("/outside")).toMatchObject({
       name: "DanubeError",
       code: "UNAVAILABLE",
@@ -292,7 +292,7 @@ describe("client lifecycle", () => {
     });
   });
 
-  test("status() aggregates counters across all requests, and reports other fields for the current request only", async () => {
+  test("status() aggregates counters across all requests", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps: "producer" });
     await inLanes(60, 30, async (i) => expect(await ask({ messages: [`${i}`] })).not.toHaveProperty("error"));
@@ -306,7 +306,7 @@ describe("client lifecycle", () => {
     });
   });
 
-  test("a long-running request keeps sending while many others start and finish", async () => {
+  test("a long-running request keeps sending while other requests finish", async () => {
     const broker = await cluster({ brokers: 1 });
     const ask = errands(broker.urls, { keeps: "producer" });
     expect(await ask({ messages: ["first"] })).not.toHaveProperty("error");

@@ -65,7 +65,7 @@ describe.each<[string, BrokerOptions]>([
     expect(states.sort()).toEqual([0, 1, 2].map((i) => [`${topic}-part-${i}`, "reliable", `edge-${i}`]));
   });
 
-  test("tags valid messages with the JSON Schema version, and rejects invalid ones", async () => {
+  test("validates messages against a JSON Schema", async () => {
     const schema = { subject: "orders", schema: { type: "object", required: ["id"] } };
     const { ids, error } = await ask({ options, schema, messages: [{ id: 1 }, { name: "none" }] });
     expect([ids.length, error?.code]).toEqual([1, "SCHEMA_REJECTED"]);
@@ -94,7 +94,7 @@ describe.each<[string, BrokerOptions]>([
     expect(texts.sort()).toEqual([...upTo(20), ...upTo(20)].sort());
   });
 
-  test("loses no messages when the owner restarts during a request", async () => {
+  test("loses no messages when the topic's owner restarts during a request", async () => {
     const answer = ask({ options, producer: { topic, dispatch: "reliable" }, messages: upTo(100), pauseMs: 10 });
     while (broker.messages(topic).length < 20) {
       await sleep(20);
@@ -135,7 +135,7 @@ describe("connections", () => {
 });
 
 describe("errors", () => {
-  test("reports an unreachable broker as UNAVAILABLE, with its address", async () => {
+  test("includes the address of an unreachable broker in the UNAVAILABLE error", async () => {
     const broker = await cluster({ brokers: 1 });
     await broker.close();
     const [url] = broker.urls;
@@ -155,7 +155,7 @@ describe("errors", () => {
     );
   });
 
-  test("fails if the client and the broker disagree on TLS", async () => {
+  test("fails if only one side of the connection uses TLS", async () => {
     const plain = await cluster({ brokers: 1 });
     const options = { brokers: (plain.urls[0] as string).replace("http:", "https:") };
     expect((await ask({ options, onlyReady: true })).error?.code).toBe("UNAVAILABLE");

@@ -29,7 +29,7 @@ async function publish(texts: readonly string[]): Promise<void> {
   }
 }
 
-test("each request receives and acknowledges the next messages", async () => {
+test("each request resumes consuming where the previous request stopped", async () => {
   expect(await ask({ forMs: 1 })).toEqual([]);
   await publish(["1", "2", "3", "4", "5"]);
   expect(await ask({ limit: 2 })).toEqual(["1", "2"]);
@@ -37,7 +37,7 @@ test("each request receives and acknowledges the next messages", async () => {
   await broker.acknowledged(topic, "requests");
 });
 
-test("a Durable Object keeps consuming between requests and across a topic move until its subscription is closed", async () => {
+test("a Durable Object keeps consuming between requests", async () => {
   const object = "one";
   expect(await ask({ object })).toEqual([]);
   await publish(["a", "b"]);

@@ -8,7 +8,7 @@ const types = ["exclusive", "shared"] as const;
 /** Reliable topics redeliver a message until it is acknowledged. */
 export const acknowledgementCases: Case[] = [
   {
-    name: "shared and exclusive subscriptions receive all 20 identical messages of a reliable topic",
+    name: "delivers all 20 identical messages of a reliable topic",
     async run(context) {
       for (const type of types) {
         const { send, subscribe } = await reliableTopic(context, type);
@@ -30,7 +30,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "handles each deduplicated message once when another consumer in the same process takes over",
+    name: "discards duplicates after another consumer in the same process takes over",
     needs: ["redelivery"],
     async run(context) {
       const topic = context.topic("once");
@@ -134,7 +134,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "nack() redelivers a message, with an incremented attempt count, until the message is acknowledged",
+    name: "nack() redelivers a message with an incremented attempt count",
     needs: ["redelivery"],
     async run(context) {
       for (const type of types) {
@@ -165,7 +165,7 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
-    name: "a consumer stays on standby while a newer consumer with the same name is connected, and then resumes",
+    name: "a consumer stays on standby while a newer consumer uses the same name",
     needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "rolling");

@@ -4,7 +4,7 @@ import { numbered, take, textsOf } from "./gather.ts";
 
 export const deadLetterCases: Case[] = [
   {
-    name: "retains dead letters from several clients, with keys and attributes, until they are consumed",
+    name: "retains dead-lettered messages until they are consumed",
     needs: ["sharedBacklog"],
     async run({ connect, topic, subscription }) {
       const [orders, dead] = [topic("orders"), topic("dead")];

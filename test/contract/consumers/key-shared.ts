@@ -132,7 +132,7 @@ export const keySharedCases: Case[] = [
         },
       })),
       {
-        name: 'key-shared: a consumer without "keys" receives the messages that match no filter',
+        name: "key-shared: an unfiltered consumer receives the messages that match no key filter",
         async run(context) {
           const { subscribe, sendAll, goOn } = await keyed(context, "non-reliable");
           const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
@@ -190,7 +190,7 @@ export const keySharedCases: Case[] = [
         },
       },
       {
-        name: "key-shared: redelivers a nacked message before the next message of its key",
+        name: "key-shared: redelivers a nacked message before later messages with the same key",
         async run(context) {
           const { subscribe, sendAll, goOn } = await keyed(context, "reliable");
           const consumer = await subscribe();
@@ -220,7 +220,7 @@ export const keySharedCases: Case[] = [
     ],
   ),
   {
-    name: "failover: delivers to the newest consumer, and to the previous consumer once the newest closes",
+    name: "a failover subscription switches to the previous consumer when the active consumer closes",
     needs: ["redelivery"],
     async run({ connect, topic, subscription }) {
       const options = { topic: topic(), subscription: subscription(), type: "failover" } as const;

@@ -23,7 +23,7 @@ async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<
 /** Reliable topics that move to another broker through shared storage. */
 export const moveCases: Case[] = [
   {
-    name: "resumes at the first unacknowledged message, with contiguous offsets, after a topic moves",
+    name: "resumes at the first unacknowledged message after a topic moves",
     administers: true,
     needs: ["nack"],
     async run(context) {

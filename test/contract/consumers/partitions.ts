@@ -25,7 +25,7 @@ const ofPartition = (texts: readonly string[], index: number) => texts.filter((_
 /** A subscription spans all partitions of a topic. */
 export const subscribedPartitionCases: Case[] = [
   {
-    name: "shared and exclusive subscriptions receive the messages of all partitions, in per-partition order",
+    name: "a subscription receives the messages of every partition in order",
     async run(context) {
       for (const type of ["exclusive", "shared"] as const) {
         const { subscribe, sendAll } = await partitioned(context, type);
@@ -79,7 +79,7 @@ export const subscribedPartitionCases: Case[] = [
     },
   },
   {
-    name: 'the "partitions" option assigns a consumer a share of the partitions or an explicit list',
+    name: 'the "partitions" option restricts a consumer to a subset of the partitions',
     async run(context) {
       const { subscribe, sendAll } = await partitioned(context, "divided");
       const type = "exclusive";

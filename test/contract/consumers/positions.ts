@@ -9,7 +9,7 @@ export const positionCases: Case[] = needing(
   ["adminWithClients"],
   [
     {
-      name: 'from: "beginning" replays each partition in order, and is ignored on resubscription',
+      name: 'from: "beginning" replays each partition in order for a new subscription',
       async run({ connect, topic }) {
         const { send } = await connect().createProducer({
           topic: topic(),

@@ -35,7 +35,7 @@ export const redeliveryCases: Case[] = [
     },
   },
   {
-    name: "skips messages whose deadline has passed and delivers the rest",
+    name: "skips messages whose deadline has passed",
     needs: ["tasks"],
     async run(context) {
       const { subscribe } = await reliableTopic(context, "deadlines");
@@ -107,7 +107,7 @@ export const redeliveryCases: Case[] = [
     },
   },
   {
-    name: "a shared subscription redelivers to another consumer after the ack timeout",
+    name: "a shared subscription redelivers a message to another consumer after the ack timeout",
     administers: true,
     needs: ["nack"],
     async run(context) {

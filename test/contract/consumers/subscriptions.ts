@@ -66,7 +66,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "a shared subscription distributes messages evenly, each to one consumer",
+    name: "a shared subscription distributes messages evenly among its consumers",
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const gathering = gather([await subscribe("queue"), await subscribe("queue"), await subscribe("queue")]);
@@ -127,7 +127,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "a new subscription starts at the next message and does not affect other subscriptions",
+    name: "a new subscription receives only messages published after its creation",
     async run(context) {
       const { subscribe, sendAll } = await started(context);
       const type = "exclusive";
@@ -144,7 +144,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "an exclusive subscription rejects a consumer with a different name with EXCLUSIVE_CONSUMER",
+    name: "an exclusive subscription rejects a second consumer with EXCLUSIVE_CONSUMER",
     async run(context) {
       const { subscribe, sendAll } = await started(context, "reliable");
       const type = "exclusive";
@@ -155,7 +155,7 @@ export const subscriptionCases: Case[] = [
     },
   },
   {
-    name: "subscribe() waits for a missing topic, and fails with TOPIC_NOT_FOUND on timeout",
+    name: "subscribe() fails with TOPIC_NOT_FOUND if the topic is not created in time",
     async run({ connect, topic, subscription }) {
       const danube = connect();
       const missing = { topic: topic("missing"), subscription: subscription() };

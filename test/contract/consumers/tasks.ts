@@ -7,7 +7,7 @@ const create = { dispatch: "reliable" } as const;
 
 export const taskCases: Case[] = [
   {
-    name: "each request resolves with its own reply, or rejects with HANDLER_FAILED",
+    name: "matches each reply to its request",
     async run({ connect, topic }) {
       const service = await connect().subscribe({ topic: topic(), subscription: "service", create });
       void service.run(({ json, reply }) => reply({ twice: 2 * json<{ n: number }>().n }), { retries: 0 });

@@ -54,7 +54,7 @@ export const ackRows: ErrorRow[] = [
   {
     id: "ack-no-id",
     rpcs: ["Ack"],
-    when: "the request has no message ID (the client always sends one), which crashes the broker's handler; the client retries",
+    when: "a request without a message ID crashes the broker's handler (the client always sends an ID); the client retries",
     status: Code.Canceled,
     words: "…",
     recovery: "few",

@@ -86,7 +86,7 @@ export const anyRows: ErrorRow[] = [
   {
     id: "no-jwt",
     rpcs: allRpcs,
-    when: "a token was sent, but the broker has no `jwt` section",
+    when: "a token was sent, but the broker's configuration has no `jwt` section",
     status: Code.FailedPrecondition,
     words: "JWT support is not enabled",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
@@ -99,7 +99,7 @@ export const anyRows: ErrorRow[] = [
   {
     id: "not-allowed",
     rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
-    when: "no role of the token's subject allows the call",
+    when: "the token's roles do not permit the call",
     status: Code.PermissionDenied,
     words: "no binding grants … on … for service_account:…",
     error: { code: "PERMISSION_DENIED", outcome: rejected },
@@ -111,7 +111,7 @@ export const anyRows: ErrorRow[] = [
   {
     id: "roles-unread",
     rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
-    when: "the broker cannot read its roles",
+    when: "the broker cannot read the role definitions",
     status: Code.PermissionDenied,
     words: "authorization check failed: …",
     error: { code: "PERMISSION_DENIED", outcome: rejected },

@@ -91,7 +91,7 @@ export const createLuckRows: ErrorRow[] = [
   {
     id: "create-unwritten",
     rpcs: ["CreateProducer"],
-    when: "the producer cannot be written to the metadata store; the broker keeps the producer and returns it on the next call",
+    when: "the broker cannot persist a new producer, but returns that producer on the next call",
     status: Code.PermissionDenied,
     words: "Not able to create the Producer: …",
     error: { code: "UNAVAILABLE" },
@@ -119,7 +119,7 @@ export const createLuckRows: ErrorRow[] = [
   {
     id: "create-unloadable",
     rpcs: ["CreateProducer"],
-    when: "a new topic cannot be loaded, so it exists without an owner",
+    when: "a new topic cannot be loaded and is left without an owner",
     status: Code.Internal,
     words: "failed to load topic locally: …",
     error: { code: "UNAVAILABLE" },

@@ -72,7 +72,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-pending",
     rpcs: ["CreateProducer"],
-    when: "the call created the topic in a cluster, and an owner is being assigned",
+    when: "a newly created topic is still being assigned to a broker",
     status: Code.Unavailable,
     words: "The topic metadata was created, need to redo the lookup to find the correct broker",
     error: { code: "UNAVAILABLE" },
@@ -125,7 +125,7 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-beside-partitions",
     rpcs: ["CreateProducer"],
-    when: "a non-partitioned topic is requested, but the topic is partitioned; the client uses the partitions",
+    when: "a non-partitioned topic is requested, but the topic is partitioned; the client uses the existing partitions",
     status: Code.AlreadyExists,
     words:
       "Cannot create topic '…': partitioned topics with this base name already exist (found 2 partitions). Delete the partitioned topics first.",

@@ -26,7 +26,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "lookup-unknown",
     rpcs: ["TopicLookup"],
-    when: "the topic does not exist; the client creates it through this broker",
+    when: "the topic does not exist, so the client creates the topic",
     status: Code.NotFound,
     words: "Unable to find the requested topic: …",
     recovery: "none",
@@ -39,7 +39,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "lookup-no-owner",
     rpcs: ["TopicLookup"],
-    when: "the topic has no owner because it is non-reliable and was unloaded",
+    when: "a non-reliable topic has no owner after being unloaded",
     status: Code.NotFound,
     words: "Unable to find the requested topic: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -68,7 +68,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "partitions-foreign",
     rpcs: ["TopicPartitions"],
-    when: "the topic does not exist, but its name is a prefix of other topic names; the client ignores those topics",
+    when: "a missing topic's name is a prefix of other topic names; the client ignores the other topics",
     status: 0,
     words: "",
     error: { code: "TOPIC_NOT_FOUND" },
@@ -101,7 +101,7 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "health-unknown",
     rpcs: ["HealthCheck"],
-    when: "the producer does not exist, so the status is CLOSE (`ready()` makes this call)",
+    when: "the health check in `ready()` returns CLOSE for a producer that does not exist",
     status: 0,
     words: "",
     recovery: "none",

@@ -10,7 +10,7 @@ export const receiveRows: ErrorRow[] = [
   {
     id: "receive-asked",
     rpcs: ["ReceiveMessages"],
-    when: "the client requests a stream for consumer ID 0 to check whether it has permission to consume",
+    when: "the client checks its permission to consume by requesting a stream for consumer ID 0",
     status: Code.NotFound,
     words: "The consumer with the id 0 does not exist",
     recovery: "none",
@@ -32,7 +32,7 @@ export const receiveRows: ErrorRow[] = [
   {
     id: "receive-taken-over",
     rpcs: ["ReceiveMessages"],
-    when: "another consumer with the same name subscribes; the stream ends and the client goes on standby",
+    when: "another consumer subscribes with the same name, so the first consumer goes on standby",
     status: 0,
     words: "",
     recovery: "none",
@@ -51,7 +51,7 @@ export const receiveRows: ErrorRow[] = [
   {
     id: "receive-unloaded",
     rpcs: ["ReceiveMessages"],
-    when: "the topic is unloaded and the stream ends or goes silent; the client resubscribes at the new owner",
+    when: "the topic is unloaded, so the client resubscribes on the new owner",
     status: 0,
     words: "",
     recovery: "time",

@@ -112,7 +112,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-unseen",
     rpcs: register,
-    when: "the version was written, but has not reached this broker after 2 s",
+    when: "a new schema version has not replicated to the broker after 2 s",
     status: Code.Internal,
     words: "Failed to register schema: Timed out waiting for local schema metadata for subject '…' to reach version …",
     ...passing,
@@ -122,7 +122,7 @@ export const registerRows: ErrorRow[] = [
   {
     id: "register-overtaken",
     rpcs: register,
-    when: "the version was overwritten before the broker read it back",
+    when: "a new schema version is overwritten before the broker reads it back",
     status: Code.Internal,
     words: "Version not found after registration",
     ...passing,

@@ -80,7 +80,7 @@ export const registryRows: ErrorRow[] = [
   {
     id: "get-torn",
     rpcs: ["GetSchema", "GetLatestSchema"],
-    when: "the subject's record disappears between two steps",
+    when: "the subject's metadata disappears during the request",
     status: Code.Internal,
     words: "Failed to get metadata: Schema metadata not found for subject: …",
     ...missing,

@@ -74,7 +74,7 @@ export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-unknown-schema",
     ...refused("Schema ID … not found in registry"),
-    when: "the schema ID is unknown or has not reached this broker yet, even with the policy `warn`",
+    when: "the broker does not know the schema ID, which fails the send even under the `warn` policy",
     recovery: "few",
     async provoke(context) {
       const mark = changed<StreamMessage>("SendMessage", (message) => (message.schemaId = 2n ** 50n));

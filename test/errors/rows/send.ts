@@ -55,7 +55,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-gone",
     rpcs: ["SendMessage"],
-    when: "the topic was deleted, but a standalone broker still has the producer; the client recreates the topic",
+    when: "a standalone broker still has the producer of a deleted topic; the client recreates the topic",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Topic … not found in registry",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -79,7 +79,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-not-attached",
     rpcs: ["SendMessage"],
-    when: "the topic was deleted and recreated, and the producer belongs to the old topic",
+    when: "the producer belongs to a topic that was deleted and recreated",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: the producer with id … is not attached to topic name: …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -160,7 +160,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-policy-late",
     rpcs: ["SendMessage"],
-    when: "the broker's second size check finds that the payload exceeds `max_message_size`",
+    when: "the payload fails the broker's second `max_message_size` check",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Message size … exceeds maximum allowed … for topic …",
     error: { code: "MESSAGE_TOO_LARGE", outcome: "rejected" },
@@ -171,7 +171,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-no-log",
     rpcs: ["SendMessage"],
-    when: "a reliable topic has no log",
+    when: "a reliable topic has no write-ahead log",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: WAL is not configured for a reliable topic",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
@@ -182,7 +182,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-log-closed",
     rpcs: ["SendMessage"],
-    when: "the log writer has stopped; the message may be in the log",
+    when: "the write-ahead log writer has stopped; the message may have been stored",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Other: wal writer channel closed",
     error: { code: "UNAVAILABLE", outcome: "unknown" },
@@ -193,7 +193,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-log-encoding",
     rpcs: ["SendMessage"],
-    when: "the message cannot be encoded for the log",
+    when: "the message cannot be encoded for the write-ahead log",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: I/O error: bincode serialize failed: …",
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
@@ -204,7 +204,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-buffer",
     rpcs: ["SendMessage"],
-    when: "the log's write buffer fails; the message may already be in the buffer",
+    when: "buffering for the write-ahead log fails; the message may have been stored",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: Other: write buffer …",
     error: { code: "UNAVAILABLE", outcome: "unknown" },
@@ -215,7 +215,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-new-words",
     rpcs: ["SendMessage"],
-    when: "the error is unrecognized; if HealthCheck shows that the producer is lost, the client repeats the lookup and retries",
+    when: "the error is unrecognized; the client retries if a health check shows that the producer is lost",
     status: Code.PermissionDenied,
     words: "Unable to publish the message: …",
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
@@ -226,7 +226,7 @@ export const sendRows: ErrorRow[] = [
   {
     id: "send-no-id",
     rpcs: ["SendMessage"],
-    when: "the message has no ID (the client always sends one), which crashes the broker's handler",
+    when: "a message without an ID crashes the broker's handler (the client always sends an ID)",
     ...crashed,
     async provoke(context) {
       const drop = changed<{ msgId: unknown }>("SendMessage", (message) => (message.msgId = undefined));

@@ -71,7 +71,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-elsewhere",
     rpcs: ["Subscribe"],
-    when: "another broker serves the topic, or the owner cannot load it",
+    when: "another broker serves the topic, or the owner cannot load the topic",
     status: Code.Unavailable,
     words: "The topic exists but is served by another broker, redo the Lookup request",
     error: { code: "UNAVAILABLE" },
@@ -105,7 +105,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-exclusive",
     rpcs: ["Subscribe"],
-    when: "an exclusive subscription already has a consumer with a different name, even if that consumer is disconnected",
+    when: "an exclusive subscription already has another consumer, whether connected or not",
     status: Code.PermissionDenied,
     words:
       "Not able to subscribe to the topic … due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers",

@@ -40,7 +40,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "configure-subject",
     rpcs: ["ConfigureTopicSchema"],
-    when: "the subject has not reached this broker yet (`configureTopic` first checks that it exists)",
+    when: "the subject has not replicated to the broker yet (`configureTopic` first checks that the subject exists)",
     status: Code.NotFound,
     words: "Schema subject '…' not found in registry: Schema metadata not found for subject: …",
     error: { code: "SCHEMA_NOT_FOUND" },
@@ -54,7 +54,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "configure-slash",
     rpcs: ["ConfigureTopicSchema"],
-    when: "the subject starts with a slash, so topics cannot resolve it (the client rejects such subjects)",
+    when: "the broker cannot resolve a subject that starts with a slash (the client rejects such subjects)",
     status: Code.Internal,
     words:
       "Failed to set schema subject '/…': Schema subject '/…' not found in registry. Please register schema first.",
@@ -88,7 +88,7 @@ export const topicSchemaRows: ErrorRow[] = [
   {
     id: "topic-schema-unwritten",
     rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
-    when: "the metadata cannot be written because the cluster has no leader; the settings still apply until the topic is reloaded",
+    when: "the cluster has no leader, so the settings apply only until the topic is reloaded",
     status: Code.Internal,
     words: "Failed to persist …: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
