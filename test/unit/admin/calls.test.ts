@@ -22,14 +22,14 @@ async function start(brokerOptions: BrokerOptions = {}, options: Partial<AdminOp
 const orders = "/default/orders";
 
 describe("an admin call", () => {
-  test("times out after timeoutMs", async () => {
+  test("times out an admin call after timeoutMs", async () => {
     const { broker, admin } = await start({}, { timeoutMs: 50 });
     broker.fault({ rpc: "ListNamespaces", delayMs: 60_000 });
     await expect(admin.namespaces.list()).rejects.toMatchObject({ code: "TIMEOUT", retryable: true });
     await expect.poll(() => admin.namespaces.list().catch(() => undefined)).toEqual(["default", "system"]);
   });
 
-  test("rejects with CLOSED when the client closes", async () => {
+  test("rejects a pending admin call with CLOSED when the client closes", async () => {
     const { broker, admin } = await start();
     broker.fault({ rpc: "ListNamespaces", delayMs: 60_000 });
     const call = admin.namespaces.list();
@@ -50,7 +50,7 @@ describe("an admin call", () => {
     expect(await admin.brokers.list()).toHaveLength(1);
   });
 
-  test("sends the token, and refreshes it when the broker rejects it", async () => {
+  test("refreshes a token that the broker rejects", async () => {
     const tokens = ["old", "good"];
     const { broker, admin } = await start({ tokens: ["good"] }, { token: () => tokens.shift() ?? "none" });
     expect(await admin.brokers.list()).toHaveLength(1);
@@ -80,7 +80,7 @@ describe("permissions", () => {
     await expect(admin.topics.describe(orders)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
-  test("reports the missing ManageBroker permission when it cannot locate the topic's owner", async () => {
+  test("names the missing ManageBroker permission if the topic's owner cannot be found", async () => {
     const { broker, admin } = await start();
     await broker.createTopic(orders);
     await admin.subscriptions.setFailurePolicy(orders, "s", {});
@@ -99,7 +99,7 @@ test("sorts partitions numerically", () => {
   expect(parts.map(({ topic }) => topic)).toEqual([`${orders}-part-2`, `${orders}-part-10`]);
 });
 
-test("retries a timed-out deletion of a partitioned topic only while partitions are still being removed", async () => {
+test("retries a timed-out topic deletion as long as the partition count decreases", async () => {
   // The number of remaining partitions after each DeleteTopic call. The first two calls time out.
   const left = [30, 20, 10, 0];
   let asked = 0;
@@ -130,7 +130,7 @@ describe("admin addresses of other brokers", () => {
   const address = (adminAddr: string, brokerAddr: string) =>
     adminAddressOf({ adminAddr, brokerAddr } as Parameters<typeof adminAddressOf>[0]);
 
-  test("drops the scheme, and replaces a wildcard host with the broker's advertised host", () => {
+  test("replaces a wildcard admin host with the broker's advertised host", () => {
     expect(address("https://10.0.0.1:50051", "https://10.0.0.1:6650")).toBe("10.0.0.1:50051");
     expect(address("http://0.0.0.0:50051", "http://broker-1:6650")).toBe("broker-1:50051");
     expect(address("http://[::]:50051", "http://[fd00::1]:6650")).toBe("[fd00::1]:50051");

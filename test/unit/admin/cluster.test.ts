@@ -71,7 +71,7 @@ describe.each(places)("%s", (place) => {
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test("adds missing partitions, and deletes all partitions by topic name", async () => {
+  test("adds missing partitions to an existing topic", async () => {
     const topic = fresh("parts");
     expect(await admin.topics.create(topic, { dispatch: "non-reliable", partitions: 2 })).toBe(true);
     expect(await admin.topics.create(topic, { dispatch: "non-reliable", partitions: 10 })).toBe(true);
@@ -93,11 +93,11 @@ describe.each(places)("%s", (place) => {
   });
 
   test.each([
-    ["new partitions", 2, 0],
+    ["newly created partitions", 2, 0],
     // Brokers confuse partitions with a common prefix, such as 1 and 10. A real broker loads two per second, and
     // deleting one before it has loaded stalls the broker for a long time.
     ["many partitions", 13, realAdmin ? 7_000 : 0],
-  ])("deletes %s, leaving none assigned to a broker", async (_, partitions, loadMs) => {
+  ])("deletes a topic with %s from all brokers", async (_, partitions, loadMs) => {
     const topic = fresh("many");
     expect(await admin.topics.create(topic, { dispatch: "reliable", partitions })).toBe(true);
     await sleep(loadMs);
@@ -109,7 +109,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes topics that have no owner after an unload, so that their names can be reused", async () => {
+  test("deletes an unloaded topic that has no owner", async () => {
     for (const partitions of inCluster ? [undefined, 2] : []) {
       const topic = fresh("lost");
       await admin.topics.create(topic, { dispatch: "non-reliable", partitions });
@@ -127,7 +127,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("does not delete a topic whose name starts with the deleted topic's name", async () => {
+  test("does not delete other topics that share a name prefix", async () => {
     const topic = fresh("order");
     const longer = `${topic}s`;
     await admin.topics.create(topic, { dispatch: "reliable" });
@@ -141,7 +141,7 @@ describe.each(places)("%s", (place) => {
     expect(await admin.topics.delete(topic)).toBe(inCluster);
   });
 
-  test("rejects creating a topic in a missing namespace", async () => {
+  test("rejects topic creation in a namespace that does not exist", async () => {
     const create = admin.topics.create("/nowhere/topic", { dispatch: "reliable" });
     await expect(create).rejects.toMatchObject({ code: "NAMESPACE_NOT_FOUND" });
   });
@@ -165,7 +165,7 @@ describe.each(places)("%s", (place) => {
     expect(await served(before)).toBe(false);
   });
 
-  test("refuses to unload a non-reliable topic, which brokers would leave without an owner", async () => {
+  test("refuses to unload a non-reliable topic", async () => {
     const topic = fresh("kept");
     await admin.topics.create(topic, { dispatch: "non-reliable" });
     await expect.poll(() => admin.topics.unload(topic).catch(({ code }) => code)).toBe("UNSUPPORTED");
@@ -174,7 +174,7 @@ describe.each(places)("%s", (place) => {
     await producer.close();
   });
 
-  test("deletes a subscription whose name contains a slash, even though brokers list a truncated name", async () => {
+  test("deletes a subscription whose name contains a slash", async () => {
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       const topic = fresh("slash");
       await admin.topics.create(topic, { dispatch });
@@ -187,7 +187,7 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes a subscription through the topic's owner, and only if the subscription has no consumers", async () => {
+  test("deletes a subscription only if it has no consumers", async () => {
     const topic = fresh("subscribed");
     await admin.topics.create(topic, { dispatch: "reliable", partitions: 3 });
     await subscribeOnce(topic, "other");
@@ -258,7 +258,7 @@ describe.each(places)("%s", (place) => {
     await deadLetters.close();
   });
 
-  test("reports the broker's default failure policy once a subscription has had a consumer", async () => {
+  test("reports the broker's default failure policy if none was set", async () => {
     const topic = fresh("default");
     await admin.topics.create(topic, { dispatch: "reliable" });
     await subscribeOnce(topic, "s");
@@ -273,7 +273,7 @@ describe.each(places)("%s", (place) => {
     });
   });
 
-  test("rejects failure policies for non-reliable and missing topics", async () => {
+  test("rejects a failure policy for a non-reliable or missing topic", async () => {
     const topic = fresh("unreliable");
     await admin.topics.create(topic, { dispatch: "non-reliable" });
     const set = admin.subscriptions.setFailurePolicy(topic, "s", {});
@@ -299,7 +299,7 @@ describe.each(places)("%s", (place) => {
     await expect.poll(() => admin.namespaces.delete(namespace)).toBe(false);
   });
 
-  test("does not list the topics of a namespace that shares a name prefix", async () => {
+  test("does not list topics from another namespace with the same name prefix", async () => {
     const namespace = `n-${crypto.randomUUID().slice(0, 8)}`;
     const longer = `${namespace}-more`;
     const topic = `/${longer}/topic`;

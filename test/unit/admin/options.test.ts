@@ -14,7 +14,7 @@ function complaint(options: unknown): string {
 describe("connectAdmin() options", () => {
   const urls = (options: AdminOptions | string) => resolveAdminOptions(options).urls;
 
-  test("expands a bare host to the admin and client ports, and uses https when tls is set", () => {
+  test("expands a bare host name into admin and client URLs", () => {
     expect(urls("broker")).toEqual([["http://broker:50051", "http://broker:6650"]]);
     expect(urls("[::1]")).toEqual([["http://[::1]:50051", "http://[::1]:6650"]]);
     expect(urls("broker:1234")).toEqual([["http://broker:1234"]]);
@@ -47,7 +47,7 @@ describe("connectAdmin() options", () => {
     expect(complaint(options)).toContain(name);
   });
 
-  test("omits a password in the URL from the error message", () => {
+  test("omits the URL's password from error messages", () => {
     expect(complaint({ url: "http://user:secret@host:50051" })).not.toContain("secret");
   });
 });

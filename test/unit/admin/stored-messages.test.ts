@@ -7,7 +7,7 @@ const workers = { topic, subscription: "workers" };
 const create = { intent: "task_queue" } as const;
 
 describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
-  test("sends peek, timeRange and seek calls to the topic's owner, even if another topic shares its name prefix", async () => {
+  test("sends peek, timeRange and seek calls to the broker that owns the topic", async () => {
     const { admin, broker } = await world({ brokers });
     await broker.createTopic(topic);
     await broker.createTopic(`${topic}-dlq`);
@@ -40,7 +40,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
   });
 
   test.each(["producer", "subscription", "admin"] as const)(
-    "applies a topic intent to every partition when two %s calls create the topic concurrently",
+    "applies the topic intent to every partition when two %s calls race to create the topic",
     async (way) => {
       const { admin, danube, client } = await world({ brokers });
       const make = {
@@ -58,7 +58,7 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
     },
   );
 
-  test("reads and replays dead letters written by the broker", async () => {
+  test("reads and replays broker-generated dead letters", async () => {
     const { admin, danube, broker } = await world({ brokers, redeliveryMs: 50 });
     const unread = await danube.subscribe({ ...workers, create });
     const replay = (from?: number) => admin.subscriptions.replayDeadLetters(topic, "workers", { from });
@@ -84,7 +84,7 @@ test("does not discard a replayed dead letter as a duplicate of the original mes
   expect(await texts(jobs, 1)).toEqual(["job"]);
 });
 
-test("setting a topic intent requires the ManageTopic permission only if the topic does not exist", async () => {
+test("requires the ManageTopic permission for a topic intent only if the topic does not exist", async () => {
   const { danube, broker } = await world();
   broker.fault({ rpc: "CreateTopic", ...denied });
   const refusal = failure("PERMISSION_DENIED", /ManageTopic.*dispatch: "reliable"/);
@@ -95,7 +95,7 @@ test("setting a topic intent requires the ManageTopic permission only if the top
   expect(await danube.createProducer({ topic, create })).toMatchObject({ dispatch: "reliable" });
 });
 
-test("rejects Danube 0.17 features on older brokers without creating a topic", async () => {
+test("rejects Danube 0.17 features with UNSUPPORTED on older brokers", async () => {
   const { danube, admin, broker } = await world({ generation: "0.15" });
   await broker.createTopic("/default/old");
   for (const call of [

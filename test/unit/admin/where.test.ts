@@ -62,7 +62,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
-  test("rejects when nothing listens on the default admin port", async () => {
+  test("rejects with UNSUPPORTED if nothing listens on the default admin port", async () => {
     const broker = await start();
     const { topics } = await connected(broker.urls[0] as string);
     await expect(topics.delete(orders)).rejects.toMatchObject({
@@ -71,7 +71,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
     });
   });
 
-  test("compares container ports after applying mapBrokerUrl", async () => {
+  test("applies mapBrokerUrl before checking that the admin port belongs to the same cluster", async () => {
     const broker = await start();
     const [published, named] = ["http://127.0.0.1:16650", broker.urls[0] as string];
     const ports = { [published]: named, [usual]: broker.adminUrl };
@@ -88,7 +88,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
   test.each([
     ["https://danube.example", "https://danube.example:50051"],
     ["http://[::1]:6650", "http://[::1]:50051"],
-  ])("probes the admin port with the same scheme and host as %s", async (url, own) => {
+  ])("probes the admin port using the scheme and host of %s", async (url, own) => {
     const broker = await start();
     const { topics, dialled } = await connected(url, { [url]: broker.urls[0] as string, [own]: broker.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -96,7 +96,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
   });
 });
 
-test("uses an explicit admin URL even if the token cannot list brokers", async () => {
+test("uses an explicit admin URL even without permission to list brokers", async () => {
   const broker = await start();
   broker.fault({ rpc: "ListBrokers", ...denied });
   const { topics, dialled } = await connected(broker.adminUrl);
@@ -104,7 +104,7 @@ test("uses an explicit admin URL even if the token cannot list brokers", async (
   expect(dialled).toEqual([broker.adminUrl]);
 });
 
-test("uses the first responding broker, and does not retry a failed write on another broker", async () => {
+test("does not retry a failed write on another broker", async () => {
   const cluster = await start({ brokers: 2 });
   await using admin = connectAdmin(cluster.adminUrl);
   const url = (await admin.brokers.list()).map(({ adminUrl }) => adminUrl).join();

@@ -23,7 +23,7 @@ function client(options: Partial<ConnectOptions> = {}, broker = memoryBroker()) 
 describe("creating a producer for every request", () => {
   const topic = "/default/requests";
 
-  test("warns once about the leak and suggests a fix", async () => {
+  test("warns once about leaked producers and suggests a fix", async () => {
     const { danube, warnings } = client();
     const kept = [];
     for (let i = 0; i < 300; i++) {
@@ -36,7 +36,7 @@ describe("creating a producer for every request", () => {
     ]);
   });
 
-  test("does not warn if the producers are closed or differ in topic or name", async () => {
+  test("does not warn about producers that are closed or have distinct topics or names", async () => {
     const { danube, warnings } = client();
     const kept = [];
     for (let i = 0; i < 300; i++) {
@@ -78,7 +78,7 @@ describe("creating a producer for every request", () => {
     expect(broker.calls("SendMessage")).toBe(2_501);
   });
 
-  test("flushes unreferenced producers on close() and keeps their exclusive access until then", async () => {
+  test("close() flushes producers that the application no longer references", async () => {
     const { danube, broker } = client();
     const start = async () => {
       const { send } = await danube.createProducer({ topic });
@@ -97,7 +97,7 @@ describe("creating a producer for every request", () => {
 });
 
 describe("creating a client for every request", () => {
-  test("does not warn if the clients are closed, unused or configured differently", async () => {
+  test("does not warn about clients that are closed, unused or configured differently", async () => {
     const told: string[][] = [];
     for (let i = 0; i < 120; i++) {
       const closed = client({ brokers: "http://closed:1" });
@@ -113,7 +113,7 @@ describe("creating a client for every request", () => {
     expect(told.flat()).toEqual([]);
   });
 
-  test("warns once per process about the leak and suggests a fix", async () => {
+  test("warns once per process about leaked clients", async () => {
     const told: string[][] = [];
     for (let i = 0; i < 600; i++) {
       const { danube, warnings } = client();

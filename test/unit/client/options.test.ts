@@ -77,7 +77,7 @@ describe("invalid options throw a TypeError that names the option", () => {
     },
   );
 
-  test("requires brokers", () => {
+  test('requires the "brokers" option', () => {
     expect(complaint({})).toContain('"brokers"');
   });
 
@@ -126,7 +126,7 @@ describe("brokers", () => {
   const seeds = (given: ConnectOptions["brokers"], options: Partial<ConnectOptions> = {}) =>
     resolveOptions({ brokers: given, ...options }).seeds;
 
-  test("accepts a URL as the argument, or one or more URLs in the options", () => {
+  test('accepts broker URLs as a string argument or in the "brokers" option', () => {
     expect(resolveOptions(brokers).seeds).toEqual([brokers]);
     expect(seeds(brokers)).toEqual([brokers]);
     expect(seeds([brokers, "http://127.0.0.1:6651"])).toEqual([brokers, "http://127.0.0.1:6651"]);
@@ -145,7 +145,7 @@ describe("brokers", () => {
     ]);
   });
 
-  test("is secure only if all broker URLs use https", () => {
+  test("marks the client as secure only if all broker URLs use https", () => {
     expect(resolveOptions("https://b").secure).toBe(true);
     expect(resolveOptions({ brokers: ["https://b", "http://c"] }).secure).toBe(false);
     expect(resolveOptions("b").secure).toBe(false);
@@ -160,11 +160,11 @@ describe("brokers", () => {
     "http://broker?token=s3cret",
     "http://bro ker?token=s3cret",
     "broker#s3cret",
-  ])("rejects %s without exposing its password or token", (url) => {
+  ])("rejects the URL %s without exposing its credentials", (url) => {
     expect(complaint({ brokers: url })).not.toMatch(/s3|cret@/);
   });
 
-  test("rejects tls combined with an http:// URL", () => {
+  test('rejects the "tls" option if a broker URL uses http', () => {
     const message = complaint({ brokers: ["https://a:1", "http://b:1"], tls: {} });
     expect(message).toContain('"tls"');
     expect(message).toContain("http://b:1");
@@ -185,7 +185,7 @@ describe("token", () => {
     complaint({ brokers: ["https://a", "http://127.0.0.1:1", "http://b:1"], token });
   });
 
-  test("accepts a token for loopback hosts, with TLS, or with allowInsecure", () => {
+  test("accepts a token if the host is a loopback address, TLS is enabled or allowInsecure is set", () => {
     for (const url of ["http://127.0.0.1:6650", "http://localhost:6650", "http://[::1]:6650", "https://b.example"]) {
       expect(resolveOptions({ brokers: url, token: "secret" }).token).toBe("secret");
     }
@@ -232,7 +232,7 @@ describe("resolved options", () => {
     expect(resolved).toEqual(defaults);
   });
 
-  test("does not modify the options object, and copies every option except tls", () => {
+  test("does not modify the caller's options object", () => {
     const interceptors: Interceptor[] = [(next) => next];
     const tls = { ca: "pem" };
     const list = ["https://b:1", "https://b:1"];

@@ -29,7 +29,7 @@ function harness() {
 
 const names = (name: string, count: number) => Array.from({ length: count }, (_, i) => `${name} ${i}`);
 
-test("creates one context per request and reuses it", () => {
+test("creates exactly one context per request", () => {
   const { serve, made } = harness();
   const a = serve("a").here();
   expect(serve("b").find()).toBe(undefined);
@@ -40,7 +40,7 @@ test("creates one context per request and reuses it", () => {
   expect(made).toEqual(["a", "b"]);
 });
 
-test("permanently evicts the least recently used idle context when there are more than 16", () => {
+test("evicts the least recently used idle context when the limit of 16 is exceeded", () => {
   const { serve, known } = harness();
   const a = serve("a").here();
   const many = names("many", 16);
@@ -66,7 +66,7 @@ function fill({ serve, busy }: ReturnType<typeof harness>): string[] {
   return requests;
 }
 
-test("never evicts a busy context, and rejects new requests while 2,048 contexts are busy", () => {
+test("rejects new requests while 2,048 contexts are busy", () => {
   const all = harness();
   const { serve, busy, known } = all;
   const requests = fill(all);

@@ -47,7 +47,7 @@ function keep(broker: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
   return { danube, events };
 }
 
-test("shares the token between requests and refreshes it only when it is rejected", async () => {
+test("reuses a token across requests until the broker rejects the token", async () => {
   const broker = await start({ tokens: ["token-of-today", "token-of-tomorrow"] });
   const tokens = ["token-of-yesterday", "token-of-today", "token-of-tomorrow"];
   let asked = 0;
@@ -60,7 +60,7 @@ test("shares the token between requests and refreshes it only when it is rejecte
   expect(broker.messages(topic)).toHaveLength(3);
 });
 
-test("opens separate connections per request but creates the producer once", async () => {
+test("opens new connections for each request but creates the producer only once", async () => {
   const broker = await start();
   const { danube } = keep(broker);
   const producer = await danube.createProducer({ topic });
@@ -79,7 +79,7 @@ test("opens separate connections per request but creates the producer once", asy
 test.each([
   ["subscriptions", { subscriptions: [{ name: "billing" }] }],
   ["an intent", { create: { intent: "task_queue" } }],
-] as const)("a cached producer with %s makes only one call per request", async (_, options) => {
+] as const)("makes one RPC per request for a cached producer with %s", async (_, options) => {
   const calls: string[] = [];
   const { danube } = keep(await start({ generation: "0.19" }), {
     interceptors: [(next) => (request) => next(request).finally(() => calls.push(request.method.name))],
@@ -102,7 +102,7 @@ test('does not reuse a cached producer if the "subscriptions" option differs', a
   expect(received).toEqual(["kept"]);
 });
 
-test("subscriptions are created again after the topic was deleted", async () => {
+test("recreates a producer's subscriptions after the topic is deleted", async () => {
   const broker = await start({ generation: "0.19" });
   const { danube } = keep(broker);
   const options = { topic, subscriptions: [{ name: "billing" }] };
@@ -215,11 +215,11 @@ test("destructured client and producer methods work across requests", async () =
   await expect(send("three")).rejects.toMatchObject({ code: "CLOSED", outcome: "not-sent" });
 });
 
-test("throws on invalid options synchronously, outside a request", () => {
+test("throws synchronously on invalid options, even outside a request", () => {
   expect(() => connectShared("ftp://b", fullBuild(nodeTransports), () => () => true)).toThrow(TypeError);
 });
 
-test("health() reports that the client is closed even if another request closed it", async () => {
+test("health() reports the client as closed after another request calls close()", async () => {
   const { danube } = keep(await start());
   await danube.close();
   serving = "b";

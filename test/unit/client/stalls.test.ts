@@ -45,7 +45,7 @@ async function expectHealthy(danube: Danube, ms = 26_000) {
 }
 
 describe.concurrent("stalls", () => {
-  test("reports a stall while sends time out, and clears it when a send is acknowledged", async (context) => {
+  test("reports a stall while sends are timing out", async (context) => {
     const { danube, broker } = await start(context);
     const { send } = await danube.createProducer({ topic, sendTimeoutMs: 2_000 });
     const endFault = broker.fault({ rpc: "SendMessage", delayMs: 120_000, times: 1_000 });
@@ -68,7 +68,7 @@ describe.concurrent("stalls", () => {
     expect(danube.health().ready).toBe(true);
   });
 
-  test("reports a stall after run() fails, and clears it when the next run() starts", async (context) => {
+  test("reports a stall after run() rejects", async (context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
     await publish(12);
@@ -83,7 +83,7 @@ describe.concurrent("stalls", () => {
   test.for([
     ["hangs", never, /"customer-0".*handlerTimeoutMs/],
     ["keeps failing", () => Promise.reject(new Error("locked")), /waiting for a retry.*deadLetter/],
-  ] as const)("reports the blocked message key when its handler %s", async ([, trouble, words], context) => {
+  ] as const)("reports which key is blocked when a handler %s", async ([, trouble, words], context) => {
     const { danube, publish } = await start(context);
     const orders = await danube.subscribe(billing);
     void orders.run(({ key }) => key === "customer-0" && trouble(), { concurrency: 8, retries: () => 5_000 });
@@ -179,7 +179,7 @@ describe.concurrent("stalls", () => {
   });
 
   test.for(["exclusive", "shared"] as const)(
-    "reports a backlog that a %s consumer may have lost",
+    "reports that the backlog may have been lost (%s subscription)",
     async (type, context) => {
       const { danube, publish } = await start(context, { generation: "0.15", faults: "0.15.1" });
       let orders = await danube.subscribe({ ...billing, type });
@@ -207,7 +207,7 @@ describe.concurrent("stalls", () => {
 });
 
 describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy application on Danube %s", (generation) => {
-  test("reports no stall for an idle topic, a drained backlog, a standby consumer or long jobs", async (context) => {
+  test("reports no stall during normal operation", async (context) => {
     const { danube, client, publish } = await start(context, { generation });
     const subscribe = (subscription: string) => danube.subscribe({ topic, subscription, type: "exclusive" });
     const [drained, serial, parallel, standby] = await Promise.all(["a", "b", "c", "d"].map(subscribe));
@@ -223,7 +223,7 @@ describe.concurrent.for(["0.15", "0.17", "0.19"] as const)("a healthy applicatio
 });
 
 test.concurrent.for(["ready()", "one burst", "a fixed concurrency"])(
-  "reports no stall for a bulk load with %s",
+  "reports no stall during a bulk load that uses %s",
   async (how, context) => {
     const { danube, broker } = await start(context);
     const { send, ready } = await danube.createProducer({ topic, sendTimeoutMs: 120_000 });

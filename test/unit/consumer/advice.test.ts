@@ -26,7 +26,7 @@ async function start(options: BrokerOptions = {}) {
   return { broker, danube, warnings };
 }
 
-describe("subscribe() with the option to create a reliable topic, when the topic already exists", () => {
+describe('subscribe() with create.dispatch set to "reliable" on an existing topic', () => {
   const subscribed: SubscribeOptions = { topic, subscription: "s", create: { dispatch: "reliable" } };
 
   test.each(generations.slice(2))("warns if the topic is non-reliable on Danube %s", async (generation) => {
@@ -38,7 +38,7 @@ describe("subscribe() with the option to create a reliable topic, when the topic
       .toEqual([expect.stringMatching(/^TOPIC_NOT_RELIABLE: .*danube topics delete \/default\/t\)/)]);
   });
 
-  test.each(generations)("does not warn or use a producer slot if the topic is reliable (%s)", async (generation) => {
+  test.each(generations)("does not warn if the topic is reliable (Danube %s)", async (generation) => {
     const { broker, danube, warnings } = await start({ generation, maxProducersPerTopic: 1 });
     await broker.createTopic(topic);
     const { subscription } = await danube.subscribe(subscribed);
@@ -64,7 +64,7 @@ describe("run() with unused concurrency", () => {
     return warnings;
   }
 
-  test("warns once that messages have no key and suggests a fix", async () => {
+  test("warns once if concurrency is unused because messages have no key", async () => {
     const warnings = await told({ concurrency: 8 });
     expect(warnings).toEqual([
       expect.stringMatching(/^CONCURRENCY_UNUSED: .* limited to 1 instead of 8.*\{ concurrency: 8, order: "none" \}/),
@@ -83,7 +83,7 @@ describe("run() with unused concurrency", () => {
   });
 });
 
-test("the MESSAGE_SET_ASIDE warning suggests the deadLetter option unless the option is set", async () => {
+test("the MESSAGE_SET_ASIDE warning suggests the deadLetter option only if that option is unset", async () => {
   const { broker, danube, warnings } = await start();
   await broker.createTopic(topic);
   const fail = () => {
@@ -104,7 +104,7 @@ test("the MESSAGE_SET_ASIDE warning suggests the deadLetter option unless the op
 describe("timed warnings", () => {
   afterEach(() => void vi.useRealTimers());
 
-  test("DEAD_LETTERED is emitted for the first message, then with a count every minute and on close", async () => {
+  test("limits repeated DEAD_LETTERED warnings to one summary per minute", async () => {
     vi.useFakeTimers();
     const told: string[] = [];
     const log = createEventLog((event) => event.type === "warning" && told.push(event.message));
@@ -146,7 +146,7 @@ describe("timed warnings", () => {
 
   test.each([
     ["warns once if no message is acknowledged", Number.POSITIVE_INFINITY, 10, 1],
-    ["warns once if missing acks nearly fill the window", Number.POSITIVE_INFINITY, 9, 1],
+    ["warns once if unacknowledged messages nearly fill the delivery window", Number.POSITIVE_INFINITY, 9, 1],
     ["does not warn about a few missing acks", Number.POSITIVE_INFINITY, 8, 0],
     ["does not warn about late acks", 19_000, 10, 0],
   ])("ACK_MISSING: %s", async (_, ackAfterMs, count, warnings) => {

@@ -10,7 +10,7 @@ test.concurrent.each([
   ["0.17", 3],
   ["0.19", 1],
 ] as const)(
-  "Danube %s, %i brokers: reads, describes and deletes per-partition dead-letter topics",
+  "reads, describes and deletes per-partition dead-letter topics (Danube %s, brokers: %i)",
   { timeout: 60_000 },
   async (generation, brokers) => {
     await using broker = await startBroker({ generation, brokers, redeliveryMs: 50 });

@@ -75,7 +75,7 @@ async function refuseStream({ broker }: World, subscribing: () => void): Promise
   return end;
 }
 
-test.concurrent("unread-stream-blocks-topic: retries a rejected stream even while the topic is blocked", async () => {
+test.concurrent("unread-stream-blocks-topic: retries opening a stream while the topic is blocked", async () => {
   await using world = await faultyBrokers();
   const { broker, publish } = world;
   let subscribing = Promise.resolve<Subscription | undefined>(undefined);
@@ -118,7 +118,7 @@ test.concurrent("sixth-delivery-stops-subscription: a message can be nacked more
   expect(attempts).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 1]);
 });
 
-test.concurrent("sixth-delivery-stops-subscription: a handler can run over 30 s after five deliveries", async () => {
+test.concurrent("sixth-delivery-stops-subscription: a handler may exceed 30 s on a sixth delivery", async () => {
   await using world = await faultyBrokers();
   const { publish, subscribe } = world;
   await publish();
@@ -166,7 +166,7 @@ test.concurrent("redelivery-waits-for-publish: redelivers unacknowledged message
   expect((await take(second.subscription, 1))[0]).toBe("older");
 });
 
-test.concurrent("resumed-subscription-stops, moved-stream-stays-open: follows a moved topic and catches up", async () => {
+test.concurrent("resumed-subscription-stops, moved-stream-stays-open: catches up after a topic moves", async () => {
   await using world = await faultyBrokers();
   const { broker, owner, publish } = world;
   const { subscription } = await world.subscribe();

@@ -22,7 +22,7 @@ async function open(more: object = {}) {
 
 // The loop runs in a function that is not awaited. If the first next() marked the caller with enterWith(), the caller's
 // close() would be mistaken for a call from inside the loop.
-test("close() waits for the in-flight message even if its caller started the message loop", async () => {
+test("close() waits for the message that a background loop is processing", async () => {
   const { topic, danube, subscription } = await open();
   await broker.publish(topic, "work");
   let begin = () => {};
@@ -103,7 +103,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
     },
   ],
   [
-    "a loop that has read another subscription",
+    "a loop that has read from another subscription",
     async ({ subscription, danube, topic }) => {
       const other = await danube.subscribe({ topic, subscription: "other", type: "exclusive" });
       for await (const _ of subscription) {
@@ -140,7 +140,7 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
   30_000,
 );
 
-test.each(["auto", "manual"])("honors ack() on the last message after the loop exits (%s mode)", async (ack) => {
+test.each(["auto", "manual"])("honors ack() after breaking out of a loop (%s mode)", async (ack) => {
   const { topic, danube, subscription } = await open({ ack });
   await broker.publish(topic, "0");
   let kept: Message | undefined;

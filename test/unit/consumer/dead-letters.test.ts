@@ -84,7 +84,7 @@ test.each([
   expect(codesOf(events)).toEqual(["DEAD_LETTERED"]);
 });
 
-test("sets message.deadLetter, including the source partition, only on dead-lettered messages", async () => {
+test("sets message.deadLetter only on dead-lettered messages", async () => {
   const { broker, danube } = await start();
   await broker.createTopic("/default/parts", { dispatch: "reliable", partitions: 2 });
   const subscription = await danube.subscribe({ topic: "/default/parts", subscription: "s", deadLetter: dead });
@@ -137,7 +137,7 @@ test("dead-letters an undecodable message without retrying it", async () => {
   expect([letter?.text(), letter?.deadLetter?.attempts]).toEqual(["no JSON", 1]);
 });
 
-test("a deadLetter function receives the message and its last error, and can close the subscription", async () => {
+test("passes the message and the last handler error to a deadLetter function", async () => {
   const { broker, danube } = await start();
   const told: unknown[] = [];
   const subscription = await danube.subscribe({
@@ -209,7 +209,7 @@ test("parks a message until the next run() if dead-lettering fails", async () =>
   expect(subscription.status()).toMatchObject({ deadLettered: 1 });
 });
 
-test("dead-letters a message after a message loop nacks it four times", async () => {
+test("dead-letters a message that is nacked four times in a loop", async () => {
   const { danube } = await start();
   const subscription = await danube.subscribe({ topic, subscription: "billing", deadLetter: dead });
   const { send } = await danube.createProducer({ topic });
@@ -275,7 +275,7 @@ test("does not dead-letter a message that another consumer has taken over", asyn
   expect(told).toEqual([]);
 });
 
-test("warns with DEAD_LETTER_NAME if the dead-letter and source topic names overlap", async () => {
+test("warns if the dead-letter topic name starts with the source topic name", async () => {
   const { danube, events } = await start();
   await danube.subscribe({ topic, subscription: "billing", deadLetter: `${topic}-dead` });
   expect(codesOf(events)).toEqual(["DEAD_LETTER_NAME"]);

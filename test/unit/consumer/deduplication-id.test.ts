@@ -6,7 +6,7 @@ const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 const reliable = { topic, dispatch: "reliable" } as const;
 
-test("deduplicates by ID across producers and partitions, separately for each subscription", async () => {
+test("deduplicates messages by ID across producers and partitions", async () => {
   const { danube, client } = await world();
   const producers = await Promise.all(
     [0, 1].map((partition) =>
@@ -61,7 +61,7 @@ test("does not treat a replayed dead letter as a duplicate of the original messa
 });
 
 test.each(["temporary", "unsubscribe", "seek"])(
-  "forgets handled IDs when the subscription is reset (%s)",
+  "forgets the deduplication IDs of handled messages when the subscription is reset (%s)",
   async (how) => {
     const { danube, admin } = await world();
     const { send } = await danube.createProducer({ ...reliable, deduplicate: true });

@@ -10,7 +10,7 @@ const billing = { topic, subscription: "billing", create: { dispatch: "reliable"
 const well = { ready: true, live: true, reasons: [] };
 const told = (orders: Subscription) => expect.poll(async () => (await orders.explain()).reasons.join("\n"), soon);
 
-test("explain() identifies a subscription with no reader, an empty topic or a stuck handler", async () => {
+test("explain() reports why a subscription is not making progress", async () => {
   const { danube, broker } = await world({ brokers: 3 });
   const orders = await danube.subscribe(billing);
   await told(orders).toMatch(/no loop or run/);
@@ -30,7 +30,7 @@ test("explain() identifies a subscription with no reader, an empty topic or a st
 test.each([
   ["0.15", /requires Danube 0\.17/],
   ["0.19", /requires the permission ManageTopic/],
-] as const)("on %s, explain() reports a missing ack() without broker diagnostics", async (generation, why) => {
+] as const)("explain() detects a missing ack() without broker diagnostics (%s)", async (generation, why) => {
   const { danube, broker } = await world({ generation });
   broker.fault({ rpc: "ExplainConsumerStall", ...denied });
   const orders = await danube.subscribe({ ...billing, ack: "manual" });
@@ -40,7 +40,7 @@ test.each([
   await told(orders).toMatch(why);
 });
 
-test("reports a standby consumer as ready and on standby", async () => {
+test("health() reports a client with a standby consumer as ready", async () => {
   const { danube, client } = await world();
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });
   await client().subscribe({ ...billing, type: "exclusive" });
@@ -48,7 +48,7 @@ test("reports a standby consumer as ready and on standby", async () => {
   expect(danube.health()).toEqual({ ...well, reasons: [expect.stringContaining("on standby")] });
 });
 
-test("a publishing client is not ready during an outage, and recovers without sending a message", async () => {
+test("a publishing client becomes ready again after an outage without sending a message", async () => {
   const { danube, broker } = await world();
   expect(danube.health()).toMatchObject({ ready: false, live: true });
   const { send } = await danube.createProducer({ topic });
@@ -62,7 +62,7 @@ test("a publishing client is not ready during an outage, and recovers without se
   expect(danube.health()).toMatchObject({ ready: false, live: false });
 });
 
-test("health() reports a subscription as not ready while it connects, and as not live after it fails", async () => {
+test("health() reflects the state of a connecting or failed subscription", async () => {
   const { danube, broker } = await world();
   const opening = danube.subscribe(billing);
   expect(danube.health().reasons.join()).toMatch(/has not resolved/);

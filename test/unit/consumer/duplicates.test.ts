@@ -51,7 +51,7 @@ async function read(subscription: Subscription, limit: number): Promise<Message[
 const textsOf = (messages: readonly Message[]) => messages.map(({ text }) => text());
 
 describe("a retried send", () => {
-  test("is delivered once, with the ID that send() returned", async () => {
+  test("delivers a resent message once, with the ID that send() returned", async () => {
     const broker = await start();
     const subscription = await client(broker).subscribe(exclusive);
     const ids = await sendTwice(broker, ["a", "b", "c"]);
@@ -63,14 +63,14 @@ describe("a retried send", () => {
     expect(subscription.status()).toMatchObject({ received: 3, handled: 3, duplicates: 3 });
   });
 
-  test("is delivered twice if the deduplicate option is not set", async () => {
+  test("delivers a resent message twice if the deduplicate option is not set", async () => {
     const broker = await start();
     const subscription = await client(broker).subscribe(exclusive);
     await sendTwice(broker, ["a"], false);
     expect(textsOf(await read(subscription, 2))).toEqual(["a", "a"]);
   });
 
-  test("is redelivered if the consumer closes before handling the original", async () => {
+  test("delivers a resent message to the next consumer if the first consumer did not handle it", async () => {
     const broker = await start();
     const first = await client(broker).subscribe(exclusive);
     await sendTwice(broker, ["a"]);
@@ -110,7 +110,7 @@ test("a consumer that takes over in the same process receives only unhandled mes
   expect(await running).toMatchObject({ handled: 1 });
 });
 
-test("deduplicates separately for each subscription", async () => {
+test("deduplicates messages separately for each subscription", async () => {
   const broker = await start();
   const both = await Promise.all(
     ["one", "other"].map((subscription) => client(broker).subscribe({ ...exclusive, subscription })),
@@ -134,7 +134,7 @@ test("does not discard a message that copies the attributes of another message",
   expect(textsOf(await read(subscription, 2))).toEqual(["a", "b"]);
 });
 
-test("remembers only the most recently used blocks of sequence numbers", () => {
+test("evicts the least recently used blocks of sequence numbers", () => {
   const handled = createSequenceSet(2);
   for (const sequence of [1, 31, 32, 1_023, 1_024, 5_000_000_000]) {
     expect(handled.has("s", sequence)).toBe(false);
@@ -199,7 +199,7 @@ test("a stopped consumer releases the messages that it has not started handling"
   expect(textsOf(await read(second, 2)).toSorted()).toEqual(["a", "b"]);
 });
 
-test("messages that arrive after subscribe() was aborted go to the next consumer", async () => {
+test("delivers messages that arrive after an aborted subscribe() to the next consumer", async () => {
   const broker = await start();
   const danube = client(broker);
   await (await danube.subscribe(exclusive)).close();

@@ -148,7 +148,7 @@ const acts: readonly Act[] = [
 const atEveryTimer = everyTimer(15);
 
 describe.each(scenarios)("subscription scenario: $name", (scenario) => {
-  test.each(acts)("settles without leaks when $name", async (act) => {
+  test.each(acts)("settles all promises and leaks no resources when $name", async (act) => {
     expect(await atEveryTimer(scenario, act, acts.indexOf(act))).toBeGreaterThan(2 * seeds);
   });
 });

@@ -21,7 +21,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
   const options = { generation, brokers: 3, faults: generation };
 
   test.each(["exclusive", "shared", "key-shared"] as const)(
-    "%s subscription: delivers an hour-old backlog in order",
+    "delivers an hour-old backlog in order (%s subscription)",
     async (type) => {
       const { danube, broker } = await filled(600, options);
       const orders = await danube.subscribe({ ...late, type });
@@ -32,7 +32,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
   );
 
   test.each(["late", "team/late"])(
-    "subscription %s keeps its cursor after the topic moves to another broker",
+    "keeps the cursor of subscription %s when the topic moves to another broker",
     async (subscription) => {
       const { danube, broker } = await filled(4, options);
       const first = await danube.subscribe({ ...late, subscription });
@@ -56,7 +56,7 @@ describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { time
   });
 });
 
-test("keeps the position across a broker restart", async () => {
+test("keeps the subscription's position across a broker restart", async () => {
   const { danube, broker } = await filled(40);
   const orders = await danube.subscribe({ ...late, type: "exclusive" });
   const got = await texts(orders, 5);
@@ -72,7 +72,7 @@ test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s call does not
   expect(await texts(await danube.subscribe(late), 2)).toEqual(numbered(2));
 });
 
-test.each(["0.17", "0.19"] as const)("on %s, seeks only if the subscription is known to be new", async (generation) => {
+test.each(["0.17", "0.19"] as const)("seeks only on newly created subscriptions (Danube %s)", async (generation) => {
   const { danube, admin, broker } = await filled(3, { generation });
   await danube.subscribe({ topic, subscription: "team/one" });
   expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numbered(3));
@@ -86,7 +86,7 @@ test.each(["0.17", "0.19"] as const)("on %s, seeks only if the subscription is k
   expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, ["FROM_IGNORED", "FROM_IGNORED"]]);
 });
 
-test.each(["beginning", new Date()] as const)('"from" set to %s keeps the backlog after a restart', async (from) => {
+test.each(["beginning", new Date()] as const)("keeps the backlog after a restart (from: %s)", async (from) => {
   const { danube, admin, broker } = await filled(2);
   const first = await danube.subscribe(late);
   await texts(first, 1);
@@ -117,7 +117,7 @@ describe("with storage too slow for the broker's timestamp search", () => {
     expect(broker.calls("PeekMessages")).toBeGreaterThan(0);
   });
 
-  test("rejects without skipping messages if the search fails", async () => {
+  test("subscribe() rejects if the timestamp search fails", async () => {
     const { danube, broker, from } = await slow();
     broker.fault({ rpc: "PeekMessages", ...denied });
     await expect(danube.subscribe({ ...late, from })).rejects.toMatchObject(
@@ -156,7 +156,7 @@ test("sends the seek timestamp in nanoseconds if the broker expects that unit", 
   expect(await seek(ask as never, topic, "late", new Date(2_500))).toBe(2);
 });
 
-test('rejects with a descriptive error and creates no subscription if the "from" option fails', async () => {
+test('creates no subscription if the "from" option cannot be applied', async () => {
   const { danube, broker, admin } = await filled(3);
   await broker.createTopic("/default/parts", { partitions: 2 });
   await broker.createTopic("/default/live", { dispatch: "non-reliable" });

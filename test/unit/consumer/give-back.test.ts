@@ -56,14 +56,14 @@ test.concurrent.each([
   await world.othersGetAll();
 });
 
-test.concurrent.each([500, 2_000, 4_000, 9_000])("close() %d ms after stop() releases queued messages", async (ms) => {
+test.concurrent.each([500, 2_000, 4_000, 9_000])("requeues messages when closed %d ms after stop()", async (ms) => {
   await using world = await stopped(9, 1);
   await world.finishAfter(ms);
   await world.leaving.close();
   await world.othersGetAll();
 });
 
-test.concurrent.each([500, 1_800, 3_000])("a sole consumer that resumes after %d ms preserves order", async (ms) => {
+test.concurrent.each([500, 1_800, 3_000])("preserves order when resuming %d ms after stop()", async (ms) => {
   await using world = await stopped(5, 0);
   await world.finishAfter(ms);
   expect(await texts(world.leaving, 5)).toEqual(world.waiting);

@@ -26,7 +26,7 @@ const thrown: Record<string, unknown> = {
 const names = Object.keys(thrown);
 
 test.each([false, true])(
-  "dead-letters the request and sends an error reply for any thrown value (telemetry: %s)",
+  "dead-letters a request regardless of the value that its handler throws (telemetry: %s)",
   async (traced) => {
     const { danube, client, broker } = await world();
     const service = client(traced ? { telemetry: openTelemetry(api) } : {});
@@ -49,7 +49,7 @@ test.each([false, true])(
   },
 );
 
-test("aborts, retries and finally dead-letters a message whose handler exceeds handlerTimeoutMs", async () => {
+test("dead-letters a message whose handler repeatedly exceeds handlerTimeoutMs", async () => {
   const { danube, broker } = await world();
   const orders = await danube.subscribe({ ...billing, deadLetter: dead });
   await broker.publish(topic, "hangs");
@@ -68,7 +68,7 @@ test("aborts, retries and finally dead-letters a message whose handler exceeds h
   expect(broker.messages(dead)).toMatchObject([{ text: "hangs", attributes: { "x-delivery-attempt": "2" } }]);
 });
 
-test("abandons a handler that ignores its timeout, and discards its late ack and checkpoint", async () => {
+test("ignores a late ack or checkpoint from a handler that has timed out", async () => {
   const { danube, broker } = await world();
   const orders = await danube.subscribe(billing);
   await broker.publish(topic, "first", { key: "k" });

@@ -27,7 +27,7 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
 describe("broker support for key-shared subscriptions", () => {
   const transports = ["socket", "node"] as const;
 
-  test.each(transports)("rejects a new subscription with UNSUPPORTED on old brokers (%s)", async (transport) => {
+  test.each(transports)("rejects a key-shared subscription on older brokers (%s)", async (transport) => {
     const { subscribe } = client(await start({ generation: "0.7" }), { transport });
     await expect(subscribe()).rejects.toMatchObject({
       code: "UNSUPPORTED",
@@ -36,13 +36,13 @@ describe("broker support for key-shared subscriptions", () => {
   });
 
   // The broker would accept the consumer and distribute messages regardless of their keys.
-  test.each(transports)("cannot join a shared subscription as key-shared on old brokers (%s)", async (transport) => {
+  test.each(transports)("does not fall back to shared mode on older brokers (%s)", async (transport) => {
     const { subscribe } = client(await start({ generation: "0.7" }), { transport });
     await subscribe({ type: "shared" });
     await expect(subscribe()).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
-  test.each(transports)("delivers messages on brokers that support key-shared (%s)", async (transport) => {
+  test.each(transports)("delivers messages if the broker supports key-shared mode (%s)", async (transport) => {
     const broker = await start();
     const { subscribe } = client(broker, { transport });
     const subscription = await subscribe();
@@ -51,7 +51,7 @@ describe("broker support for key-shared subscriptions", () => {
   });
 });
 
-test("warns once about key-shared on a reliable topic, and never on a non-reliable topic", async () => {
+test("warns about a key-shared subscription only if the topic is reliable", async () => {
   const broker = await start();
   const other = "/default/other";
   await broker.createTopic(other, { dispatch: "non-reliable" });
@@ -71,7 +71,7 @@ test("warns once about key-shared on a reliable topic, and never on a non-reliab
   expect(warnings()).toEqual(["KEY_SHARED_UNRELIABLE"]);
 });
 
-test("follows a topic across repeated moves", async () => {
+test("keeps consuming when a topic moves between brokers repeatedly", async () => {
   const broker = await start({ brokers: 2 });
   const { subscribe } = client(broker);
   const subscription = await subscribe();
@@ -87,7 +87,7 @@ test("follows a topic across repeated moves", async () => {
   expect(handled).toEqual(["0", "1", "2"]);
 });
 
-test('the "keys" option requires a key-shared subscription and a non-empty array of non-empty strings', async () => {
+test('validates the "keys" option', async () => {
   const { subscribe } = client(await start());
   await expect(subscribe({ type: "shared", keys: ["a"] })).rejects.toThrow(/"keys" requires "type" to be key-shared/);
   for (const keys of ["a", [], [""], [1]]) {
@@ -95,10 +95,10 @@ test('the "keys" option requires a key-shared subscription and a non-empty array
   }
 });
 
-describe("a key-shared consumer that leaves", () => {
+describe("a key-shared consumer that stops", () => {
   const texts = Array.from({ length: 60 }, (_, i) => String(i));
 
-  test("handles the messages it has already received, while other consumers receive the remaining ones", async () => {
+  test("loses no messages when one of two key-shared consumers stops", async () => {
     const broker = await start();
     const [leaving, staying] = [client(broker), client(broker)];
     const { send } = await staying.danube.createProducer({ topic });
@@ -127,7 +127,7 @@ describe("a key-shared consumer that leaves", () => {
     expect(leaving.warnings()).not.toContain("MESSAGES_MISSED");
   });
 
-  test("warns with MESSAGES_MISSED if it closes with unhandled messages", async () => {
+  test("emits MESSAGES_MISSED when a key-shared consumer closes with unhandled messages", async () => {
     const broker = await start();
     const { subscribe, warnings } = client(broker);
     const subscription = await subscribe();

@@ -5,7 +5,7 @@ import { startBroker } from "../../../src/entries/testing.ts";
 
 // The broker processes the first ReceiveMessages after the client has abandoned it and opened another stream. The
 // broker would end the new stream in favor of the abandoned one, leaving the consumer on standby forever.
-test("stays attached when the broker is late to process an abandoned ReceiveMessages call", async () => {
+test("stays attached when an abandoned ReceiveMessages call reaches the broker late", async () => {
   await using broker = await startBroker();
   const topic = "/default/late-stream";
   await broker.createTopic(topic);
@@ -24,7 +24,7 @@ test("stays attached when the broker is late to process an abandoned ReceiveMess
   expect(subscription.status().handled).toBe(1);
 });
 
-test("a consumer with a generated name reclaims its stream instead of going on standby", async () => {
+test("a consumer reclaims its stream if another client uses the same generated name", async () => {
   await using broker = await startBroker();
   const topic = "/default/taken-stream";
   await broker.createTopic(topic);

@@ -41,7 +41,7 @@ async function start(generation: BrokerGeneration, policy: Partial<FailurePolicy
   };
 }
 
-test.concurrent("does not dead-letter a long-running message after a lost connection and one nack", async () => {
+test.concurrent("does not dead-letter a long-running job after one lost connection and one nack", async () => {
   // One less than for the intent "event_stream": the third failure dead-letters the message.
   const policy = { maxRedeliveryCount: 2, poisonPolicy: "dead-letter", deadLetterTopic: dead } as const;
   await using world = await start("0.17", policy);
@@ -69,7 +69,7 @@ test.concurrent("does not dead-letter a long-running message after a lost connec
 }, 60_000);
 
 test.concurrent.each(["shared", "exclusive", "key-shared"] as const)(
-  "%s: delivers each message once and keeps the stream open during a long-running handler",
+  "keeps the stream open during a long-running handler (%s)",
   async (type) => {
     await using world = await start("0.17");
     const { broker, subscribe } = world;
@@ -114,7 +114,7 @@ test.concurrent.each([
   ["shared", true],
   ["exclusive", false],
 ] as const)(
-  "%s: when another consumer acknowledges the message, the handler's signal.aborted is %s",
+  "when another %s consumer acknowledges the message, the handler's signal.aborted is %s",
   async (type, isLost) => {
     await using world = await start("0.17");
     const { broker, subscribe, ack } = world;

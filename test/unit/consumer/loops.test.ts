@@ -45,7 +45,7 @@ describe("a message loop", () => {
     ]);
   });
 
-  test("acknowledges the current message and leaves the rest queued after stop()", async () => {
+  test("ends the loop after the current message when stop() is called", async () => {
     const { loop, come, partition, dispatcher, queue } = setUp();
     come(0, 1);
     for await (const _ of loop()) {
@@ -65,7 +65,7 @@ describe("a message loop", () => {
     expect([partition.handled, queue.size()]).toEqual([[], 2]);
   });
 
-  test("requeues the current message when the loop exits through break or an exception", async () => {
+  test("requeues the current message when the loop body breaks or throws", async () => {
     const { loop, come, partition } = setUp();
     come(0, 1);
     for await (const _ of loop()) {
@@ -128,7 +128,7 @@ describe("a message loop", () => {
     expect((await loop().next()).value.payload).toBe("m0");
   });
 
-  test("throws the error that failed the subscription", async () => {
+  test("throws from the loop when the subscription fails", async () => {
     const { loop, fail } = setUp();
     const next = loop().next();
     fail(new DanubeError("PERMISSION_DENIED", "no longer"));
@@ -149,7 +149,7 @@ describe("a message loop", () => {
 });
 
 describe("batches", () => {
-  test("yields the available messages and acknowledges them when the next batch is requested", async () => {
+  test("acknowledges a batch when the next batch is requested", async () => {
     const { batches, come, partition } = setUp();
     come(0, 1, 2);
     const all = batches({ limit: 2 });

@@ -5,7 +5,7 @@ import { startBroker } from "../../../src/entries/testing.ts";
 
 // If the acknowledgement were retried against the dead broker for 30 s, close() would wait until its timeout, although
 // the new owner has already redelivered the message.
-test("an ack pending on a dead broker does not delay close() after a failover", async () => {
+test("close() does not wait for an ack that was sent to a dead broker", async () => {
   await using broker = await startBroker({ brokers: 2, failoverMs: 100 });
   const topic = "/default/lost-acknowledgement";
   await broker.createTopic(topic);

@@ -39,7 +39,7 @@ test("uses the previous consumer ID to unblock the topic when a Subscribe respon
   await relay.close();
 }, 30_000);
 
-test("completes an in-flight Subscribe call after an abort so that the topic is not blocked", async () => {
+test("an abort during a Subscribe call does not block the topic", async () => {
   await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
   const topic = "/default/given-up";
   await broker.createTopic(topic);
@@ -80,7 +80,7 @@ describe("a Subscribe request that reaches the broker after its consumer has clo
     return danube;
   }
 
-  test.each(["shared", "key-shared"] as const)("does not divert messages from other consumers: %s", async (type) => {
+  test.each(["shared", "key-shared"] as const)("does not divert messages from other %s consumers", async (type) => {
     await using broker = await startBroker({ faults: ["unread-stream-blocks-topic"] });
     await using danube = await subscribeLate(broker, type);
     const other = await danube.subscribe({ topic, subscription: "s", type });
@@ -94,7 +94,7 @@ describe("a Subscribe request that reaches the broker after its consumer has clo
   test.each([
     ["if the broker tracks consumers by stream", "0.17", "key-shared"],
     ["if another process may use the same name", "0.15", "exclusive"],
-  ] as const)("does not open a stream to clean up the consumer %s", async (_, generation, type) => {
+  ] as const)("does not open a stream to clean up a closed consumer %s", async (_, generation, type) => {
     await using broker = await startBroker({ generation });
     await using _danube = await subscribeLate(broker, type);
     const streams = broker.calls("ReceiveMessages");

@@ -41,7 +41,7 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
     isRecent: publishedAt.getTime() > 0,
   });
 
-  test("does not affect the message in retries or the dead-letter topic", async () => {
+  test("passes the unmodified message to retries and to the dead-letter topic", async () => {
     const dead = `/default/letters${topics}`;
     const { subscription } = await withMessage({ deadLetter: dead });
     const seen: unknown[] = [];
@@ -55,7 +55,7 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
     expect(broker.messages(dead)).toMatchObject([{ text: whole.text, attributes: { step: "1" } }]);
   });
 
-  test("does not affect the message passed to a deadLetter function or a later loop", async () => {
+  test("passes the unmodified message to a deadLetter function and to a later loop", async () => {
     const letters: unknown[] = [];
     const deadLetter = (message: Message) => {
       letters.push(contentOf(message));
@@ -76,7 +76,7 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
   });
 });
 
-test("decodes the payload from fresh bytes on each attempt", async () => {
+test("decodes the payload from a fresh copy of the bytes on each attempt", async () => {
   const decode = (bytes: Uint8Array) => {
     const value = JSON.parse(new TextDecoder().decode(bytes)) as { n: number[] };
     bytes.fill(0);
@@ -98,7 +98,7 @@ test("decodes the payload from fresh bytes on each attempt", async () => {
 });
 
 describe.each([
-  ["bytes", undefined],
+  ["binary", undefined],
   ["JSON", json("copies")],
 ])("a message with a %s payload", (_, schema) => {
   test.each([
@@ -119,8 +119,8 @@ describe.each([
 });
 
 test.each<[string, (message: Message<unknown>) => unknown]>([
-  ["spreading", (message) => ({ ...message })],
-  ["rest properties", ({ attributes: _, ...rest }) => rest],
+  ["object spread", (message) => ({ ...message })],
+  ["rest destructuring", ({ attributes: _, ...rest }) => rest],
   ["Object.assign", (message) => Object.assign({}, message)],
   ["Object.entries", (message) => Object.fromEntries(Object.entries(message))],
   ["structuredClone", (message) => structuredClone(message)],

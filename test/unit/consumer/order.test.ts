@@ -18,7 +18,7 @@ function setUp() {
   };
 }
 
-test("preserves message order after breaking out of a batch loop and then a message loop", async () => {
+test("preserves message order after breaking out of two consecutive loops", async () => {
   const { come, loop, dispatcher, rest } = setUp();
   come(0, 1, 2);
   for await (const _ of batchesOf(dispatcher, () => false)) {
@@ -30,7 +30,7 @@ test("preserves message order after breaking out of a batch loop and then a mess
   expect(rest()).toEqual([0, 1, 2]);
 });
 
-test("when run() ends during a long retry delay, requeues the message immediately and in order", async () => {
+test("requeues a message immediately if run() ends during a long retry delay", async () => {
   const { come, run, rest } = setUp();
   come(0, 1, 2);
   const over = new AbortController();
@@ -43,7 +43,7 @@ test("when run() ends during a long retry delay, requeues the message immediatel
   expect(rest()).toEqual([0, 1, 2]);
 }, 5_000);
 
-test("when run() ends during a short retry delay, requeues the message in order", async () => {
+test("preserves message order if run() ends during a short retry delay", async () => {
   const { come, run, rest } = setUp();
   come(0, 1, 2);
   const over = new AbortController();

@@ -10,7 +10,7 @@ import { connection } from "../testing/consumers/world.ts";
 
 const subscription = "s";
 
-test.concurrent("reattaches within seconds if another client subscribes but opens no stream", async ({ expect }) => {
+test.concurrent("reattaches after another client subscribes without opening a stream", async ({ expect }) => {
   await using broker = await startBroker();
   const topicName = "/default/followed-up";
   await broker.createTopic(topicName);
@@ -51,7 +51,7 @@ test.concurrent("a standby consumer does not take messages from the active one",
   await Promise.all(clients.map((danube) => danube.close()));
 }, 40_000);
 
-test.concurrent("immediately redelivers, in order, messages that were sent to another stream", async ({ expect }) => {
+test.concurrent("immediately recovers messages that were sent to another stream", async ({ expect }) => {
   await using broker = await startBroker();
   const relay = await startRelay(broker.urls[0] as string);
   const topicName = "/default/meanwhile";

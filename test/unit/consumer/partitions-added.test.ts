@@ -10,7 +10,7 @@ vi.mock("../../../src/lib/sleep.ts", async (original) => {
   return { ...real, sleep: (ms: number, signal?: AbortSignal) => real.sleep(ms === 60_000 ? 500 : ms, signal) };
 });
 
-test("consumes partitions that are added later, even if the first Subscribe call fails", async () => {
+test("retries a failed Subscribe call for a newly added partition", async () => {
   await using broker = await startBroker({ brokers: 2 });
   await using danube = connect({ brokers: broker.urls, onEvent: () => {} });
   const topic = "/default/growing";
@@ -28,11 +28,11 @@ test("consumes partitions that are added later, even if the first Subscribe call
   expect(seen).toEqual(new Set([0, 1, 2, 3]));
 });
 
-describe("messages in new partitions", () => {
+describe("newly added partitions", () => {
   const topic = "/default/orders";
   const grown = { topic, partitions: 4, grow: true };
 
-  test.each(["0.17", "0.19"] as const)("reach running and stopped subscriptions on Danube %s", async (generation) => {
+  test.each(["0.17", "0.19"] as const)("delivers messages from new partitions (Danube %s)", async (generation) => {
     const { danube, broker, admin } = await world({ generation, faults: generation, brokers: 3 });
     await broker.createTopic(topic, { partitions: 2 });
     await admin.subscriptions.setFailurePolicy(topic, "stopped", { ackTimeoutMs: 77_000 });
@@ -51,7 +51,7 @@ describe("messages in new partitions", () => {
     expect([await admin.subscriptions.list(topic), warningsOf(danube)]).toEqual([["stopped"], []]);
   });
 
-  test("reach a running subscription if another client added the partitions", async () => {
+  test("delivers messages from partitions that another client added", async () => {
     const { danube, broker } = await world();
     await broker.createTopic(topic, { partitions: 2 });
     const orders = await danube.subscribe({ topic, subscription: "billing" });
@@ -67,7 +67,7 @@ describe("messages in new partitions", () => {
     ["a name with a slash", "0.19", "reliable", "shop/billing", /shop\/…/],
     ["a non-reliable topic", "0.19", "non-reliable", "billing", /up to a minute/],
   ] as const)(
-    "cause a warning from createProducer() if a subscription may miss them (%s)",
+    "createProducer() warns if a subscription may miss messages in new partitions (%s)",
     async (why, generation, dispatch, subscription, words) => {
       const { danube, broker, admin } = await world({ generation });
       await broker.createTopic(topic, { partitions: 2, dispatch });

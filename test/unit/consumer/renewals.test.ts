@@ -80,9 +80,7 @@ test.concurrent.each(cases)(
   60_000,
 );
 
-test.concurrent("a consumer that takes over during a stream renewal receives unacknowledged messages first", async ({
-  expect,
-}) => {
+test.concurrent("preserves message order when a consumer takes over during a stream renewal", async ({ expect }) => {
   const broker = await startBroker();
   await broker.createTopic(topic);
   const { danube, subscription: before } = await subscribed(broker, "exclusive");

@@ -43,7 +43,7 @@ const witnesses = async ({ subscriptions }: Admin) =>
 const repaired = (events: readonly DanubeEvent[]) => events.filter(({ type }) => type === "subscription-repaired");
 const warnings = (events: readonly DanubeEvent[]) => events.filter(({ type }) => type === "warning");
 
-test("sets a long ack timeout on a new subscription and keeps the policy of an existing one", async () => {
+test("sets a long ack timeout only if the subscription has no failure policy", async () => {
   const { admin, danube } = await start();
   await read(danube, { admin });
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({
@@ -56,7 +56,7 @@ test("sets a long ack timeout on a new subscription and keeps the policy of an e
 });
 
 test.each(["exclusive", "shared"] as const)(
-  "recreates a stalled %s subscription and recovers the messages published during the repair",
+  "recreates a stalled %s subscription without losing messages published during the repair",
   { timeout: 60_000 },
   async (type) => {
     const { broker, admin, danube, events } = await start({ faults: ["resumed-subscription-stops"] });
@@ -99,7 +99,7 @@ test.each(["exclusive", "shared"] as const)(
   },
 );
 
-test("does not repair offset gaps on Danube 0.17, where expired and cancelled messages also cause gaps", async () => {
+test("does not try to repair offset gaps on Danube 0.17", async () => {
   const { broker, admin, danube, events } = await start({ generation: "0.17", faults: ["lag-is-lost"] });
   const asked: string[] = [];
   const watched = { ...admin, topics: { ...admin.topics, unload: async () => void asked.push("unload") } };
@@ -139,7 +139,7 @@ test("moves the topic to recover skipped messages when sharedStorage is set", {
 });
 
 test.each(["exclusive", "shared"] as const)(
-  "warns when recreating a stopped %s subscription deletes its backlog",
+  "warns about a lost backlog after recreating a stalled %s subscription",
   { timeout: 60_000 },
   async (type) => {
     const { broker, admin, danube, events } = await start({ faults: ["resumed-subscription-stops"] });
@@ -226,7 +226,7 @@ test("keeps consuming if the stalled subscription cannot be deleted", patience, 
 });
 
 test.each(["exclusive", "shared", "key-shared"] as const)(
-  "does not repair a subscription whose messages go to another process: %s",
+  "does not repair a subscription whose messages are delivered to another process (%s)",
   patience,
   async (type) => {
     const { broker, admin, danube } = await start();
@@ -249,7 +249,7 @@ test.each(["exclusive", "shared", "key-shared"] as const)(
   },
 );
 
-test("rejects after createTimeoutMs if the admin API does not respond", async () => {
+test("subscribe() rejects with TIMEOUT if the admin API does not respond", async () => {
   const { admin, danube } = await start();
   const answer = Promise.withResolvers<undefined>();
   const silent = { ...admin, subscriptions: { ...admin.subscriptions, failurePolicy: () => answer.promise } };
@@ -261,7 +261,7 @@ test("rejects after createTimeoutMs if the admin API does not respond", async ()
 test.each([
   [{ admin: "http://127.0.0.1:50051" }, /connectAdmin/],
   [{ sharedStorage: true }, /requires "admin"/],
-])("rejects the options %j", async (options, words) => {
+])("rejects invalid repair options: %j", async (options, words) => {
   const { danube } = await start();
   await expect(danube.subscribe({ ...names, ...(options as object) })).rejects.toThrow(words);
 });
@@ -282,7 +282,7 @@ describe("with a cursor past the end of the log", () => {
     return (text) => void broker.publish(topic, text);
   }
 
-  test("recreates a subscription that already blocks its topic before subscribing", patience, async () => {
+  test("subscribe() recreates a subscription that is blocking its topic", patience, async () => {
     const trial = await start({ faults: "0.15.1" });
     const { danube, admin, broker, events } = trial;
     const publish = await strand(trial);
@@ -330,7 +330,7 @@ describe("with a cursor past the end of the log", () => {
   });
 });
 
-test("a subscription whose acknowledgements are delayed is not recreated", patience, async () => {
+test("does not recreate a subscription whose acknowledgements are delayed", patience, async () => {
   const { danube, admin, broker, events } = await start();
   const texts = await read(danube, { admin, type: "exclusive" });
   await expect.poll(() => witnesses(admin)).toHaveLength(1);
@@ -351,7 +351,7 @@ test("a subscription whose acknowledgements are delayed is not recreated", patie
   expect([texts.length, repaired(events)]).toEqual([11, []]);
 });
 
-test("repairs a resumed subscription that stalls after passing its first probe", { timeout: 60_000 }, async () => {
+test("repairs a subscription that stalls some time after its topic has moved", { timeout: 60_000 }, async () => {
   const { danube, admin, broker, events } = await start({ faults: ["resumed-subscription-stops"] });
   const texts = await read(danube, { admin, type: "exclusive" });
   await broker.moveTopic(topic, 1);

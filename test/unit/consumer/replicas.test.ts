@@ -60,7 +60,7 @@ async function start(generation: BrokerGeneration, takesMs: number, options: Bro
 const generations = ["0.15", "0.17"] as const;
 
 test.concurrent.each(generations)(
-  "%s: two standbys do not interrupt a long-running handler on the active replica",
+  "standby replicas do not interrupt a long-running handler on the active replica (Danube %s)",
   async (generation) => {
     await using world = await start(generation, 12_000);
     const { broker, replicas, owners, add } = world;
@@ -83,7 +83,7 @@ test.concurrent.each(generations)(
 );
 
 test.concurrent.each(generations)(
-  "%s: a standby takes over when the active replica disconnects",
+  "a standby replica takes over when the active replica disconnects (Danube %s)",
   async (generation) => {
     await using world = await start(generation, 10);
     const { broker, add } = world;
@@ -100,7 +100,7 @@ test.concurrent.each(generations)(
 );
 
 test.concurrent.each(generations)(
-  "%s: the active replica stays active when the topic moves",
+  "the active replica stays active when the topic moves to another broker (Danube %s)",
   async (generation) => {
     await using world = await start(generation, 15_000, { brokers: 2 });
     const { broker, replicas, add } = world;

@@ -36,7 +36,7 @@ function held() {
   };
 }
 
-test("handles messages in order per key and concurrently across keys, up to the concurrency limit", async () => {
+test("handles different keys concurrently while preserving the order within each key", async () => {
   const { run, comeWith, partition } = setUp();
   const { begun, handler, end } = held();
   comeWith("a", "a", "b", "c", undefined);
@@ -55,7 +55,7 @@ test("handles messages in order per key and concurrently across keys, up to the 
   expect(begun.indexOf("m1")).toBeGreaterThan(begun.indexOf("m0"));
 });
 
-test('handles messages serially if "order" is "partition" and concurrently if it is "none"', async () => {
+test('limits concurrency according to the "order" option', async () => {
   for (const [order, expected] of [
     ["partition", ["m0"]],
     ["none", ["m0", "m1", "m2"]],
@@ -74,7 +74,7 @@ test('handles messages serially if "order" is "partition" and concurrently if it
 });
 
 describe("when a handler fails", () => {
-  test("retries the message and blocks only its key", async () => {
+  test("blocks only the key of the message that is being retried", async () => {
     const { run, comeWith, partition, events } = setUp();
     comeWith("a", "a", "b");
     const seen: string[] = [];
@@ -128,7 +128,7 @@ describe("when a handler fails", () => {
     expect(partition.handled).toEqual([1, 0]);
   });
 
-  test("rejects run() when parked messages fill half of the delivery window", async () => {
+  test("run() rejects when parked messages fill half of the delivery window", async () => {
     const { run, comeWith, partition, queue } = setUp();
     comeWith(...Array(8).fill(undefined));
     const cause = new Error("database away");
@@ -177,7 +177,7 @@ test("stop() lets in-flight handlers finish and keeps queued messages in order",
   expect(rest()).toEqual([1, 2]);
 });
 
-test("aborts the handler and does not retry when another process takes over", async () => {
+test("aborts the handler when another process takes over the subscription", async () => {
   const { run, partition, dispatcher, queue, events } = setUp();
   const delivery = partition.give(0);
   queue.push(delivery);
@@ -223,11 +223,11 @@ describe("the delay before a retry", () => {
     return times.slice(1).map((time, i) => time - (times[i] as number));
   }
 
-  test.each([{}, { retries: () => 5 }])("equals the delayMs passed to nack() (run options: %o)", async (options) => {
+  test.each([{}, { retries: () => 5 }])("waits for the delay passed to nack() (options: %o)", async (options) => {
     expect(await delaysOf(2, ({ nack }) => nack({ delayMs: 7_000 }), options)).toEqual([7_000, 7_000]);
   });
 
-  test("doubles from 100 ms up to 30 s, and jitter reduces it by up to half", async () => {
+  test("backs off exponentially from 100 ms to 30 s, with jitter", async () => {
     const delays = await delaysOf(14, () => Promise.reject(new Error("not yet")), { retries: 14 });
     const ceilings = [100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000, 30_000, 30_000, 30_000, 30_000];
     expect(delays).toHaveLength(ceilings.length);

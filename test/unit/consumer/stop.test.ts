@@ -69,7 +69,7 @@ describe.each(readers)("%s", (_, read) => {
     await broker.acknowledged(topic, "s", 1_000);
   });
 
-  test("if stop() is called while nothing is reading, only the next read ends immediately", async () => {
+  test("calling stop() on an idle subscription ends only the next read", async () => {
     const { topic, subscription } = await open();
     await broker.publish(topic, "one");
     await read(subscription, () => subscription.stop());
@@ -83,7 +83,7 @@ describe.each(readers)("%s", (_, read) => {
     expect(seen).toEqual(["two"]);
   });
 
-  test("rejects with CLOSED after a key-shared subscription was stopped", async () => {
+  test("rejects reads from a stopped key-shared subscription with CLOSED", async () => {
     const { topic, subscription } = await open({ type: "key-shared" });
     const reading = read(subscription, () => subscription.stop());
     await broker.publish(topic, "one");
@@ -127,7 +127,7 @@ test("a timeout passed to stop() does not abort the next run()", async () => {
   expect(wasAborted).toBe(false);
 });
 
-test("stop() can be passed as an event listener and rejects invalid options", async () => {
+test("stop() can be used as an event listener", async () => {
   const { subscription } = await open();
   const process = new EventEmitter();
   process.once("SIGTERM", subscription.stop);
@@ -144,7 +144,7 @@ describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() ca
   test.each([
     ["time", () => ({ forMs: 300 })],
     ["signal", () => ({ signal: AbortSignal.timeout(300) })],
-  ])("the next run() reports a stop() called while the previous run was ending (reason: %s)", async (reason, round) => {
+  ])("applies stop() to the next run() if the current run() is ending (reason: %s)", async (reason, round) => {
     const { topic, subscription } = await open({ type });
     await broker.publish(topic, "one");
     await expect.poll(() => subscription.status().received).toBe(1);
@@ -157,7 +157,7 @@ describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() ca
   });
 });
 
-test("the next run() reports a stop() that was called during a run that rejected", async () => {
+test("applies stop() to the next run() if the current run() rejects", async () => {
   const { topic, subscription } = await open();
   for (let i = 0; i < 5; i++) {
     await broker.publish(topic, String(i));

@@ -18,7 +18,7 @@ test.each([
 test.each([
   ["0.19", "ManageTopic"],
   ["0.15", "Danube 0.17"],
-] as const)("on Danube %s, warns that deleting the subscription requires %s", async (generation, why) => {
+] as const)("on Danube %s, warns that deleting a temporary subscription requires %s", async (generation, why) => {
   const { danube, broker } = await world({ generation });
   broker.fault({ rpc: "Unsubscribe", ...denied });
   await (await danube.subscribe(page)).close();
@@ -30,7 +30,7 @@ test.each([
   ["0.19", "billing", false],
   ["0.19", "shop/billing", false],
   ["0.15", "billing", true],
-] as const)("on %s, keeps the existing subscription %s (admin: %s)", async (generation, subscription, hasAdmin) => {
+] as const)("keeps a pre-existing subscription (%s, %s, admin: %s)", async (generation, subscription, hasAdmin) => {
   const { danube, broker, admin } = await world({ generation });
   const durable = { topic: "/default/durable", subscription };
   await (await danube.subscribe({ ...durable, create: { dispatch: "reliable" } })).close();

@@ -33,7 +33,7 @@ async function wayTo(url: string) {
 
 // The broker accepts ReceiveMessages, but its response is lost. When the same consumer opens another stream, the broker
 // redelivers the messages of the lost stream only after the 30 s ack timeout, so later messages could overtake them.
-test("redelivers the messages of a lost stream immediately, ahead of newer messages", async () => {
+test("redelivers the messages of a lost stream before newer messages", async () => {
   await using broker = await startBroker();
   await using way = await wayTo(broker.urls[0] as string);
   const topic = "/default/unread-stream";

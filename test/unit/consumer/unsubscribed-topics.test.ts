@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import type { Cluster } from "../../../src/cluster/cluster.ts";
 import { watchUnsubscribedTopics } from "../../../src/consumer/unsubscribed-topics.ts";
 
-test("tracks at most 1,000 topics for the no-subscription warning and evicts the oldest", async () => {
+test("tracks at most 1,000 topics that have no subscription", async () => {
   const warn = vi.fn();
   const ownership = { owner: () => Promise.reject(new Error("unavailable")) };
   const topics = watchUnsubscribedTopics({ ownership, events: { warn } } as unknown as Cluster, () => false);

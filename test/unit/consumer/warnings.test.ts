@@ -32,7 +32,7 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
   return { danube, events, told };
 }
 
-test("TOPIC_MISSING: waits for a topic that does not exist", async () => {
+test("TOPIC_MISSING: waits for a missing topic to be created", async () => {
   const broker = await start();
   const { danube, told } = client(broker);
   const subscribing = danube.subscribe({ topic, subscription: "s" });
@@ -47,7 +47,7 @@ test("rejects with TOPIC_NOT_FOUND if the topic is not created in time", async (
   await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
 });
 
-test("rejects with TOPIC_NOT_FOUND even if the deadline expires while polling for the topic", async () => {
+test("rejects with TOPIC_NOT_FOUND if createTimeoutMs expires during a topic lookup", async () => {
   const broker = await start();
   const { danube, told } = client(broker);
   const subscribing = danube.subscribe({ topic, subscription: "s", createTimeoutMs: 8_000 });
@@ -56,7 +56,7 @@ test("rejects with TOPIC_NOT_FOUND even if the deadline expires while polling fo
   await expect(subscribing).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
 });
 
-test("TOPIC_MISSING: waits for a deleted topic instead of recreating it", async () => {
+test("TOPIC_MISSING: does not recreate a topic that was deleted", async () => {
   const broker = await start();
   const { danube, events, told } = client(broker);
   const subscription = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
@@ -72,7 +72,7 @@ test("TOPIC_MISSING: waits for a deleted topic instead of recreating it", async 
 });
 
 test.each([undefined, 2])(
-  "TOPIC_MISSING: recreates a topic lost in a broker restart, with %s partitions",
+  "TOPIC_MISSING: recreates a topic that was lost in a broker restart (partitions: %s)",
   async (partitions) => {
     const broker = await start();
     const { danube, told } = client(broker);
@@ -161,7 +161,7 @@ test("MESSAGES_DROPPED: buffers at most 10,000 messages of a non-reliable topic"
   expect(texts).toEqual(["5"]);
 });
 
-test("SUBSCRIPTION_BEHIND: pauses a reliable subscription that is not being read, and loses no messages", async () => {
+test("SUBSCRIPTION_BEHIND: applies backpressure when a reliable subscription is not being read", async () => {
   const broker = await start({ maxUnackedMessages: 100 });
   await broker.createTopic(topic);
   const { danube, told } = client(broker);
@@ -217,7 +217,7 @@ test("CLOSE_WAITS: warns while close() waits for a missing ack()", async () => {
   await broker.acknowledged(topic, "s");
 });
 
-test("standby: the newest consumer is active, and the previous one takes over when it closes", async () => {
+test("a standby consumer takes over when the active consumer closes", async () => {
   const broker = await start();
   await broker.createTopic(topic);
   const [one, other] = [client(broker), client(broker)];

@@ -23,13 +23,13 @@ const acts: readonly Act[] = [abort, silence, ...closeProducer, ...closeClient];
 const atEveryTimer = everyTimer();
 
 describe.each(producers)("a producer: $name", (scenario) => {
-  test.each(acts)("settles without leaks when $name", async (act) => {
+  test.each(acts)("settles all promises and leaks no resources when $name", async (act) => {
     expect(await atEveryTimer(scenario, act, acts.indexOf(act))).toBeGreaterThan(5 * seeds);
   });
 });
 
 describe.each(others)("$name", (scenario) => {
-  test.each([silence, ...closeClient])("settles without leaks when $name", async (act) => {
+  test.each([silence, ...closeClient])("settles all promises and leaks no resources when $name", async (act) => {
     expect(await atEveryTimer(scenario, act, acts.indexOf(act))).toBeGreaterThan(5 * seeds);
   });
 });

@@ -17,7 +17,7 @@ afterAll(() => broker.close());
 const many = Array.from({ length: 16 }, (_, index) => index);
 
 test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
-  ["a topic with 16 partitions", (danube) => danube.subscribe({ topic: "/default/wide", subscription: "s" })],
+  ["16 partitions", (danube) => danube.subscribe({ topic: "/default/wide", subscription: "s" })],
   [
     "16 subscriptions with one signal",
     (danube, signal) =>
@@ -51,7 +51,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
       await subscription.run(fail, { concurrency: 50, order: "none", retries: 1, limit: 50 });
     },
   ],
-])("adds at most ten listeners to any signal for %s", async (_, use) => {
+])("adds at most ten abort listeners per signal when there are %s", async (_, use) => {
   let most = 0;
   const { addEventListener } = EventTarget.prototype;
   const spy = vi.spyOn(EventTarget.prototype, "addEventListener").mockImplementation(function (

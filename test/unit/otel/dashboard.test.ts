@@ -65,7 +65,7 @@ function find(name: string, matchers: string): Series[] {
 }
 
 test.each(panels.flatMap(({ title, targets }) => targets.map((query): [string, Query] => [title, query])))(
-  "panel %s queries exported metrics: %o",
+  "the %s panel queries only exported metrics: %o",
   (_, { expr, legendFormat }) => {
     const selectors = [...expr.matchAll(/(\w*)\{([^}]*)\}/g)];
     expect(selectors).not.toEqual([]);

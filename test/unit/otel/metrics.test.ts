@@ -52,7 +52,7 @@ test("reports the number of queued and in-flight messages", async () => {
   });
 });
 
-test("does not count messages rejected by the client as sent", async () => {
+test("excludes locally rejected messages from the sent message count", async () => {
   const topic = "/default/unsent";
   const { send } = await newClient().createProducer({ topic });
   await expect(send("x".repeat(5_000_000))).rejects.toThrow();
@@ -61,7 +61,7 @@ test("does not count messages rejected by the client as sent", async () => {
   expect(metrics.filter((name) => name.includes('error_type="MESSAGE_TOO_LARGE"'))).not.toEqual([]);
 });
 
-test("sums metrics across clients and keeps counter values after a client closes", async () => {
+test("sums metrics across multiple clients", async () => {
   const topic = "/default/troubles";
   const options = { topic, subscription, create: { dispatch: "reliable" } } as const;
   const [first, second] = [newClient(), newClient()];

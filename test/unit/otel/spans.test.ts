@@ -41,7 +41,7 @@ async function subscribed(...texts: string[]) {
 }
 
 describe("send", () => {
-  test("creates a child of the active span and adds the trace context to the message attributes", async () => {
+  test("creates a send span as a child of the active span", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic, name: "web", partitions: 1 });
     let around: string | undefined;
@@ -75,7 +75,7 @@ describe("send", () => {
     expect(sdk.ended("send", topic)).toMatchObject([{ kind: "CLIENT", links: [foreign] }]);
   });
 
-  test("records one span with the resend count for a retried send", async () => {
+  test("records a single span for a retried send", async () => {
     const topic = newTopic();
     const { send } = await danube.createProducer({ topic });
     broker.fault({ rpc: "SendMessage", code: 14 });
@@ -83,7 +83,7 @@ describe("send", () => {
     expect(sdk.ended("send", topic)).toMatchObject([{ attributes: { "messaging.danube.message.resend_count": 1 } }]);
   });
 
-  test("records the error code and outcome of a failed send, and still rejects", async () => {
+  test("records the error code and outcome of a failed send", async () => {
     const topic = newTopic();
     const producer = await danube.createProducer({ topic });
     await expect(producer.send("x".repeat(5_000_000))).rejects.toMatchObject({ code: "MESSAGE_TOO_LARGE" });
@@ -95,7 +95,7 @@ describe("send", () => {
     expect(sdk.ended("send", topic)).toHaveLength(1);
   });
 
-  test("traces writable() writes, and still resolves send() before a later flush()", async () => {
+  test("records a send span for a message written through writable()", async () => {
     const topic = newTopic();
     const { send, flush, writable } = await danube.createProducer({ topic });
     const writer = writable().getWriter();
@@ -136,7 +136,7 @@ describe("process and ack", () => {
     expect(settled).toMatchObject({ kind: "CLIENT", parent: processed?.own, attributes: server() });
   });
 
-  test("continues another client's trace, or starts a new one if traceparent is invalid", async () => {
+  test("continues another client's trace only if the traceparent attribute is valid", async () => {
     const { topic, orders } = await subscribed();
     await using other = connect(broker.urls[0] as string);
     const { send } = await other.createProducer({ topic });
@@ -149,7 +149,7 @@ describe("process and ack", () => {
     ]);
   });
 
-  test("uses the active span as the parent and links to the send span", async () => {
+  test("makes the process span a child of the active span", async () => {
     const { topic, orders } = await subscribed("a", "b");
     let around: string | undefined;
     await api.trace.getTracer("test").startActiveSpan("a job", async (span) => {
@@ -164,7 +164,7 @@ describe("process and ack", () => {
     expect(sdk.ended("process", topic)).toMatchObject(links);
   });
 
-  test("records a span per handler attempt but counts the message as consumed once", async () => {
+  test("records one span for each handler attempt", async () => {
     const { topic, orders } = await subscribed("a");
     const handler = async ({ attempt }: { attempt: number }) => {
       if (attempt === 1) {
@@ -198,7 +198,7 @@ describe("process and ack", () => {
 });
 
 describe("a message loop", () => {
-  test("runs each iteration in the context of its message", async () => {
+  test("runs each loop iteration in the trace context of its message", async () => {
     const { topic, orders } = await subscribed("a", "b", "c");
     const spans: unknown[] = [];
     async function loop() {
@@ -226,7 +226,7 @@ describe("a message loop", () => {
     expect(sdk.ended("process", topic).map(({ own }) => own)).toEqual(spans);
   });
 
-  test("propagates the message's trace context to work that the loop body does not await", async () => {
+  test("propagates the trace context to background work started in a loop body", async () => {
     const { orders } = await subscribed("a", "b");
     const begun: Promise<[unknown, unknown]>[] = [];
     for await (const _ of orders.messages({ limit: 2 })) {
@@ -290,12 +290,12 @@ test("sends and consumes messages even if telemetry hooks throw", async () => {
   expect(complaints).toEqual(Array(2).fill("danube: telemetry failed"));
 });
 
-test("connect() accepts undefined telemetry and rejects an invalid object", async () => {
+test("connect() validates the telemetry option", async () => {
   await connect({ brokers: broker.urls, telemetry: undefined }).close();
   expect(() => connect({ brokers: broker.urls, telemetry: {} as never })).toThrow(/"telemetry" must/);
 });
 
-test("records a receive span in message loops, and sets the message ID and broker address on every span", async () => {
+test("sets the message ID on send, receive, process and ack spans", async () => {
   const { topic, orders } = await subscribed("first");
   await orders.run(() => {}, { limit: 1 });
   await orders.flush();

@@ -39,7 +39,7 @@ describe.concurrent("a subscription that is blocked by another worker's acknowle
     return { ...context, job: both[0], send, task };
   }
 
-  test("lets a job run after its lease expires, and warns that its checkpoints are not persisted", async ({
+  test("warns that checkpoints are not persisted while the subscription is blocked", async ({
     expect,
     onTestFinished,
   }) => {
@@ -54,7 +54,7 @@ describe.concurrent("a subscription that is blocked by another worker's acknowle
     ]);
   });
 
-  test("persists checkpoints again after the next publish", async ({ expect, onTestFinished }) => {
+  test("persists checkpoints again after a new message is published", async ({ expect, onTestFinished }) => {
     const { broker, job, send } = await blocked(onTestFinished);
     await job.checkpoint("blocked");
     await send("next", { ttlMs: 600_000 });
@@ -65,7 +65,7 @@ describe.concurrent("a subscription that is blocked by another worker's acknowle
     expect(broker.calls("ReportProgress")).toBe(before + 2);
   });
 
-  test("cancel() resolves with a warning and still aborts local handlers", async ({ expect, onTestFinished }) => {
+  test("cancel() aborts a job on a blocked subscription", async ({ expect, onTestFinished }) => {
     const { client, job, task } = await blocked(onTestFinished);
     const canceller = client();
     await canceller.cancel({ topics: [topic], task });
@@ -87,7 +87,7 @@ describe.concurrent.for([undefined, "own"])("a job that outlives its TTL (task: 
     return { ...context, job, task };
   }
 
-  test("emits a warning and keeps running when another task is cancelled", async ({ expect, onTestFinished }) => {
+  test("cancelling another task does not abort an expired job", async ({ expect, onTestFinished }) => {
     const { danube, job, task } = await overdue(onTestFinished);
     await job.checkpoint(1);
     // Past the first extension of its lease.

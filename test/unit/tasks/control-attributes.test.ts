@@ -95,7 +95,7 @@ const operations: Record<ControlOperation, (context: Awaited<ReturnType<typeof w
   };
 
 describe.each(Object.keys(operations) as ControlOperation[])("%s", (operation) => {
-  test("keeps application attributes and only the control attributes listed for the operation", async () => {
+  test("keeps only application attributes and the documented control attributes", async () => {
     const context = await withRequest();
     const attributes = await operations[operation](context);
     const kept = Object.entries(marks).flatMap(([kind, name]) => (name in attributes ? [kind] : []));
@@ -119,13 +119,13 @@ test("the control attribute table in docs/tasks.md matches the implementation", 
 });
 
 describe("without the controlAttributes option", () => {
-  test("sends forwarded control attributes and warns once", async () => {
+  test("warns once when control attributes are forwarded", async () => {
     const { forward, danube } = await withRequest();
     expect(await forward(() => ({}))).toHaveProperty([marks.deadline]);
     expect(warningsOf(danube)).toEqual(["ATTRIBUTES_FORWARDED"]);
   });
 
-  test("does not warn about manually set attributes, even if a received message had the same values", async () => {
+  test("does not warn about control attributes that are set manually", async () => {
     const { danube } = await world();
     const orders = await danube.subscribe(service);
     const { send } = await danube.createProducer({ topic });
@@ -183,7 +183,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     expect(all.slice(3)).toEqual(all.slice(0, 3));
   });
 
-  test("keeps the order of keyed and unkeyed dead letters, and reports progress on failure", async () => {
+  test("resumes a failed replay without reordering the dead letters", async () => {
     const { admin, broker } = await world(options);
     await Promise.all([topic, dead].map((name) => broker.createTopic(name)));
     const keys = [undefined, undefined, "a", undefined, "b"];
@@ -200,7 +200,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     expect(broker.messages(topic).map(({ key }) => key)).toEqual(keys);
   });
 
-  test("restores the key and removes the deadline of a broker-side dead letter", async () => {
+  test("replays a broker-generated dead letter with its key but without its deadline", async () => {
     const { danube, admin, broker } = await world({ ...options, redeliveryMs: 50 });
     await danube.subscribe({ ...service, create: { intent: "task_queue" } });
     await (await danube.createProducer({ topic })).send("job", { key: "k", ttlMs: 60_000 });
@@ -210,7 +210,7 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     expect([replayed?.key, replayed?.attributes[marks.deadline]]).toEqual(["k", undefined]);
   });
 
-  test("infers a dead letter's missing schema version only if the schema has a single version", async () => {
+  test("infers a missing schema version only if the schema has exactly one version", async () => {
     const { danube, admin, broker } = await world(options);
     await danube.createProducer({ topic, name: "old", dispatch: "reliable", schema: schemaOf("a") });
     await broker.createTopic(dead);

@@ -45,8 +45,8 @@ describe("a misbehaving requester", () => {
     ["an invalid reply topic", request("no topic"), 12],
     ["the request topic as the reply topic", request(topic), 12],
     ["a missing reply topic and no correlation ID", { "x-danube-reply-to": "/default/gone" }, 12],
-    ["malformed requests that cannot receive error replies", { ...request(replies), malformed: "yes" }, 24],
-  ])("does not block the service with %s", async (_, attributes, attempts) => {
+    ["a malformed payload", { ...request(replies), malformed: "yes" }, 24],
+  ])("keeps serving after receiving requests with %s", async (_, attributes, attempts) => {
     const { danube, broker } = await world();
     const prices = await danube.subscribe(service);
     const requester = await danube.createRequester({ topic });
@@ -70,7 +70,7 @@ describe("a misbehaving requester", () => {
     await broker.acknowledged(topic, "service");
   });
 
-  test("if the deadLetter option is set, dead-letters a request whose reply cannot be sent", async () => {
+  test("dead-letters a request whose reply cannot be sent", async () => {
     const { danube, broker } = await world();
     const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
     await broker.publish(topic, "sku", { attributes: request("/default/gone") });
@@ -103,7 +103,7 @@ describe("on a reply topic shared with a busy client", () => {
     return { ...context, far, request };
   }
 
-  test("skips replies addressed to other clients and deletes its reply subscription", async () => {
+  test("skips replies that are addressed to other clients", async () => {
     const { far, request, admin } = await behind();
     expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
     expect(warningsOf(far)).toEqual(["REPLIES_BEHIND"]);
@@ -111,7 +111,7 @@ describe("on a reply topic shared with a busy client", () => {
     expect(await admin.subscriptions.list(replies)).toEqual([]);
   });
 
-  test("suggests the replyTopic option when a request with a named reply subscription times out", async () => {
+  test("suggests the replyTopic option when a request times out on a busy reply topic", async () => {
     const { request } = await behind("pod-1");
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
       failure("TIMEOUT", /_replies; set a dedicated "replyTopic"/),
@@ -132,7 +132,7 @@ describe("while the broker does not respond", () => {
     return { danube, prices };
   }
 
-  test("abandons a reply at the request's deadline", async () => {
+  test("stops trying to send a reply at the request's deadline", async () => {
     const { prices } = await stuck(3_000);
     expect(await prices.run(echo, { limit: 1, forMs: 30_000 })).toMatchObject({ handled: 1, reason: "limit" });
   });
@@ -154,7 +154,7 @@ describe("while the broker does not respond", () => {
   });
 });
 
-test("a handler can still save a checkpoint after stop() has aborted it", async () => {
+test("an aborted handler can still save a checkpoint after stop()", async () => {
   const { danube, broker } = await world();
   const jobs = await danube.subscribe(service);
   await broker.publish(topic, "job");
@@ -176,7 +176,7 @@ test("notifies the requester when a handler exceeds its time limit", async () =>
   await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /handlerTimeoutMs/));
 });
 
-test("a request that is resent is handled once", async () => {
+test("handles a resent request only once", async () => {
   const { danube, broker } = await world();
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });
@@ -188,7 +188,7 @@ test("a request that is resent is handled once", async () => {
   expect(prices.status()).toMatchObject({ handled: 1, duplicates: 1 });
 });
 
-test("a subscription with replies: false sends neither replies nor error replies", async () => {
+test('sends no replies if the "replies" option is false', async () => {
   const { danube } = await world();
   const audit = await danube.subscribe({ ...service, subscription: "audit", replies: false });
   const prices = await danube.subscribe(service);

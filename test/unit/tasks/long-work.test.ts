@@ -12,7 +12,7 @@ const held = (jobs: Subscription) =>
   new Promise<[Message, HandlerContext]>((resolve) => jobs.run((...given) => new Promise(() => resolve(given))));
 
 describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
-  test("a retry receives the latest checkpoint, and checkpoints over 64 KiB are rejected", async () => {
+  test("passes the latest checkpoint to a retried job", async () => {
     const { danube, broker } = await world({ generation });
     const jobs = await danube.subscribe(workers);
     await broker.publish(topic, "job");
@@ -50,7 +50,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
     expect((await held(await next()))[0].checkpoint?.text()).toBe("two");
   });
 
-  test("lets a started job run past its deadline, but skips and counts queued messages that have expired", async () => {
+  test("skips an expired message unless its job has already started", async () => {
     const { danube, broker } = await world({ generation });
     const jobs = await danube.subscribe(workers);
     const { send } = await danube.createProducer({ topic });
@@ -75,7 +75,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
   });
 });
 
-test("saving a checkpoint waits until the topic has a new owner", async () => {
+test("saves a checkpoint after the topic moves to another broker", async () => {
   const { danube, client, broker } = await world({ brokers: 3 });
   const jobs = await danube.subscribe(workers);
   await broker.publish(topic, "job");
@@ -86,7 +86,7 @@ test("saving a checkpoint waits until the topic has a new owner", async () => {
   expect((await held(await client().subscribe(workers)))[0].checkpoint?.text()).toBe("moved");
 });
 
-test("does not abort a task on a non-reliable topic, and stores its checkpoint in memory", async () => {
+test("keeps checkpoints in memory on a non-reliable topic", async () => {
   const { danube } = await world();
   const { send } = await danube.createProducer({ topic });
   const first = held(await danube.subscribe({ topic, subscription: "workers" }));
@@ -97,7 +97,7 @@ test("does not abort a task on a non-reliable topic, and stores its checkpoint i
   expect([signal.aborted, warningsOf(danube)]).toEqual([false, ["CHECKPOINT_NOT_KEPT"]]);
 });
 
-test("tolerates small producer clock skew and removes the deadline from dead letters", async () => {
+test("tolerates a small producer clock skew when checking deadlines", async () => {
   const { danube, broker } = await world({ generation: "0.15" });
   const jobs = await danube.subscribe({ ...workers, deadLetter: "/default/failed" });
   const { send } = await danube.createProducer({ topic });
@@ -116,7 +116,7 @@ test.each([
   ["0.17", "exclusive"],
   ["0.19", "shared"],
   ["0.19", "key-shared"],
-] as const)("Danube %s, %s: cancel() cancels only the task and its children", async (generation, type) => {
+] as const)("cancels only the given task and its children (Danube %s, %s)", async (generation, type) => {
   const { danube, client, broker } = await world({ generation, brokers: 3 });
   const steps = await danube.createProducer({
     topic: "/default/steps",
@@ -155,7 +155,7 @@ test("does not poll for cancellation if a message has no task ID", async () => {
   expect(broker.calls("ExtendVisibility")).toBe(0);
 });
 
-test("rejects cancel() on old brokers or unknown topics, and rejects invalid task options", async () => {
+test("rejects unsupported cancel() calls and invalid task options", async () => {
   const { danube } = await world({ generation: "0.15" });
   const { send } = await danube.createProducer({ topic });
   await expect(danube.cancel({ topics: [topic], task: "t" })).rejects.toMatchObject(failure("UNSUPPORTED", /0\.17/));

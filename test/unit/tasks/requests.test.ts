@@ -13,7 +13,7 @@ const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 
 test.each(["0.15", "0.17", "0.19"] as const)(
-  "completes a burst with at most 200 requests in flight on Danube %s with known bugs",
+  "limits a burst to 200 in-flight requests (Danube %s)",
   async (generation) => {
     const { danube, client, broker, admin } = await world({
       generation,
@@ -54,7 +54,7 @@ test("supports replies with different schemas on one reply topic", async () => {
   await expect(other.request({ sku: 1 })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
 });
 
-test("rejects a request on timeout, abort or close(), and drops late and duplicate replies", async () => {
+test("rejects a pending request on timeout, abort or close()", async () => {
   const { danube, broker } = await world({ generation: "0.15" });
   const { request, close } = await danube.createRequester({ topic });
   await expect(request("late", { timeoutMs: 500 })).rejects.toMatchObject({ code: "TIMEOUT" });
@@ -74,7 +74,7 @@ test("rejects a request on timeout, abort or close(), and drops late and duplica
   await expect(request("closed")).rejects.toMatchObject({ code: "CLOSED" });
 });
 
-test("replies to a Rust requester without sending error replies or creating its reply topic", async () => {
+test("replies to requests from the Rust client", async () => {
   const { danube, broker, admin } = await world({ brokers: 3 });
   const theirs = "/default/theirs";
   const prices = await danube.subscribe(service);
@@ -109,7 +109,7 @@ test("failed requests do not block the service", async () => {
   await broker.acknowledged(topic, "service");
 });
 
-test("a handler still receives its reply while the client is closing", async () => {
+test("a handler receives the reply to its request while the client is closing", async () => {
   const { danube, client, broker } = await world();
   const { request } = await danube.createRequester({ topic });
   const orders = await danube.subscribe({ ...service, topic: "/default/orders" });
@@ -122,14 +122,14 @@ test("a handler still receives its reply while the client is closing", async () 
   expect(await orders.run(() => request("?"))).toMatchObject({ handled: 1 });
 });
 
-test("does not allow the reply topic name to overlap the request topic name", async () => {
+test("rejects a reply topic whose name starts with the request topic name", async () => {
   const { danube, broker } = await world();
   await danube.createRequester({ topic: "/default/_re" });
   expect(broker.topics().map((one) => one.topic)).toEqual(["/default/_re", "/default/0-replies"]);
   await expect(danube.createRequester({ topic, replyTopic: `${topic}-replies` })).rejects.toThrow(TypeError);
 });
 
-test("records request, handler and reply in one trace, even if the handler fails", async () => {
+test("records the request, handler and reply spans in one trace", async () => {
   const sdk = startSdk();
   const danube = (await world()).client({ telemetry: openTelemetry(api) });
   void (await danube.subscribe(service)).run(({ reply, json }) => reply(json()), { retries: 0 });

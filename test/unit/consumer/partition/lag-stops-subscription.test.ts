@@ -7,11 +7,11 @@ import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts
 afterEach(() => void vi.useRealTimers());
 
 test.each([
-  ["warns if the log has newer messages", "exclusive", { end: 258, backlog: 258 }, "SUBSCRIPTION_SUSPECT"],
-  ["ignores a stale backlog at the end of the log", "exclusive", { end: 257, backlog: 257 }, undefined],
-  ["ignores skipped expired messages", "exclusive", { end: 400, backlog: 0 }, undefined],
+  ["warns if the log has undelivered messages", "exclusive", { end: 258, backlog: 258 }, "SUBSCRIPTION_SUSPECT"],
+  ["ignores a stale backlog count after the last message", "exclusive", { end: 257, backlog: 257 }, undefined],
+  ["ignores expired messages that the broker skipped", "exclusive", { end: 400, backlog: 0 }, undefined],
   ["ignores messages held by other consumers", "shared", { end: 270, backlog: 270 }, undefined],
-  ["does not warn if the position is unknown", "exclusive", undefined, undefined],
+  ["does not warn if the subscription's position is unknown", "exclusive", undefined, undefined],
 ])("lag-stops-subscription: %s", async (_, type, position, code) => {
   vi.useFakeTimers();
   const rule = new LagStopsSubscription();

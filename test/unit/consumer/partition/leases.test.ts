@@ -56,7 +56,7 @@ function setUp({
 }
 
 describe("the lease of a long-running message", () => {
-  test("is extended at intervals of 20, 40, 80 and then 120 s, with a margin of 10 s", async () => {
+  test("extends a lease at intervals that grow from 20 s to 120 s", async () => {
     const { come, pass, asked, losing } = setUp();
     come(0);
     await pass(600_000);
@@ -71,7 +71,7 @@ describe("the lease of a long-running message", () => {
     expect(losing()).toBe(0);
   });
 
-  test("stays valid whether the broker extends it from the old deadline or from the current time", async () => {
+  test("keeps a lease valid regardless of how the broker calculates the new deadline", async () => {
     for (const adds of [true, false]) {
       let deadline = performance.now() + 30_000;
       const { come, pass } = setUp({
@@ -87,7 +87,7 @@ describe("the lease of a long-running message", () => {
     }
   });
 
-  test("is not extended if the message is handled within 20 s", async () => {
+  test("does not extend a lease if the message is handled within 20 s", async () => {
     const { come, pass, open, asked } = setUp();
     for (let offset = 0; offset < 10; offset++) {
       const delivery = come(offset);
@@ -97,7 +97,7 @@ describe("the lease of a long-running message", () => {
     expect(asked).toEqual([]);
   });
 
-  test("is extended at intervals that scale with a custom ack timeout", async () => {
+  test("scales the lease extension intervals with the ack timeout", async () => {
     const { come, pass, asked } = setUp({ ackTimeoutMs: 3_000 });
     come(0);
     await pass(30_000);
@@ -109,7 +109,7 @@ describe("the lease of a long-running message", () => {
     ]);
   });
 
-  test("is extended from the first interval again after a redelivery", async () => {
+  test("resets the lease extension interval after a redelivery", async () => {
     const { come, pass, asked } = setUp();
     const delivery = come(0);
     await pass(70_000);
@@ -124,7 +124,7 @@ describe("the lease of a long-running message", () => {
 });
 
 describe("an extension request without a response", () => {
-  test("is retried before the lease expires", async () => {
+  test("retries a failed lease extension before the lease expires", async () => {
     let fails = 0;
     const { come, pass, leases, losing } = setUp({
       async extend() {
@@ -141,7 +141,7 @@ describe("an extension request without a response", () => {
     expect(losing()).toBe(0);
   });
 
-  test("causes the stream to reopen before the broker's ack timeout", async () => {
+  test("reopens the stream before the ack timeout if a lease extension hangs", async () => {
     const { come, pass, losing } = setUp({ extend: () => new Promise(() => {}) });
     come(0);
     await pass(24_750);
@@ -154,7 +154,7 @@ describe("an extension request without a response", () => {
 describe("without broker support for lease extension", () => {
   const extend = async () => "unsupported" as const;
 
-  test("attempts one extension per stream and reopens the stream after 25 s", async () => {
+  test("attempts only one lease extension per stream", async () => {
     const { come, pass, leases, asked, losing, open } = setUp({ extend });
     for (let stream = 0; stream < 3; stream++) {
       open.clear();
@@ -170,7 +170,7 @@ describe("without broker support for lease extension", () => {
     expect(asked.map(({ at }) => at)).toEqual([20_000, 45_000, 70_000]);
   });
 
-  test("reopens the stream as soon as the extension is rejected if the process was paused", async () => {
+  test("reopens the stream if a lease extension is rejected after a process pause", async () => {
     const { come, pass, losing } = setUp({ extend });
     come(0);
     await time.advance(100_000);
@@ -181,7 +181,7 @@ describe("without broker support for lease extension", () => {
   });
 });
 
-test("treats a lease as expired after a process pause until the message is redelivered", async () => {
+test("treats a lease as expired after a long process pause", async () => {
   const { come, pass, leases, losing } = setUp();
   const delivery = come(0);
   await pass(21_000);
@@ -203,7 +203,7 @@ test("reports a revoked lease once and stops extending it", async () => {
   expect(losing()).toBe(0);
 });
 
-test("extends 10,000 leases before they expire while limiting concurrent requests", async () => {
+test("limits concurrent requests when extending 10,000 leases", async () => {
   let [underWay, most] = [0, 0];
   const { come, pass, asked, leases, open } = setUp({
     async extend() {

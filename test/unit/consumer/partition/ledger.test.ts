@@ -8,7 +8,7 @@ import { openSession } from "./sessions.ts";
 afterEach(() => void vi.useRealTimers());
 
 describe("redelivery-waits-for-publish: acknowledgements", () => {
-  test("holds back the ack of the newest message until all older messages are acknowledged", async () => {
+  test("defers the ack of the newest message until all older messages are acknowledged", async () => {
     const { acknowledged, receive, handle } = await openSession();
     const [first, second, third] = [receive(0), receive(1), receive(2)];
     handle(second);
@@ -19,7 +19,7 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
     expect(acknowledged).toEqual([1, 0, 2]);
   });
 
-  test("sends a held-back ack when a newer message arrives", async () => {
+  test("sends a deferred ack when a newer message arrives", async () => {
     const { acknowledged, receive, handle } = await openSession();
     receive(0);
     handle(receive(1));
@@ -28,7 +28,7 @@ describe("redelivery-waits-for-publish: acknowledgements", () => {
     expect(acknowledged).toEqual([1]);
   });
 
-  test("sends a held-back ack when the older message moves to another consumer", async () => {
+  test("sends a deferred ack when another consumer takes over the older message", async () => {
     const { acknowledged, receive, handle } = await openSession();
     const first = receive(0) as Delivery;
     handle(receive(1));
@@ -60,7 +60,7 @@ describe("redeliveries", () => {
     expect(acknowledged).toEqual([0, 0]);
   });
 
-  test("if no stream is open, defers an ack until the message is redelivered", async () => {
+  test("defers an ack until redelivery if the message's stream has closed", async () => {
     const { nextStream, acknowledged, receive, handle } = await openSession();
     const first = receive(0);
     nextStream(false);
@@ -71,7 +71,7 @@ describe("redeliveries", () => {
   });
 });
 
-test("resends a late ack when its message is redelivered, even after thousands of other messages", async () => {
+test("resends a late ack when the message is redelivered much later", async () => {
   const time = virtualTime();
   const { acknowledged, receive, handle } = await openSession();
   const first = receive(0);
@@ -93,7 +93,7 @@ describe("key-shared", () => {
     expect(acknowledged).toEqual([1]);
   });
 
-  test("acknowledges messages of an earlier stream only if the consumer ID is unchanged", async () => {
+  test("acknowledges messages from an earlier stream only if the consumer ID is unchanged", async () => {
     const { nextStream, acknowledged, receive, handle } = await openSession("key-shared");
     const [first, second] = [receive(0), receive(1)];
     nextStream(true);
@@ -104,7 +104,7 @@ describe("key-shared", () => {
   });
 });
 
-test("treats messages as new when offsets restart", async () => {
+test("does not treat messages as redeliveries after the topic's offsets are reset", async () => {
   const { nextStream, acknowledged, receive, handle } = await openSession();
   handle(receive(0));
   nextStream(false);
@@ -114,7 +114,7 @@ test("treats messages as new when offsets restart", async () => {
   expect(acknowledged).toEqual([0, 0]);
 });
 
-test("detects a non-reliable topic by its repeated offset 0 and sends no acks", async () => {
+test("treats a topic as non-reliable if two different messages have offset 0", async () => {
   const { session, acknowledged, receive, handle } = await openSession();
   receive(0);
   handle(receive(0, { requestId: 2n }));
@@ -122,7 +122,7 @@ test("detects a non-reliable topic by its repeated offset 0 and sends no acks", 
   expect(acknowledged).toEqual([]);
 });
 
-test("withholds flow-control credit while more than 64 MiB of messages are unhandled", async () => {
+test("withholds flow-control credit while unhandled messages exceed 64 MiB", async () => {
   const { warnings, receive, handle, taken } = await openSession();
   const half = 32 * 1024 * 1024;
   receive(0, {}, half);
@@ -134,7 +134,7 @@ test("withholds flow-control credit while more than 64 MiB of messages are unhan
   expect(taken()).toBe(2 * half + 5);
 });
 
-test("delivers and acknowledges every message, and never acknowledges the newest one early", async () => {
+test("delivers and acknowledges every message, regardless of the handling order", async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.constant({ type: "deliver" as const }) },
     { weight: 5, arbitrary: fc.record({ type: fc.constant("handle" as const), index: fc.nat(11) }) },

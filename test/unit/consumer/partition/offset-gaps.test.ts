@@ -27,7 +27,7 @@ test.each<[what: string, offsets: number[], missed: number[][]]>([
   ],
   ["reports no gap for reordered messages", [0, 1, 2, 5, 4, 3, 6], []],
   ["excludes a late message from the missed count", [0, 1, 2, 5, 4], [[1, 3, 4]]],
-  ["reports no gap when offsets restart", [7, 8, 9, 10, 0, 1, 2], []],
+  ["reports no gap when offsets restart from 0", [7, 8, 9, 10, 0, 1, 2], []],
 ])("%s", (_, offsets, missed) => {
   expect(missedOf(...offsets)).toEqual(missed);
 });

@@ -9,7 +9,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-test("unread-stream-blocks-topic: keeps trying to clean up an aborted consumer for one minute", async () => {
+test("unread-stream-blocks-topic: retries the cleanup of an aborted consumer for up to a minute", async () => {
   const subscribe = () => Promise.reject(new CallFailure("deadline", "no answer"));
   const { session, calls } = newSession("exclusive", { subscribe });
   const wanted = new AbortController();
@@ -42,11 +42,11 @@ test("ack-timeout-is-fixed: reopens the stream after 25 s without emitting an ev
 
 describe("replay-goes-to-first-stream", () => {
   test.each<[what: string, open: number[], first: number, again: boolean]>([
-    ["continues if a new stream starts at the oldest unacknowledged message", [5, 6], 5, false],
-    ["continues if a new stream starts at a message that was acknowledged too late", [5, 6], 4, false],
-    ["continues if a new stream starts at the next message", [], 8, false],
+    ["keeps a new stream that starts at the oldest unacknowledged message", [5, 6], 5, false],
+    ["keeps a new stream that starts at an already acknowledged message", [5, 6], 4, false],
+    ["keeps a new stream that starts at the next expected message", [], 8, false],
     ["resubscribes if a new stream skips the oldest unacknowledged message", [5, 6], 6, true],
-    ["resubscribes if a new stream skips the next message", [], 9, true],
+    ["resubscribes if a new stream skips the next expected message", [], 9, true],
   ])("%s", async (_, open, first, again) => {
     const { session, receive, handle, nextStream } = await openSession();
     for (const offset of [4, 5, 6, 7]) {
@@ -86,7 +86,7 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
     return trial;
   }
 
-  test("closes the previous consumer if it reappears on the broker within a minute", async () => {
+  test("closes a stale consumer that reappears on the broker within a minute", async () => {
     const isAlive = vi.fn(async () => false);
     const { calls } = await renamed(isAlive);
     await time.advance(30_000);
@@ -96,7 +96,7 @@ describe("subscribe-counts-as-connected: after a lost connection", () => {
     expect([calls, time.timers()]).toEqual([["receive 1"], 0]);
   });
 
-  test("stops checking for the previous consumer when the client closes", async () => {
+  test("stops polling for a stale consumer when the client closes", async () => {
     (await renamed(async () => false)).closeClient();
     await time.advance(0);
     expect(time.timers()).toBe(0);
@@ -114,7 +114,7 @@ describe("key-shared-name-expires", () => {
     ["key-shared", 1_900, 1],
     ["key-shared", 2_100, 2],
     ["shared", 60_000, 1],
-  ] as const)("%s: reconnecting %d ms after a health check uses %d consumer name(s)", async (type, awayMs, names) => {
+  ] as const)("a %s consumer that reconnects after %d ms uses %d distinct name(s)", async (type, awayMs, names) => {
     const { session, calls } = await openSession(type);
     await time.advance(10_000);
     await session.check();
@@ -127,7 +127,7 @@ describe("key-shared-name-expires", () => {
 });
 
 describe("key-shared-loses-messages", () => {
-  test("a leaving consumer acknowledges all but the newest message after its stream ends", async () => {
+  test("a closing consumer acknowledges every handled message except the newest", async () => {
     const { session, receive, handle, acknowledged } = await openSession("key-shared");
     const deliveries = [1, 3, 2].map((offset) => receive(offset));
     await session.leave(new AbortController().signal, () => true);
@@ -137,7 +137,7 @@ describe("key-shared-loses-messages", () => {
     expect(acknowledged.sort()).toEqual([1, 2]);
   });
 
-  test("an idle consumer resubscribes under the same name with exponential backoff", async () => {
+  test("resubscribes an idle consumer at exponentially increasing intervals", async () => {
     const { session, calls } = await openSession("key-shared");
     const [first] = calls.splice(0);
     const seconds: number[] = [];

@@ -22,7 +22,7 @@ describe("a session without workarounds", () => {
     expect(acknowledged).toEqual([2, 1]);
   });
 
-  test("resubscribes to the topic's new owner and keeps in-flight messages when the broker dies", async () => {
+  test("keeps in-flight messages when resubscribing after a broker failure", async () => {
     const reason = new CallFailure("lost", "the connection is gone");
     const trial = await openSession("exclusive", { isConnected: () => Promise.reject(reason) }, []);
     const delivery = trial.receive(1);
@@ -35,8 +35,8 @@ describe("a session without workarounds", () => {
 
   test.each([
     ["the same consumer", 1n, ["attached"]],
-    ["a new consumer, as after a move", 2n, ["attached", "attached"]],
-  ])("emits no retry event when it resubscribes as %s", async (_, nextId, events) => {
+    ["a new consumer", 2n, ["attached", "attached"]],
+  ])("emits no retry event when resubscribing as %s", async (_, nextId, events) => {
     const ids = [1n, nextId];
     const subscribe: Driver["subscribe"] = async (owner) => ({ owner, consumerId: ids.shift() as bigint });
     const trial = await openSession("exclusive", { subscribe }, []);
@@ -45,7 +45,7 @@ describe("a session without workarounds", () => {
     expect([ids, trial.events]).toEqual([[], events]);
   });
 
-  test("drops its messages and stays on standby while another process is active", async () => {
+  test("stays on standby while a consumer in another process is active", async () => {
     let isConnected = true;
     const { session, calls, receive } = await openSession("exclusive", { isConnected: async () => isConnected }, []);
     const delivery = receive(1);
@@ -82,7 +82,7 @@ describe("a shared consumer that stops", () => {
 
   const nacks = (...offsets: number[]) => offsets.map((offset) => `nack ${offset}`);
 
-  test("nacks each queued message once if it is the only consumer", async () => {
+  test("nacks each queued message once if there are no other consumers", async () => {
     const { pass, again } = await stopped();
     expect(await pass(1_250)).toEqual(nacks(2, 3, 4, 5, 6, 7));
     again(2, 3, 4, 5, 6, 7);
@@ -91,7 +91,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("nacks each message at most three times, and stops nacking the newest while an older one remains", async () => {
+  test("nacks each queued message at most three times", async () => {
     const { pass, again } = await stopped();
     await pass(1_250);
     again(2, 4, 6);
@@ -102,7 +102,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(10_000)).toEqual([]);
   });
 
-  test("closes its stream until it resumes, instead of nacking messages that may be redeliveries", async () => {
+  test("closes the stream instead of nacking messages that may be redeliveries", async () => {
     const { session, pass, handle, begun, resumed, acknowledged } = await stopped(60_000);
     expect([await pass(5_000), session.stream?.result]).toEqual([[], undefined]);
     handle(begun);
@@ -113,7 +113,7 @@ describe("a shared consumer that stops", () => {
     expect(await pass(100)).toEqual(["subscribe c", "receive 1"]);
   });
 
-  test("keeps its messages and its stream on Danube versions before 0.10", async () => {
+  test("keeps the stream open after stop() on brokers older than Danube 0.10", async () => {
     const { session, pass, handle, begun } = await stopped(0, { knows: async () => false });
     handle(begun);
     expect([await pass(5_000), session.stream?.result, session.status().unacknowledged]).toEqual([[], undefined, 8]);

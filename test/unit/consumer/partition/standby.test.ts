@@ -164,7 +164,7 @@ describe.each<[string, Told]>([
     [600_000, isBlind ? { perHour: 30, deliveries: 1 + 2 * 4 } : { perHour: 0, deliveries: 1 }],
     [120_000, isBlind ? { perHour: 60, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
     [100, isBlind ? { perHour: 150, deliveries: 1 + 2 * 2 } : { perHour: 0, deliveries: 1 }],
-  ])("standbys do not take over from a replica that takes %d ms to process each message", async (takesMs, limits) => {
+  ])("standbys do not take over from a replica that spends %d ms on each message", async (takesMs, limits) => {
     let [interruptions, deliveries, hours] = [0, 0, 0];
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
@@ -198,7 +198,7 @@ describe.each<[string, Told]>([
     }
   });
 
-  test("the active replica recovers within seconds if another client subscribes but opens no stream", async () => {
+  test("the active replica recovers after another client subscribes without opening a stream", async () => {
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
       const { owner, consumer } = world;
@@ -209,7 +209,7 @@ describe.each<[string, Told]>([
     }
   });
 
-  test("a replica that starts later takes over and stays active", async () => {
+  test("the most recently started replica becomes and stays active", async () => {
     for (const seed of seeds) {
       using world = await start(told, seeded(seed));
       const { owner, add } = world;
