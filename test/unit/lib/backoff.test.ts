@@ -19,7 +19,7 @@ describe("exponentialBackoff", () => {
     expect(exponentialBackoff({ initialMs: 5_000, maxMs: 300 }, none)(1)).toBe(300);
   });
 
-  test("reduces the delay by at most the jitter fraction and never increases it", () => {
+  test("shortens the delay by at most the jitter fraction", () => {
     expect(exponentialBackoff({}, whole)(1)).toBe(25);
     expect(exponentialBackoff({ jitter: 0.2 }, whole)(1)).toBe(40);
     expect(exponentialBackoff({ jitter: 1 }, whole)(3)).toBe(0);
@@ -30,7 +30,7 @@ describe("exponentialBackoff", () => {
     expect(exponentialBackoff({ factor: 100 }, none)(1_000_000)).toBe(2_000);
   });
 
-  test("randomizes the delay between 50% and 100% by default", () => {
+  test("randomizes the delay to between 50% and 100% of its base value by default", () => {
     const backoff = exponentialBackoff();
     const waits = Array.from({ length: 200 }, () => backoff(1));
     expect(new Set(waits).size).toBeGreaterThan(100);

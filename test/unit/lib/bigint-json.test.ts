@@ -71,7 +71,7 @@ describe.each(Object.entries(given))("%s", (_, value) => {
   });
 });
 
-test("serializes testing messages to JSON with a base64 payload and its text", () => {
+test("serializes the payload of an embedded broker message to JSON as base64", () => {
   for (const message of [broker.messages(topic)[0], read]) {
     expect(JSON.parse(JSON.stringify(message))).toMatchObject({
       payload: "/wA=",

@@ -7,7 +7,7 @@ interface Thing {
   mark: number;
 }
 
-test("never overwrites a buffer in use during 50,000 random operations", () => {
+test("never overwrites a buffer that is still in use", () => {
   const random = seeded(5);
   const { place, free } = createBufferPool(100, 4);
   const seen = new Set<ArrayBufferLike>();
@@ -34,7 +34,7 @@ test("never overwrites a buffer in use during 50,000 random operations", () => {
   expect(seen.size).toBeLessThan(3_000);
 });
 
-test("reuses one slab for sequential allocations, and one view for allocations of equal length", () => {
+test("reuses the memory of a freed buffer for the next allocation", () => {
   const { place, free } = createBufferPool(100, 4);
   const first = place(30);
   free(first);

@@ -57,7 +57,7 @@ describe.each(checks)("%s", (_, check, right, wrong) => {
     }
   });
 
-  test("throws a TypeError that names the option for invalid values", () => {
+  test("throws a TypeError that names the option if a value is invalid", () => {
     for (const value of wrong) {
       const error = thrown(() => check(value));
       expect(error).toBeInstanceOf(TypeError);

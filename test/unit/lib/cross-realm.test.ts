@@ -66,7 +66,7 @@ describe("an application in another realm", () => {
     });
   });
 
-  test("can return cross-realm values and throw cross-realm errors from a custom schema", async () => {
+  test("can use a custom schema that returns cross-realm values", async () => {
     await use(async (danube) => {
       const encode = (value: string) => foreign<Uint8Array>(value);
       const { send } = await danube.createProducer({ topic, schema: { subject: "own", encode } });

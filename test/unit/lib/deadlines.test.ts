@@ -52,7 +52,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("never expires an item early, or more than 20 ms plus one event loop turn late", () => {
+  test("expires each item shortly after its deadline", () => {
     const deadlines = createGroup(note);
     const times = [10, 11, 12, 29, 30, 31, 50, 55, 90, 91, 500];
     for (const inMs of times) {
@@ -93,7 +93,7 @@ describe("createDeadlines", () => {
     expect(new Set(expired.map(({ at }) => at)).size).toBeLessThanOrEqual(2);
   });
 
-  test("expires a past deadline on the next timer, not synchronously in add()", () => {
+  test("expires an overdue item asynchronously", () => {
     const deadlines = createGroup(note);
     deadlines.add(due("past", -5));
     expect(expired).toEqual([]);
@@ -116,7 +116,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("reuses one timer for sequential items, and refs the timer only while an item is pending", async () => {
+  test("keeps the process alive only while an item is pending", async () => {
     const made: { ref: () => void; unref: () => void }[] = [];
     const holds: boolean[] = [];
     vi.stubGlobal("setTimeout", () => {
@@ -135,7 +135,7 @@ describe("createDeadlines", () => {
     vi.unstubAllGlobals();
   });
 
-  test("unrefs the timer when the last item is deleted after an earlier one expired", async () => {
+  test("unrefs the timer when the last pending item is deleted", async () => {
     const timers = vi.spyOn(globalThis, "setTimeout");
     const held = () => (timers.mock.results.at(-1)?.value as NodeJS.Timeout | undefined)?.hasRef();
     const deadlines = createGroup(note);
@@ -151,7 +151,7 @@ describe("createDeadlines", () => {
     timers.mockRestore();
   });
 
-  test("clears the timer when idle on runtimes whose timers cannot be unrefed", async () => {
+  test("clears the idle timer if the runtime does not support unref()", async () => {
     const timers = new Set<number>();
     vi.stubGlobal("setTimeout", () => {
       timers.add(timers.size + 1);
@@ -168,7 +168,7 @@ describe("createDeadlines", () => {
     vi.unstubAllGlobals();
   });
 
-  test("shares one timer between groups and tracks their items separately", () => {
+  test("shares one timer between groups", () => {
     const deadlines = createDeadlines<Item>(note);
     const groups = [deadlines.group(), deadlines.group(), deadlines.group()];
     const items = groups.map((group, i) => {
@@ -194,7 +194,7 @@ describe("createDeadlines", () => {
     expect(expired).toEqual([]);
   });
 
-  test("expires an item that is added after the last one was deleted", () => {
+  test("expires a new item after all earlier items were deleted", () => {
     const deadlines = createGroup(note);
     const first = due("first", 100);
     deadlines.add(first);
@@ -214,7 +214,7 @@ describe("createDeadlines", () => {
     expect(vi.getTimerCount()).toBe(1);
   });
 
-  test("expires each item exactly once when all share a deadline", () => {
+  test("expires each item exactly once when all items have the same deadline", () => {
     const deadlines = createGroup(note);
     const items = Array.from({ length: 10_000 }, (_, i) => due(String(i), 100));
     items.forEach(deadlines.add);

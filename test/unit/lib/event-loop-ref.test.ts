@@ -21,7 +21,7 @@ test("defers unref() but calls ref() immediately", async () => {
   expect(applied).toEqual([false, true]);
 });
 
-test("skips unref() if a promise continuation needs to keep the event loop alive again", async () => {
+test("skips a deferred unref() if a promise callback calls ref() first", async () => {
   const { applied, hold } = setUp();
   for (let i = 0; i < 3; i++) {
     const ended = Promise.resolve();

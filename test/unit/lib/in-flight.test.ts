@@ -35,7 +35,7 @@ describe("partition", () => {
 });
 
 describe("key", () => {
-  test("runs items with different keys concurrently, and items with the same key in order", () => {
+  test("runs items concurrently only if their keys differ", () => {
     const { window, numbers } = setUp("key", 100);
     const all = items("a", "a", "b", "b", "a");
     all.forEach(window.add);
@@ -48,7 +48,7 @@ describe("key", () => {
     expect(numbers()).toEqual([0, 2, 3, 1, 4]);
   });
 
-  test("treats items without a key as sharing one key", () => {
+  test("runs items without a key one at a time", () => {
     const { window, numbers } = setUp("key", 100);
     items(undefined, undefined, "a").forEach(window.add);
     expect(numbers()).toEqual([0, 2]);
@@ -78,7 +78,7 @@ describe("key", () => {
 });
 
 describe("none", () => {
-  test("runs up to maxInFlight items concurrently and lets them finish in any order", () => {
+  test("runs up to maxInFlight items concurrently", () => {
     const { window, numbers } = setUp("none", 3);
     const all = items("a", "a", "a", "a", "a");
     all.forEach(window.add);
@@ -89,7 +89,7 @@ describe("none", () => {
   });
 });
 
-test("starts items in order when the backlog outgrows its buffer and never drains", () => {
+test("starts items in order while the backlog keeps growing", () => {
   const { window, started, numbers } = setUp("none", 1);
   const count = 10_000;
   let next = 0;
@@ -109,7 +109,7 @@ test("starts items in order when the backlog outgrows its buffer and never drain
 
 // Random interleavings of additions, removals and completions.
 describe.each(["partition", "key", "none"] as const)("order %s, random schedules", (order) => {
-  test("starts each item that was not removed once, in order, and keeps up to maxInFlight items running", () => {
+  test("starts items in order without exceeding the concurrency limit", () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = seeded(seed);
       const maxInFlight = 1 + random.below(6);

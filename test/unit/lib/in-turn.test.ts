@@ -53,7 +53,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("tries the next candidate after patienceMs but still accepts the slow result", async () => {
+  test("accepts a slow candidate's result after starting the next candidate", async () => {
     const { asked, result, resolve } = trial("abc");
     await vi.advanceTimersByTimeAsync(999);
     expect(asked).toEqual(["a"]);
@@ -89,7 +89,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("rejects on a permanent failure without trying other candidates or accepting late results", async () => {
+  test("stops trying candidates after a permanent failure", async () => {
     const { asked, result, resolve, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(1_000);
     await reject("b", final);
@@ -101,7 +101,7 @@ describe("inTurn", () => {
     expect(result.value).toBe(final);
   });
 
-  test("rejects with an AggregateError in candidate order if all candidates fail", async () => {
+  test("rejects with an AggregateError if all candidates fail", async () => {
     const { result, reject } = trial("abc");
     await vi.advanceTimersByTimeAsync(2_000);
     await reject("c");
@@ -118,7 +118,7 @@ describe("inTurn", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("waits indefinitely for the last candidate, without a timer", async () => {
+  test("waits indefinitely for the last candidate", async () => {
     const { result, resolve, reject } = trial("ab");
     await reject("a");
     expect(vi.getTimerCount()).toBe(0);

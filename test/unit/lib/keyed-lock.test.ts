@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createKeyedLock } from "../../../src/lib/keyed-lock.ts";
 
-test("serializes work per key, even after a failure, but runs work immediately if its wait is aborted", async () => {
+test("runs tasks with the same key one at a time", async () => {
   const lock = createKeyedLock();
   const log: string[] = [];
   const never = new AbortController().signal;

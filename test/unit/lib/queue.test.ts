@@ -3,7 +3,7 @@ import { createQueue } from "../../../src/lib/queue.ts";
 import { seeded } from "../support/random.ts";
 
 describe("createQueue", () => {
-  test("returns items in FIFO order, and undefined when empty", () => {
+  test("returns items in FIFO order", () => {
     const queue = createQueue<{ name: string }>();
     expect([queue.size(), queue.shift()]).toEqual([0, undefined]);
     queue.push({ name: "a" });

@@ -32,7 +32,7 @@ describe("singleFlight", () => {
     expect(await flight("a", work)).toBe(2);
   });
 
-  test("shares a failure between concurrent callers without caching it", async () => {
+  test("shares a failure between concurrent callers", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const asked = [flight("a", work), flight("a", work)].map(rejection);
@@ -44,7 +44,7 @@ describe("singleFlight", () => {
     expect(await next).toBe("yes");
   });
 
-  test("turns a synchronous throw into a rejection without caching it", async () => {
+  test("turns a synchronous exception into a rejection", async () => {
     const flight = singleFlight<string, string>();
     const reason = new Error("at once");
     const broken = () => {
@@ -54,7 +54,7 @@ describe("singleFlight", () => {
     expect(await flight("a", async () => "then")).toBe("then");
   });
 
-  test("rejects an aborted caller immediately and resolves the others", async () => {
+  test("rejects only the caller whose signal aborts", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controller = new AbortController();
@@ -95,7 +95,7 @@ describe("singleFlight", () => {
     expect(await staying).toBe("done");
   });
 
-  test("starts a new run after all callers abort, and ignores the result of the old run", async () => {
+  test("starts a new run after all callers abort", async () => {
     const flight = singleFlight<string, string>();
     const { runs, work } = byHand<string>();
     const controller = new AbortController();

@@ -7,7 +7,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 describe("sleep", () => {
-  test("resolves after the delay and not before", async () => {
+  test("resolves only after the delay has elapsed", async () => {
     const slept = watch(sleep(100));
     await vi.advanceTimersByTimeAsync(99);
     expect(slept.state).toBe("pending");
@@ -15,14 +15,14 @@ describe("sleep", () => {
     expect(slept.state).toBe("resolved");
   });
 
-  test("resolves immediately without a timer if the signal is already aborted", async () => {
+  test("resolves immediately if the signal is already aborted", async () => {
     const slept = watch(sleep(1_000, AbortSignal.abort()));
     expect(vi.getTimerCount()).toBe(0);
     await settled();
     expect(slept.state).toBe("resolved");
   });
 
-  test("resolves on abort and removes its timer and listener", async () => {
+  test("resolves early when the signal aborts", async () => {
     const controller = new AbortController();
     const slept = watch(sleep(1_000, controller.signal));
     controller.abort(new Error("enough"));
@@ -42,7 +42,7 @@ describe("sleep", () => {
   });
 
   // setTimeout treats delays above 2^31 - 1 ms as 1 ms, which would skip a long backoff.
-  test("does not resolve early for a delay beyond the timer maximum", async () => {
+  test("supports delays longer than the setTimeout() maximum", async () => {
     const slept = watch(sleep(2 ** 31));
     await vi.advanceTimersByTimeAsync(60_000);
     expect(slept.state).toBe("pending");

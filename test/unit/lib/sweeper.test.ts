@@ -4,7 +4,7 @@ import { createSweeper } from "../../../src/lib/sweeper.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test("calls each callback until it returns true, using one timer that stops when idle", () => {
+test("calls each callback periodically until the callback returns true", () => {
   const sweeper = createSweeper(1_000);
   const visits = { a: 0, b: 0 };
   const a = () => ++visits.a === 2;

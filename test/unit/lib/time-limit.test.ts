@@ -4,7 +4,7 @@ import { timeLimit } from "../../../src/lib/time-limit.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test("expires after the timeout and not before", () => {
+test("expires only after the timeout has elapsed", () => {
   const { signal, isOver } = timeLimit(1_000, undefined);
   vi.advanceTimersByTime(999);
   expect([signal.aborted, isOver()]).toEqual([false, false]);
@@ -25,7 +25,7 @@ test("extends the timeout by the duration of an event loop stall", () => {
   end();
 });
 
-test("aborts when a linked signal aborts, without reporting a timeout", () => {
+test("does not report a timeout when a linked signal aborts", () => {
   const other = new AbortController();
   const { signal, isOver, end } = timeLimit(1_000, undefined, other.signal);
   other.abort();
@@ -42,7 +42,7 @@ test("aborts the signal and cancels the timeout on end()", () => {
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("does not expire early for a timeout beyond the timer maximum", () => {
+test("supports timeouts longer than the setTimeout() maximum", () => {
   const { isOver, end } = timeLimit(Number.MAX_SAFE_INTEGER);
   vi.advanceTimersByTime(1_000);
   expect(isOver()).toBe(false);

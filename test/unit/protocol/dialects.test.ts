@@ -64,7 +64,7 @@ describe("protocol 0.4", () => {
     expect(warnings()).toEqual([]);
   });
 
-  test("defaults to 20 MB segments, retention until acknowledgement, and a one-day retention period", async () => {
+  test("sends default retention options if none are configured", async () => {
     const { produce, request } = setUp("0.4");
     await produce(anything, { dispatch: "reliable" });
     expect(request()?.["dispatchStrategy"]).toEqual({
@@ -79,7 +79,7 @@ describe("protocol 0.4", () => {
     expect(request()?.["dispatchStrategy"]).toEqual({ strategy: 0 });
   });
 
-  test("does not call GetSchema when creating a producer, because that call can hang the broker", async () => {
+  test("does not call GetSchema when creating a producer", async () => {
     const { produce, count } = setUp("0.4");
     await produce(text("s"), { isNew: false });
     expect(count("getSchema")).toBe(0);
@@ -136,7 +136,7 @@ describe("protocol 0.5", () => {
     }
   });
 
-  test("accepts a matching schema, and warns if the topic was created without one", async () => {
+  test("accepts a topic that has a matching schema or no schema", async () => {
     for (const [handlers, expected] of [
       [keeps("mine", 1), []],
       [keeps("bytes_schema", 0), ["SCHEMA_DIFFERS"]],
@@ -147,7 +147,7 @@ describe("protocol 0.5", () => {
     }
   });
 
-  test("warns about a different JSON Schema only if the producer provides a definition", async () => {
+  test("warns if the producer's JSON Schema differs from the topic's schema", async () => {
     const handlers = keeps("orders", 3, '{ "type": "object" }');
     const { produce, warnings } = setUp("0.5", handlers);
     await produce(json("orders", { schema: { type: "object" } }), existing);
@@ -157,7 +157,7 @@ describe("protocol 0.5", () => {
     expect(warnings().map(({ code }) => code)).toEqual(["SCHEMA_DIFFERS"]);
   });
 
-  test("rejects a different definition for a schema that requires an exact match", async () => {
+  test("rejects a different schema definition if an exact match is required", async () => {
     const exact = (definition: string): Schema<never, unknown> => ({
       subject: "rows",
       type: "avro",
@@ -205,7 +205,7 @@ describe("protocol 0.6", () => {
     expect(warnings().map(({ code }) => code)).toEqual(["RETENTION_IGNORED"]);
   });
 
-  test("calls CreateProducer a second time only when binding a schema to a new topic", async () => {
+  test("calls CreateProducer twice to bind a schema to a new topic", async () => {
     for (const [schema, isNew, calls] of [
       [text("s"), true, 2],
       [text("s"), false, 1],
@@ -217,7 +217,7 @@ describe("protocol 0.6", () => {
     }
   });
 
-  test("fetches the schema once per producer, and again after a schema-related failure", async () => {
+  test("caches the schema until a schema-related failure occurs", async () => {
     let fails = 0;
     const { cluster, count } = setUp("0.6", {
       ...known,
@@ -257,14 +257,14 @@ describe.each(["0.4", "0.5"] as const)("inline schemas in protocol %s", (generat
     expect(warnings()).toEqual([]);
   });
 
-  test("encodes int64 values as decimal strings, the format that older consumers expect", async () => {
+  test("encodes int64 values as decimal strings", async () => {
     const { codec } = await setUp(generation).produce(int64("n"));
     const encode = codec.encode as (value: bigint) => Uint8Array;
     expect(new TextDecoder().decode(encode(-9_223_372_036_854_775_808n))).toBe("-9223372036854775808");
     expect(int64("n").beforeRegistry?.decode?.(encode(42n))).toBe(42n);
   });
 
-  test('falls back to the "bytes" schema type and warns if the type is unsupported', async () => {
+  test('falls back to the "bytes" schema type if the requested type is unsupported', async () => {
     const { produce, request, warnings } = setUp(generation);
     await produce(double("d"));
     expect(request()?.["schema"]).toMatchObject({ name: "d", typeSchema: 0 });
@@ -296,7 +296,7 @@ describe("CreateProducer requests across protocol versions", () => {
     }
   };
 
-  test("a 0.4 request fails to decode in later versions because of its dispatch field", () => {
+  test("later protocol versions cannot decode a 0.4 request", () => {
     const request = v04({ ...names, schema: { name: "s" }, dispatchStrategy: { strategy: 0 } });
     for (const schema of [V05, Current]) {
       expect(refusal(schema, request)).toBe(
@@ -305,7 +305,7 @@ describe("CreateProducer requests across protocol versions", () => {
     }
   });
 
-  test("a 0.5 request fails to decode in other versions, even with default field values", () => {
+  test("other protocol versions cannot decode a 0.5 request", () => {
     const request = v05({ ...names, schema: { name: "s", schemaData: new Uint8Array() }, dispatchStrategy: 0 });
     expect(refusal(V04, request)).toContain("dispatch_strategy: invalid wire type: Varint");
     expect(refusal(Current, request)).toContain("version_ref: ProducerRequest.schema_ref: invalid wire type");
@@ -316,7 +316,7 @@ describe("CreateProducer requests across protocol versions", () => {
     ["the latest schema version", text("s")],
     ["a minimum schema version", text("s", { version: { min: 2 } })],
     ["a pinned schema version", text("s", { version: 2 })],
-  ] as const)("older versions do not misread a 0.6 request with %s", async (_, schema) => {
+  ] as const)("older protocol versions do not misread a 0.6 request with %s", async (_, schema) => {
     const version = schema?.version === undefined ? 1 : 2;
     const registered = {
       schemaId: 7n,

@@ -27,7 +27,7 @@ async function setUp(options: BrokerOptions) {
 }
 
 describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
-  test("defaults to the strategy of an existing topic, and to non-reliable for a new topic", async () => {
+  test("defaults to the dispatch strategy of an existing topic", async () => {
     await using world = await setUp({ generation });
     const { broker, danube } = world;
     for (const dispatch of dispatches) {
@@ -52,7 +52,7 @@ describe.each(telling)("dispatch strategy on Danube %s", (generation) => {
 });
 
 describe.each(["0.15", "0.17"] as const)("topic creation races on Danube %s", (generation) => {
-  test("recreates a topic as non-reliable if it is deleted during producer creation", async () => {
+  test("recreates a topic that is deleted during producer creation", async () => {
     await using world = await setUp({ generation });
     const { broker, danube } = world;
     await broker.createTopic(topic, { dispatch: "reliable" });

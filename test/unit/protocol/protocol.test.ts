@@ -87,7 +87,7 @@ describe("protocol detection", () => {
     ],
     ["a missing-dispatch error", () => status(Code.InvalidArgument, "Dispatch strategy is missing")],
     ["an UNIMPLEMENTED status", unknownCall],
-  ])("starts detection after %s", async (_, refuse) => {
+  ])("starts protocol detection after %s", async (_, refuse) => {
     const { speak } = setUp({ "http://a:1": "0.4" });
     expect(await speak(target, refuse)).toBe("0.4");
   });
@@ -122,7 +122,7 @@ describe("protocol detection", () => {
     }
   });
 
-  test("detects the protocol from an ordinary broker error and rethrows the error", async () => {
+  test("detects the protocol version even if the call fails with a broker error", async () => {
     const { protocol, inquiries } = setUp({ "http://a:1": "0.4" });
     const failure = status(Code.Unavailable, "The topic metadata was created, need to redo the lookup");
     const work = async ({ generation }: Dialect) => {
@@ -144,7 +144,7 @@ describe("protocol detection", () => {
     expect(protocol.generation()).toBe("0.6");
   });
 
-  test("rejects with the first failure if the broker supports none of the protocol versions", async () => {
+  test("rejects with the first error if the broker supports no known protocol version", async () => {
     const { protocol, inquiries } = setUp({ "http://a:1": "0.4" });
     const failures: CallFailure[] = [];
     const work = async () => {
@@ -161,7 +161,7 @@ describe("protocol detection", () => {
     new CallFailure("lost", "the connection was lost"),
     status(Code.Unavailable, "no healthy upstream"),
     status(Code.Unauthenticated, "Invalid token"),
-  ])("rejects with the probe's failure ($message)", async (failure) => {
+  ])("rethrows the error if the version probe fails ($message)", async (failure) => {
     const { speak, fake, protocol } = setUp({ "http://a:1": "0.4" });
     fake.handlers["listVersions"] = () => {
       throw failure;
@@ -179,7 +179,7 @@ describe("explicit protocol option", () => {
     expect(inquiries).toEqual([]);
   });
 
-  test("rejects with a PROTOCOL error that mentions the option if the broker uses another version", async () => {
+  test("rejects with a PROTOCOL error if the broker does not use the configured version", async () => {
     const { speak, inquiries } = setUp({ "http://a:1": "0.6" }, "0.4");
     const error = await rejection(speak());
     expect(error).toMatchObject({ code: "PROTOCOL", retryable: false });

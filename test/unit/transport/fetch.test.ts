@@ -199,7 +199,7 @@ describe.each([
     ],
     ["invalid framing", { body: ["<html>"] }, "garbled", /not valid gRPC-Web: unknown frame flag 60/],
     [
-      "a body and a status only in the headers",
+      "a body after a grpc-status header",
       { header: { "grpc-status": "0" }, body: [message] },
       "garbled",
       /has a body, but its status is in the headers instead of the trailer/,
@@ -265,13 +265,13 @@ describe.each([
     expect(await failureOf(call(open("http://certificate.invalid")))).toMatchObject({ kind: "unreachable" });
   });
 
-  test("explains that brokers support only HTTP/2 when fetch calls a broker directly", async () => {
+  test("explains that brokers require HTTP/2 if fetch connects directly to a broker", async () => {
     const url = await saying((socket) => socket.end(Uint8Array.of(0, 0, 0, 4, 0, 0, 0, 0, 0)));
     const failure = await failureOf(call(open(url)));
     expect(failure).toMatchObject({ kind: "garbled", message: expect.stringMatching(/support only HTTP\/2/) });
   });
 
-  test('reports a dropped connection as "silent" before the first response and as "lost" afterwards', async () => {
+  test('reports a dropped connection as "lost" only if the server has responded before', async () => {
     let answers = 0;
     const url = await serving((asked, _body, out) => {
       if (answers-- > 0) {
@@ -387,7 +387,7 @@ describe("server streams", () => {
     return { ids, failure };
   };
 
-  test("yields the received messages, then ends or throws according to the stream's status", async () => {
+  test("yields the received messages before reporting the stream's status", async () => {
     expect(await received(await answering({ body: [one, one, good] }))).toEqual({ ids: [7n, 7n], failure: undefined });
     const status = await received(await answering({ body: [one, trailer("grpc-status:14\r\n")] }));
     expect(status).toMatchObject({ ids: [7n], failure: { kind: "status", status: Code.Unavailable } });
@@ -397,7 +397,7 @@ describe("server streams", () => {
     expect(refused).toMatchObject({ ids: [], failure: { kind: "status", status: Code.PermissionDenied } });
   });
 
-  test("yields messages as they arrive, and ends when the signal aborts", async () => {
+  test("stops yielding messages when the signal aborts", async () => {
     let ended: () => void;
     const over = new Promise<void>((resolve) => {
       ended = resolve;

@@ -54,7 +54,7 @@ test("loads and creates the transport once, on the first call", async () => {
   expect(told).toEqual(["loaded", "made http://b", "call 1", "call 2", "call 3", "closed", "call 4"]);
 });
 
-test("handles close() before and during loading", async () => {
+test("handles close() before the transport has loaded", async () => {
   const { told, transport } = setUp();
   transport.close();
   expect(told).toEqual([]);
@@ -65,7 +65,7 @@ test("handles close() before and during loading", async () => {
   expect(toldToo).toEqual(["loaded", "made http://b", "closed", "call 1"]);
 });
 
-test("skips a call that is cancelled during loading, and forwards cancel() after loading", async () => {
+test("does not send a call that is cancelled while the transport loads", async () => {
   const { told, call, begin } = setUp();
   void call(1, (running) => running.cancel());
   await begin(2);
@@ -84,7 +84,7 @@ test.each([
   ["unreachable", "Importing a module script failed."],
   ["garbled", "Cannot find module './node.js'"],
   ["garbled", "Not implemented: Http2Session"],
-])('fails calls as "%s" and retries the import if it throws: %s', async (kind, message) => {
+])('fails calls as "%s" if the import throws "%s"', async (kind, message) => {
   const failure = new Error(message);
   const { told, transport, begin } = setUp(failure);
   await expect(begin(1)).rejects.toMatchObject({ name: "CallFailure", kind, cause: failure });
@@ -93,7 +93,7 @@ test.each([
   transport.close();
 });
 
-test("reports a creation error unchanged, and retries on the next call", async () => {
+test("retries transport creation on the next call after a failure", async () => {
   const failure = new TypeError("no such transport");
   let made = 0;
   const transport = lazily(async () => () => {
@@ -121,7 +121,7 @@ test("calls listener methods with the listener as `this`", async () => {
   expect(told).toHaveProperty("onFailure");
 });
 
-test("loads the transport when a stream opens, and forwards the stream's taken() and cancel() calls", async () => {
+test("loads the transport when a stream opens", async () => {
   const { told, transport } = setUp();
   const request = { rpc: anyRpc, request: new Uint8Array(5), header: new Headers() };
   await new Promise<void>((resolve) => {

@@ -47,7 +47,7 @@ describe.each<[string, Interceptor[]]>([
     expect(await ask(serving((stream) => answer(stream, header)))).toBe("answered");
   });
 
-  test("maps an undefined gRPC status code to UNKNOWN", async () => {
+  test("maps an unrecognized gRPC status code to UNKNOWN", async () => {
     expect(await ask(serving((stream) => answer(stream, {}, "99")))).toMatchObject({ cause: { cause: { status: 2 } } });
   });
 
@@ -71,7 +71,7 @@ describe.each<[string, Interceptor[]]>([
     ["0", "0", "answered"],
     ["0", "7", "PERMISSION_DENIED"],
     ["7", "7", "PERMISSION_DENIED"],
-  ])("prefers the trailer if the gRPC-Web header status is %s and the trailer has %s", async (first, last, result) => {
+  ])("uses the gRPC-Web trailer status (header status %s, trailer status %s)", async (first, last, result) => {
     const server = createHttpServer((_, response) => {
       response.writeHead(200, { "content-type": "application/grpc-web+proto", "grpc-status": first });
       response.end(Buffer.concat([empty, Buffer.of(0x80, 0, 0, 0, 15), Buffer.from(`grpc-status:${last}\r\n`)]));
@@ -80,7 +80,7 @@ describe.each<[string, Interceptor[]]>([
     expect(Object(got).code ?? got).toBe(result);
   });
 
-  test("mentions ALPN if a TLS server does not respond with HTTP/2", async () => {
+  test("mentions ALPN in the error if a TLS server does not respond with HTTP/2", async () => {
     const server = createTlsServer({ cert: pem("server.pem"), key: pem("server.key") }, (socket) =>
       socket
         .on("error", () => {})

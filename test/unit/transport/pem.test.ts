@@ -87,7 +87,7 @@ describe("PEM with the wrong contents", () => {
       { cert, key: publicKey },
       '"tls.key" must be a private key, received a PEM block of type PUBLIC KEY',
     ],
-    ["a key of another certificate", { cert, key: pem("server.key") }, '"tls.key" does not match "tls.cert"'],
+    ["the key of another certificate", { cert, key: pem("server.key") }, '"tls.key" does not match "tls.cert"'],
     ["a chain that starts with the CA", { cert: ca + cert, key }, '"tls.cert" must start with'],
     ["a corrupt certificate", { ca: ca.replace(/M[^-]+/, "AAAA\n") }, '"tls.ca" has a certificate that cannot be read'],
     ["a corrupt key", { cert, key: key.replace(/M[^-]+/, "AAAA\n") }, '"tls.key" cannot be read'],
@@ -99,7 +99,7 @@ describe("PEM with the wrong contents", () => {
     expect(complaint({ ca: [ca, "/etc/danube/ca.pem"] })).toContain('"tls.ca"');
   });
 
-  test("accepts a combined key and certificate file for both the cert and key options", () => {
+  test("accepts a PEM file that contains both the key and the certificate", () => {
     const all = key + cert + ca;
     expect(readPems({ cert: all, key: all })).toEqual({ ...readPems({ cert, key }), cert: cert + ca });
   });
@@ -118,7 +118,7 @@ describe("keys", () => {
     ["PKCS #1", rsa, "pkcs1"],
   ];
 
-  test.each(forms)("reads plain and encrypted keys in the format %s", (_, own, type) => {
+  test.each(forms)("reads unencrypted and encrypted keys (%s)", (_, own, type) => {
     const opened = (given: TlsOptions) => createPrivateKey(readPems(given).key as string).equals(own);
     expect(opened({ key: text(own, type) })).toBe(true);
     expect(opened({ key: text(own, type), passphrase: secret })).toBe(true);
@@ -138,7 +138,7 @@ describe("keys", () => {
     }
   });
 
-  test("connect() validates static TLS settings without calling the TLS functions", () => {
+  test("connect() validates static TLS settings without invoking the TLS callbacks", () => {
     const ask = () => {
       throw new Error("asked");
     };

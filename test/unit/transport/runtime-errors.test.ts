@@ -12,7 +12,7 @@ describe.each(["socket", "node"] as const)('transport "%s"', (transport) => {
     ["http", new Error("Not implemented: LibuvStreamWrap.prototype.useUserBuffer")],
     ["http", new Error("an error that no release has thrown yet")],
     ["https", new TypeError("socket._handle.useUserBuffer is not a function")],
-  ])("reports an exception from the %s socket API without retrying: %s", async (scheme, thrown) => {
+  ])("does not retry if the runtime throws while opening an %s connection (%s)", async (scheme, thrown) => {
     const dial = vi.mocked(scheme === "http" ? connectTcp : connectTls);
     dial.mockClear().mockImplementation(() => {
       throw thrown;

@@ -27,7 +27,7 @@ test("selects a built-in transport by name", () => {
   expect(select("socket", {})).toBe(create);
 });
 
-test("rejects an unavailable transport and explains why it is unavailable", () => {
+test("explains why a requested transport is unavailable", () => {
   expect(() => select("node")).toThrow(
     new TypeError(`"transport" cannot be "node" in this environment: there is no Node`),
   );
@@ -56,7 +56,7 @@ test("rejects the proxy option with a custom transport", () => {
   );
 });
 
-test("selects the transport variant that supports interceptors, and throws if no variant does", () => {
+test("selects a transport that supports interceptors if interceptors are configured", () => {
   const interceptors: Interceptor[] = [(next) => next];
   expect(selectTransport({ transport: "fetch", interceptors }, table)).toBe(intercepted);
   expect(selectTransport({ transport: "fetch", interceptors: [] }, table)).toBe(create);

@@ -93,9 +93,9 @@ describe.each<[name: string, create: () => StreamingTransport]>([
   ["fetch", () => streamingFetchTransport(urlOf(http1), {})],
   ["fetch with interceptors", () => interceptedFetch(urlOf(http1), pass)],
   ["node", () => createNodeTransport(urlOf(http2), {})],
-  ["a transport of the user's", () => adapted(() => createRouterTransport(routes))("a custom transport", {})],
+  ["a custom transport", () => adapted(() => createRouterTransport(routes))("a custom transport", {})],
 ])("over %s", (_, create) => {
-  test("delivers messages in order, then the end of the stream", async () => {
+  test("delivers all messages before the stream ends", async () => {
     transport = create();
     const messages: unknown[] = [];
     const { told, over } = read(transport, {
@@ -115,7 +115,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     ]);
   });
 
-  test("reports an error status after the messages that precede it", async () => {
+  test("delivers earlier messages before reporting an error status", async () => {
     transport = create();
     const going = read(transport, { consumerId: 2n });
     await going.over;
@@ -141,7 +141,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(ids).toEqual(Array.from({ length: 10_000 }, (_, i) => BigInt(i)));
   });
 
-  test("buffers about 1 MiB for a stalled reader, and resumes once the reader consumes messages", async () => {
+  test("buffers about 1 MiB while the reader is stalled", async () => {
     transport = create();
     endless.over = false;
     const untaken: number[] = [];
@@ -173,7 +173,7 @@ describe.each<[name: string, create: () => StreamingTransport]>([
     expect(endless.given).toBeLessThan(500);
   });
 
-  test("fails a stream when its timeout expires, and leaves other streams open", async () => {
+  test("fails only the stream whose timeout expires", async () => {
     transport = create();
     const open = read(transport, { consumerId: 5n });
     await until(() => open.told.length === 2);

@@ -111,7 +111,7 @@ function plain(message: unknown): unknown {
 }
 
 describe.each(messages)("%s", (_, type, desc) => {
-  test("encodes and decodes identically to protobuf-es", async () => {
+  test("encodes and decodes the same way as protobuf-es", async () => {
     const property = fc.property(messageOf(desc), (message) => {
       const theirs = toBinary(desc, create(desc, message));
       const ours = type.encode(message);
@@ -147,7 +147,7 @@ describe.each(messages)("%s", (_, type, desc) => {
   });
 });
 
-test("every method has the path and message types of its descriptor", () => {
+test("every RPC method matches its protobuf descriptor", () => {
   for (const [file, wire] of files) {
     for (const { localName, name, parent, input, output } of file.services.flatMap(({ methods }) => methods)) {
       expect(wire[localName]).toMatchObject({ name, path: `/${parent.typeName}/${name}` });
@@ -182,7 +182,7 @@ describe("schema references", () => {
       { subject: "s", pinnedVersion: 1, minVersion: 5 },
       { case: "minVersion", value: 5 },
     ],
-  ])("uses the last version field that is set in %o", (reference, versionRef) => {
+  ])("encodes only the last version field of the schema reference %o", (reference, versionRef) => {
     expect(read(reference)).toMatchObject({ subject: "s", versionRef });
   });
 });

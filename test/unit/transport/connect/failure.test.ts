@@ -128,7 +128,7 @@ describe("toCallFailure", () => {
     ],
     ["a closed port behind a proxy", made(Code.Aborted, "socket hang up"), "silent", undefined, false],
     ["a connection that closes immediately", made(Code.Canceled, "CANCEL"), "silent", undefined, false],
-    ["a closed connection if the HTTP/2 state is unknown", made(Code.Canceled, "CANCEL"), "lost", undefined, undefined],
+    ["a closed connection with an unknown HTTP/2 state", made(Code.Canceled, "CANCEL"), "lost", undefined, undefined],
     [
       "a self-signed certificate",
       made(Code.Unavailable, "x", system("self-signed certificate", "DEPTH_ZERO_SELF_SIGNED_CERT")),
@@ -152,7 +152,7 @@ describe("toCallFailure", () => {
     );
   });
 
-  test("includes the URL in messages that do not come from the broker", () => {
+  test("includes the URL in client-side error messages", () => {
     for (const [, reason, kind, , spokeHttp2] of cases) {
       if (typeof reason === "object" && kind !== "status") {
         const { message } = toCallFailure(reason, facts({ spokeHttp2: spokeHttp2 ?? true }));
@@ -195,7 +195,7 @@ describe("plainWords", () => {
     expect(plainWords(new Error(text))).toBe("SSL routines:ssl3_get_record:wrong version number");
   });
 
-  test("stringifies non-errors and handles cyclic causes", () => {
+  test("handles non-Error values and cyclic causes", () => {
     expect(plainWords("text")).toBe("text");
     expect(plainWords(undefined)).toBe("undefined");
     const circle = new Error("round");
@@ -205,7 +205,7 @@ describe("plainWords", () => {
 });
 
 describe("findCause", () => {
-  test("returns the first match in the cause chain, starting with the error itself", () => {
+  test("returns the first matching error in the cause chain", () => {
     const inner = new TypeError("inner");
     const outer = new Error("outer", { cause: inner });
     expect(findCause(outer, (cause) => cause instanceof Error)).toBe(outer);

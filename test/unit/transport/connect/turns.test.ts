@@ -53,7 +53,7 @@ function setUp(allowed: number) {
 
 const answer = new Uint8Array(5);
 
-test("queues calls above the concurrent stream limit and starts them as others finish", () => {
+test("queues calls that exceed the concurrent stream limit", () => {
   const { calls, call, told, allow } = setUp(2);
   const all = Array.from({ length: 6 }, call);
   expect([calls.length, told]).toEqual([2, [2]]);
@@ -67,7 +67,7 @@ test("queues calls above the concurrent stream limit and starts them as others f
   expect(calls).toHaveLength(6);
 });
 
-test('never sends a queued call that is cancelled or times out, and reports the timeout as "refused"', () => {
+test("never sends a queued call that is cancelled or times out", () => {
   const { calls, canceled, call, allow } = setUp(0);
   const [first, second] = [call(), call()];
   first.cancel();
@@ -77,7 +77,7 @@ test('never sends a queued call that is cancelled or times out, and reports the 
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("counts a stream against the limit until it ends, fails or is cancelled", () => {
+test("counts only open streams toward the concurrent stream limit", () => {
   const { calls, streams, call, open } = setUp(1);
   for (const end of [
     () => streams[0]?.onEnd(),

@@ -46,7 +46,7 @@ describe("invalid HPACK blocks", () => {
     expect(attempt("4001 6101 62be", { maxTableSize: 0 })).toBe("COMPRESSION_ERROR");
   });
 
-  test("rejects all further blocks after a failure that may have changed the table", () => {
+  test("rejects all further blocks once the dynamic table may be corrupt", () => {
     const decoder = decoderOf();
     expect(() => decoder.decode(hex("be"))).toThrow(HpackError);
     expect(() => decoder.decode(hex("82"))).toThrow(HpackError);
@@ -67,7 +67,7 @@ describe("the HPACK decoder", () => {
     expect([decoder.table.size, decoder.table.maxSize]).toEqual([0, 4_096]);
   });
 
-  test("resolves a name whose entry is evicted by the new entry (RFC 7541 §4.4)", () => {
+  test("resolves a name reference to an entry that is being evicted (RFC 7541 §4.4)", () => {
     const decoder = decoderOf({ maxTableSize: 40 });
     decoder.decode(hex("4001 6101 62"));
     expect(decoder.decode(hex("7e01 63"))).toEqual(["a", "c"]);
@@ -98,7 +98,7 @@ describe("the header list size limit", () => {
     ["the number of fields", "82".repeat(100), 100 * 42],
     ["the length of a value", `4001 617f 69 ${"61".repeat(232)}`, 265],
     ["repeated references to a table entry", `4001 6120 ${"61".repeat(32)} ${"be".repeat(10)}`, 11 * 65],
-  ] as const)("rejects a list that exceeds the limit through %s", ([, dump, size]) => {
+  ] as const)("rejects a header list that is too large because of %s", ([, dump, size]) => {
     expect(attempt(dump, { maxListSize: size })).toBeInstanceOf(Array);
     expect(attempt(dump, { maxListSize: size - 1 })).toBe("LIST_TOO_LARGE");
   });
@@ -157,7 +157,7 @@ describe("the cache of decoded blocks", () => {
     expect(decoder.decode(block(1))).toBe(first);
   });
 
-  test("caches blocks that do not use the dynamic table, even if the table is enabled", () => {
+  test("caches blocks that do not use the dynamic table", () => {
     const decoder = decoderOf();
     const first = decoder.decode(block(1));
     decoder.decode(hex("4001 6101 62"));

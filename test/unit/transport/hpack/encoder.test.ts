@@ -19,7 +19,7 @@ describe("the HPACK encoder", () => {
     expect(decoder.decode(again)).toEqual(request("/a/B"));
   });
 
-  test("does not index varying fields, and marks secret fields as never indexed", () => {
+  test("does not index fields with variable or secret values", () => {
     const encoder = createEncoder();
     const before = encoder.table.size;
     expect(toHex(encoder.encode(["grpc-timeout", "1S"]))).toMatch(/^00/);
@@ -39,12 +39,12 @@ describe("the HPACK encoder", () => {
   });
 
   test.for([
-    ["an uppercase name", ["Name", "x"]],
-    ["an empty name", ["", "x"]],
-    ["a name that contains a colon", ["a:b", "x"]],
-    ["a non-ASCII name", ["näme", "x"]],
+    ["an uppercase header name", ["Name", "x"]],
+    ["an empty header name", ["", "x"]],
+    ["a header name that contains a colon", ["a:b", "x"]],
+    ["a non-ASCII header name", ["näme", "x"]],
     ["a character above U+00FF", ["name", "€"]],
-    ["a name without a value", ["name"]],
+    ["a header name without a value", ["name"]],
   ] as const)("rejects %s without changing the table", ([, wrong]) => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const fields = [":path", "/new", ...wrong];
@@ -87,7 +87,7 @@ describe("SETTINGS_HEADER_TABLE_SIZE", () => {
     expect(toHex(encoder.encode([]))).toBe("3ff14d");
   });
 
-  test("sends the smallest and the final size after several changes", () => {
+  test("sends only the smallest and the final table size after several size changes", () => {
     expect(sizes(0, 4_096)).toEqual(["203fe11f", ""]);
     expect(sizes(200, 100, 300, 256)).toEqual(["3f453fe101", ""]);
   });
@@ -131,7 +131,7 @@ describe("prepared fields", () => {
     expect(encoder.encodePrepared(other)).toBe(encoder.encodePrepared(other));
   });
 
-  test("encodes prepared fields followed by additional indexed or literal fields", () => {
+  test("appends additional fields to the prepared fields", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     const rests = [["grpc-timeout", "1S"], ["te", "else"], ["authorization", "x".repeat(500)], ["te", "else"], []];
@@ -140,7 +140,7 @@ describe("prepared fields", () => {
     }
   });
 
-  test("re-encodes prepared fields after a table size change, even if nothing is evicted", () => {
+  test("re-encodes prepared fields after a table size change", () => {
     const [encoder, decoder] = [createEncoder(), decoderOf()];
     const prepared = prepareFields(request("/a/B"));
     for (const size of [4_096, 4_096, 4_096, 2_000, 2_000, 2_000, 0, 0, 0, 4_096, 4_096, 4_096]) {

@@ -60,7 +60,7 @@ describe("RFC 7541 Appendix C", () => {
     }
   });
 
-  test("C.2.3: encodes a never-indexed field, using Huffman coding only where that is shorter", () => {
+  test("C.2.3: encodes a never-indexed field", () => {
     const encoder = createEncoder({ neverIndexed: new Set(["password"]) });
     expect(toHex(encoder.encode(["password", "secret"]))).toBe("1086ac684783d9278441496153");
   });

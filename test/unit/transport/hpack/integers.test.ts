@@ -13,7 +13,7 @@ import { hex } from "./hex.ts";
 const read = (dump: string, prefixBits: number) =>
   readInteger({ bytes: hex(dump), at: 0, end: hex(dump).length }, prefixBits);
 
-test("round-trips integers with every prefix size and preserves the bits above the prefix", async () => {
+test("round-trips integers with every prefix size", async () => {
   const bytes = new Uint8Array(16);
   const edge = fc.tuple(fc.nat(28), fc.nat(2)).map(([bits, more]) => Math.min(2 ** bits + more - 1, maxInteger));
   const values = fc.oneof(fc.nat(300), edge, fc.nat(maxInteger), fc.constant(maxInteger));
@@ -28,7 +28,7 @@ test("round-trips integers with every prefix size and preserves the bits above t
   await check(property, 20_000);
 });
 
-test("accepts trailing zero continuation bytes within the length limit (RFC 7541 §5.1)", () => {
+test("accepts an integer with trailing zero bytes (RFC 7541 §5.1)", () => {
   expect(read("1f80808000", 5)).toBe(31);
 });
 

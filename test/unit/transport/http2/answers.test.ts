@@ -45,7 +45,7 @@ describe("responses", () => {
     expect(one.events).toEqual([`headers ${ok.join(" ")} grpc-status 5 end`]);
   });
 
-  test("reports the end of the stream when a DATA frame has END_STREAM, even if the frame is empty", () => {
+  test("ends the stream on a DATA frame with END_STREAM", () => {
     const { call, feed } = harness();
     const [one, other] = [call(), call()];
     feed(headers(1, ok), data(1, "abc", true), headers(3, ok), data(3, "", true));
@@ -61,7 +61,7 @@ describe("responses", () => {
     expect(one.events[0]).toBe(`headers ${ok.join(" ")}`);
   });
 
-  test("stops sending a request when its response is complete", () => {
+  test("stops sending a request once the response is complete", () => {
     const { connection, call, feed, sent } = harness();
     const one = call(Uint8Array.of(1), { more: true });
     const big = call(new Uint8Array(100_000));
@@ -111,7 +111,7 @@ describe("ignored input", () => {
     expect(one.events).toEqual([`headers ${ok.join(" ")} end`]);
   });
 
-  test("strips padding from HEADERS and DATA frames, including padding-only frames", () => {
+  test("strips padding from HEADERS and DATA frames", () => {
     const { call, feed } = harness();
     const one = call();
     const padded = (type: number, flags: number, content: ArrayLike<number>, by: number) =>
@@ -129,7 +129,7 @@ describe("ignored input", () => {
 });
 
 describe("CONTINUATION", () => {
-  test("reassembles a header block and applies the END_STREAM flag of its HEADERS frame", () => {
+  test("reassembles a header block from CONTINUATION frames", () => {
     const { call, feed } = harness();
     const one = call();
     const octets = headers(1, [...ok, "x-long", "y".repeat(40_000)]).subarray(9);
@@ -142,7 +142,7 @@ describe("CONTINUATION", () => {
     expect(one.events[0]).toMatch(/^headers :status 200 .* x-long y{40000} end$/);
   });
 
-  test("splits a header block that exceeds the maximum frame size into contiguous frames", () => {
+  test("splits a large header block into CONTINUATION frames", () => {
     const { call, frames, feed } = harness();
     const block = Uint8Array.from({ length: 40_000 }, (_, i) => i);
     call(Uint8Array.of(1), { head: block });

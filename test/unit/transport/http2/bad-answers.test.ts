@@ -35,7 +35,7 @@ test.each<Case>([
   ["DATA that exceeds the window", FLOW_CONTROL, [headers(1, ok), ...Array(65).fill(data(1, new Uint8Array(16_384)))]],
   ["a WINDOW_UPDATE of 0", PROTOCOL, [windowUpdate(1, 0)]],
   ["a window overflow", FLOW_CONTROL, [windowUpdate(1, big)]],
-])("on %s, resets only the affected stream with code %d", (_, code, bytes) => {
+])("on receiving %s, resets the stream with error code %d", (_, code, bytes) => {
   const { call, feed, sent, connection } = harness();
   const [one, other] = [call(undefined, { consume: false }), call()];
   sent();
@@ -48,7 +48,7 @@ test.each<Case>([
   expect([connection.takesRequests(), connection.load()]).toEqual([true, 0]);
 });
 
-test("resets the stream but keeps the connection open on a header bomb, even if the call was cancelled", () => {
+test("keeps the connection open after receiving a header bomb", () => {
   const { connection, call, feed, sent } = harness();
   const [one, given] = [call(), call()];
   connection.cancel(given.stream);

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { answer, brief, data, goaway, headers, ok, ping, settings, settingsAck } from "./frames.ts";
 import { harness } from "./harness.ts";
 
-test("sends the preface, SETTINGS and a connection WINDOW_UPDATE before receiving anything", () => {
+test("sends the connection preface without waiting for the peer", () => {
   const { frames, told } = harness({ streamWindow: 70_000, connectionWindow: 100_000 }, false);
   const sent = frames();
   expect(sent.map(brief)).toEqual(["SETTINGS", "WINDOW 0 34465"]);
@@ -26,7 +26,7 @@ test("sends a request without waiting for the peer's SETTINGS", () => {
   expect(one.events.at(-1)).toBe("headers grpc-status 0 end");
 });
 
-test("assigns consecutive odd stream IDs, and sets END_STREAM on HEADERS if a request has no body", () => {
+test("assigns consecutive odd stream IDs", () => {
   const { call, sent } = harness();
   call();
   call(Uint8Array.of(1));
@@ -34,7 +34,7 @@ test("assigns consecutive odd stream IDs, and sets END_STREAM on HEADERS if a re
   expect(sent()).toEqual(["HEADERS 1 1 end", "HEADERS 3 1", "DATA 3 1 end", "HEADERS 5 1"]);
 });
 
-test("streams a request body in chunks and ignores writes after the body has ended", () => {
+test("streams a request body in chunks", () => {
   const { connection, call, sent } = harness();
   const one = call(undefined, { more: true });
   connection.write(one.stream, Uint8Array.of(1, 2, 3), false);
@@ -48,7 +48,7 @@ test("streams a request body in chunks and ignores writes after the body has end
   expect([one.events, other.events]).toEqual([["drain"], ["drain"]]);
 });
 
-test("acknowledges SETTINGS before sending frames that use them, and ignores a SETTINGS ack", () => {
+test("acknowledges SETTINGS before sending frames that use the new settings", () => {
   const { feed, sent, call, told } = harness({}, false);
   feed(settings([1, 0]));
   call();
@@ -58,13 +58,13 @@ test("acknowledges SETTINGS before sending frames that use them, and ignores a S
   expect(told).toEqual(["table 0", "begin", "table 4096"]);
 });
 
-test("passes both values to the encoder if HEADER_TABLE_SIZE occurs twice in one frame", () => {
+test("applies both values if HEADER_TABLE_SIZE occurs twice in one SETTINGS frame", () => {
   const { feed, told } = harness();
   feed(settings([1, 10], [1, 4_096]));
   expect(told).toEqual(["table 10", "table 4096"]);
 });
 
-test("acknowledges a PING with its payload, and does not respond to a PING ack", () => {
+test("echoes the payload of a PING in the acknowledgement", () => {
   const { connection, feed, frames } = harness();
   feed(ping([8, 7, 6, 5, 4, 3, 2, 1]));
   const [pong] = frames();
@@ -77,7 +77,7 @@ test("acknowledges a PING with its payload, and does not respond to a PING ack",
 });
 
 describe("connection close", () => {
-  test('fails open calls as "lost" and queued calls as "refused", and sends no more frames', () => {
+  test("fails open and queued calls when the connection closes", () => {
     const { connection, call, feed, told, socket, sent } = harness();
     feed(settings([3, 1]));
     const [one, waiting] = [call(), call()];
@@ -97,7 +97,7 @@ describe("connection close", () => {
     expect([one.events, waiting.events, told]).toEqual([["failed lost"], ["failed refused"], ["end Error"]]);
   });
 
-  test('fails calls as "lost" and includes the cause if the peer closes in the middle of a frame', () => {
+  test('fails calls as "lost" if the connection closes in the middle of a frame', () => {
     const { connection, call, feed, told } = harness();
     const one = call();
     feed(headers(1, ok), data(1, "abc").subarray(0, 10));
@@ -109,7 +109,7 @@ describe("connection close", () => {
     expect(told).toEqual(["end Error"]);
   });
 
-  test("does not notify a call that is cancelled by the failure handler of another call", () => {
+  test("does not notify a call that another call's failure handler has cancelled", () => {
     const { connection, call } = harness();
     const others: ReturnType<typeof call>[] = [];
     connection.request(Uint8Array.of(0x82), undefined, false, {

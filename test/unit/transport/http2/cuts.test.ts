@@ -23,9 +23,9 @@ const good = Array.from({ length: 40 }, (_, i) => conversation(seeded(i), 4));
 const bad = good.map((frames, i) => mutated(seeded(1_000 + i), frames));
 
 test.each([
-  ["good", good],
-  ["bad", bad],
-])("handles %s input identically however it is split into chunks", (_, conversations) => {
+  ["valid", good],
+  ["invalid", bad],
+])("handles %s input identically regardless of chunk boundaries", (_, conversations) => {
   conversations.forEach((frames, i) => {
     const bytes = join(...frames);
     const whole = told(frames.length === 0 ? [] : [bytes]);
@@ -36,7 +36,7 @@ test.each([
   });
 });
 
-test("handles input identically when it is split in two at any offset", () => {
+test("produces the same result when the input is split at any offset", () => {
   const bytes = join(...conversation(seeded(7), 4));
   const whole = told([bytes]);
   for (let at = 0; at <= bytes.length; at++) {
@@ -44,7 +44,7 @@ test("handles input identically when it is split in two at any offset", () => {
   }
 });
 
-test("valid input completes every stream without a connection error", () => {
+test("completes every stream if the input is valid", () => {
   good.forEach((frames, i) => {
     const { load, told: words, sent } = told([join(...frames)]) as { load: number; told: string[]; sent: string[] };
     expect(load, `conversation ${i}`).toBe(0);

@@ -20,14 +20,14 @@ import { harness } from "./harness.ts";
 
 describe("flood protection", () => {
   const kinds: [name: string, bytes: Uint8Array][] = [
-    ["PING", ping()],
+    ["PING frames", ping()],
     ["unsolicited PING acks", ping(new Uint8Array(8), true)],
-    ["SETTINGS", settings()],
+    ["SETTINGS frames", settings()],
     ["SETTINGS acks", settingsAck],
-    ["PRIORITY", priority(1)],
+    ["PRIORITY frames", priority(1)],
     ["unknown frames", frame(0x99, 0, 0, u32(1))],
-    ["empty DATA", data(7, "")],
-    ["padding", frame(DATA, 8, 7, [0])],
+    ["empty DATA frames", data(7, "")],
+    ["padding-only frames", frame(DATA, 8, 7, [0])],
     ["interim responses", headers(1, [":status", "103"])],
     ["RST_STREAM on a closed stream", rst(3, 0)],
     ["WINDOW_UPDATE on a closed stream", windowUpdate(3, 1)],
@@ -59,7 +59,7 @@ describe("flood protection", () => {
     expect(connection.takesRequests()).toBe(true);
   });
 
-  test("tolerates one PING per DATA frame, and a reset and a few window updates per stream", () => {
+  test("does not treat normal control frame traffic as a flood", () => {
     const { feed, call, connection } = harness();
     for (let id = 1; id < 60_000; id += 2) {
       call(Uint8Array.of(1));

@@ -3,7 +3,7 @@ import { createFrameWriter } from "../../../../src/transport/http2/frame-writer.
 import { seeded } from "../../support/random.ts";
 import { join, parse } from "./frames.ts";
 
-test("does not reuse a buffer until the socket has consumed it", () => {
+test("does not reuse a buffer that the socket has not consumed", () => {
   const random = seeded(11);
   const given: Uint8Array[] = [];
   const buffers = new Set<ArrayBufferLike>();

@@ -56,20 +56,20 @@ const breaches: Case[] = [
   ["CONTINUATION after END_HEADERS", PROTOCOL, [headers(1, ok), frame(CONTINUATION, 4, 1, [])]],
   ["CONTINUATION on another stream", PROTOCOL, [open, frame(CONTINUATION, 4, 7, [])]],
   ["CONTINUATION on stream 0", PROTOCOL, [open, frame(CONTINUATION, 4, 0, [])]],
-  ["PING within a block", PROTOCOL, [open, ping()]],
-  ["DATA within a block", PROTOCOL, [open, data(1, "a")]],
-  ["an unknown frame within a block", PROTOCOL, [open, frame(0x77, 0, 1)]],
-  ["HEADERS within a block", PROTOCOL, [open, headers(1, ok)]],
+  ["PING inside a header block", PROTOCOL, [open, ping()]],
+  ["DATA inside a header block", PROTOCOL, [open, data(1, "a")]],
+  ["an unknown frame inside a header block", PROTOCOL, [open, frame(0x77, 0, 1)]],
+  ["HEADERS inside a header block", PROTOCOL, [open, headers(1, ok)]],
   ["too many CONTINUATION frames", CALM, [open, ...Array(100).fill(frame(CONTINUATION, 0, 1))]],
   ["an oversized header block", CALM, [open, ...Array(5).fill(frame(CONTINUATION, 0, 1, new Uint8Array(16_384)))]],
   ["SETTINGS on a stream", PROTOCOL, [frame(4, 0, 1)]],
   ["SETTINGS with an invalid length", FRAME_SIZE, [frame(4, 0, 0, [0, 1, 0, 0, 0])]],
   ["a SETTINGS ack with a payload", FRAME_SIZE, [frame(4, 1, 0, [0, 1, 0, 0, 0, 0])]],
-  ["ENABLE_PUSH", PROTOCOL, [settings([2, 1])]],
-  ["a non-boolean ENABLE_PUSH", PROTOCOL, [settings([2, 2])]],
-  ["INITIAL_WINDOW_SIZE beyond 2^31-1", FLOW_CONTROL, [settings([4, 2 ** 31])]],
-  ["MAX_FRAME_SIZE too small", PROTOCOL, [settings([5, 16_383])]],
-  ["MAX_FRAME_SIZE too large", PROTOCOL, [settings([5, 2 ** 24])]],
+  ["an ENABLE_PUSH value of 1", PROTOCOL, [settings([2, 1])]],
+  ["a non-boolean ENABLE_PUSH value", PROTOCOL, [settings([2, 2])]],
+  ["an INITIAL_WINDOW_SIZE above 2^31-1", FLOW_CONTROL, [settings([4, 2 ** 31])]],
+  ["a MAX_FRAME_SIZE below the minimum", PROTOCOL, [settings([5, 16_383])]],
+  ["a MAX_FRAME_SIZE above the maximum", PROTOCOL, [settings([5, 2 ** 24])]],
   ["an invalid setting after a valid one", PROTOCOL, [settings([4, 5], [5, 0])]],
   ["PING on a stream", PROTOCOL, [frame(6, 0, 1, new Uint8Array(8))]],
   ["PING with an invalid length", FRAME_SIZE, [frame(6, 0, 0, new Uint8Array(7))]],
@@ -77,12 +77,12 @@ const breaches: Case[] = [
   ["GOAWAY with an invalid length", FRAME_SIZE, [frame(7, 0, 0, new Uint8Array(7))]],
   ["PRIORITY on stream 0", PROTOCOL, [priority(0)]],
   ["PRIORITY with an invalid length", FRAME_SIZE, [frame(PRIORITY, 0, 1, [0, 0, 0, 0])]],
-  ["padded DATA without a length", FRAME_SIZE, [frame(DATA, 8, 7)]],
+  ["padded DATA without a Pad Length field", FRAME_SIZE, [frame(DATA, 8, 7)]],
   ["DATA whose padding exceeds the payload", PROTOCOL, [frame(DATA, 8, 7, [3, 0, 0])]],
-  ["padded HEADERS without a length", FRAME_SIZE, [frame(HEADERS, 12, 1)]],
+  ["padded HEADERS without a Pad Length field", FRAME_SIZE, [frame(HEADERS, 12, 1)]],
   ["HEADERS whose padding exceeds the payload", PROTOCOL, [frame(HEADERS, 12, 1, [9, 0x88])]],
-  ["HEADERS whose padding overlaps the priority", PROTOCOL, [frame(HEADERS, 44, 1, [3, 0, 0, 0, 0, 0, 0, 0])]],
-  ["HEADERS too short for a priority", FRAME_SIZE, [frame(HEADERS, 36, 1, [0, 0, 0, 0])]],
+  ["HEADERS whose padding overlaps the priority fields", PROTOCOL, [frame(HEADERS, 44, 1, [3, 0, 0, 0, 0, 0, 0, 0])]],
+  ["HEADERS with truncated priority fields", FRAME_SIZE, [frame(HEADERS, 36, 1, [0, 0, 0, 0])]],
   ["an unknown HPACK index", COMPRESSION, [frame(HEADERS, 4, 1, [0x88, 0xff, 0x7f])]],
   ["HPACK index 0", COMPRESSION, [frame(HEADERS, 4, 1, [0x80])]],
   ["a truncated header block", COMPRESSION, [frame(HEADERS, 4, 1, block(ok).subarray(0, -1))]],
@@ -90,7 +90,7 @@ const breaches: Case[] = [
   ["invalid HPACK on a cancelled stream", COMPRESSION, [frame(HEADERS, 4, 9, [0x80])]],
 ];
 
-test.each(breaches)("on %s, closes the connection with code %d", (_, code, bytes) => {
+test.each(breaches)("on %s, closes the connection with error code %d", (_, code, bytes) => {
   const { feed, calls, sent, told, socket, connection } = busy();
   feed(...bytes);
   expect(told.filter((word) => !word.startsWith("table"))).toEqual([`end ${code}`]);
@@ -106,7 +106,7 @@ test.each<Case>([
   ["a response", PROTOCOL, [answer(1)]],
   ["an HTTP/1.1 response", FRAME_SIZE, [new TextEncoder().encode("HTTP/1.1 400 Bad Request\r\n\r\n")]],
   ["SETTINGS with an invalid length", FRAME_SIZE, [frame(4, 0, 0, [1])]],
-])("if the peer starts with %s, closes the connection with code %d", (_, code, bytes) => {
+])("if the peer first sends %s, closes the connection with error code %d", (_, code, bytes) => {
   const { feed, call, sent, told } = harness({}, false);
   const one = call();
   feed(...bytes);

@@ -64,7 +64,7 @@ test("a long-lived connection does not retain finished streams", async () => {
   expect(streams.filter((stream) => stream.deref()).length).toBeLessThan(5);
 });
 
-test("tracks a limited number of cancelled streams until they end", () => {
+test("limits the number of cancelled streams that are tracked", () => {
   const givenUp = createGivenUp(100);
   const add = (id: number) => givenUp.add({ id, credit: 10, gotHeaders: false });
   add(1);

@@ -5,7 +5,7 @@ import { harness } from "./harness.ts";
 describe("inbound flow control", () => {
   const kib = new Uint8Array(1_024);
 
-  test("grants stream credit only for consumed data", () => {
+  test("grants flow-control credit to a stream only for consumed data", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 65_536 });
     const slow = call(undefined, { consume: false });
     sent();
@@ -38,7 +38,7 @@ describe("inbound flow control", () => {
     expect(quick.received).toHaveLength(1_000);
   });
 
-  test("counts padding against the window and returns its credit automatically", () => {
+  test("returns flow-control credit for padding automatically", () => {
     const { call, feed, sent } = harness({ streamWindow: 65_536 });
     const one = call();
     sent();
@@ -60,7 +60,7 @@ describe("inbound flow control", () => {
     expect(one.events).toEqual([]);
   });
 
-  test("grants no credit for a closed stream", () => {
+  test("grants no flow-control credit to a closed stream", () => {
     const { connection, call, feed, sent } = harness({ streamWindow: 2_048 });
     const one = call(undefined, { consume: false });
     sent();
@@ -69,7 +69,7 @@ describe("inbound flow control", () => {
     expect(sent()).toEqual([]);
   });
 
-  test("receives a multi-megabyte response in minimum-size and maximum-size frames", () => {
+  test("receives a multi-megabyte response in small and large frames", () => {
     const { call, feed, sent } = harness();
     const one = call();
     feed(headers(1, ok));

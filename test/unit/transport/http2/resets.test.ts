@@ -23,14 +23,14 @@ function begin(greeted = true) {
 const idsOf = (calls: Call[]) => calls.map(({ stream }) => stream.id);
 
 describe("cancelled calls", () => {
-  test("resets a small number of streams immediately", () => {
+  test("resets streams immediately if only a few calls are cancelled", () => {
     const { call, cancel, resets } = begin();
     const calls = call(15);
     cancel(calls);
     expect(resets()).toEqual({ reset: idsOf(calls), asked: 0 });
   });
 
-  test("resets streams immediately once the peer has responded on a later stream", () => {
+  test("sends pending resets once the peer responds on a newer stream", () => {
     const { call, cancel, resets, feed } = begin();
     const calls = call(41);
     cancel(calls.slice(0, 40));
@@ -39,7 +39,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toEqual(idsOf(calls).slice(16, 40));
   });
 
-  test("resets streams in batches of 16, each one second after the peer confirms the previous batch", () => {
+  test("resets cancelled streams in batches of 16", () => {
     const { call, cancel, resets, feed, wait, connection } = begin();
     const calls = call(40);
     cancel(calls);
@@ -61,7 +61,7 @@ describe("cancelled calls", () => {
     expect([...first.reset, ...second.reset, ...third.reset]).toEqual(idsOf(calls));
   });
 
-  test("does not treat the ack of an earlier SETTINGS frame as confirmation of a batch of resets", () => {
+  test("does not send the next batch of resets after an unrelated SETTINGS ack", () => {
     const { call, cancel, resets, feed, wait } = begin(false);
     cancel(call(40));
     expect(resets()).toMatchObject({ reset: { length: 16 }, asked: 2 });
@@ -73,7 +73,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toHaveLength(16);
   });
 
-  test("does not reset a cancelled stream or notify its listener if the response arrives before the reset", () => {
+  test("skips a pending reset if the response arrives first", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(40);
     cancel(calls);
@@ -84,7 +84,7 @@ describe("cancelled calls", () => {
     expect(calls.flatMap(({ events }) => events).filter((event) => event !== "drain")).toEqual([]);
   });
 
-  test("limits resets to 30 per second after a burst of 200, even for streams that the peer has seen", () => {
+  test("limits stream resets to 30 per second after a burst of 200", () => {
     const { call, cancel, resets, feed, wait } = begin();
     const calls = call(1_001);
     feed(answer(2_001));
@@ -97,7 +97,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toHaveLength(200);
   });
 
-  test("counts cancelled streams against the stream limit until they are reset or complete", () => {
+  test("counts streams with a pending reset toward the stream limit", () => {
     const { call, cancel, resets, feed, wait } = begin();
     feed(settings([3, 20]));
     const opened = (calls: Call[]) => calls.filter(({ stream }) => stream.id > 0).length;
@@ -140,7 +140,7 @@ describe("cancelled calls", () => {
     expect(resets().reset).toHaveLength(16);
   });
 
-  test("refuses new calls once a call that waited for a deferred reset has used the last stream ID", () => {
+  test("refuses new calls after a queued call uses the last stream ID", () => {
     const { connection, call, feed, wait, frames } = harness({ firstStreamId: 2 ** 31 - 1 - 2 * 201 });
     feed(settings([3, 1]));
     for (let i = 0; i < 201; i++) {

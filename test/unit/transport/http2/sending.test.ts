@@ -16,7 +16,7 @@ function dataIn(frames: Frame[]): Record<number, number> {
 const numbered = (length: number) => Uint8Array.from({ length }, (_, i) => i * 7 + (i >> 8));
 
 describe("outbound flow control", () => {
-  test("sends at most 65,535 bytes until the peer grows the stream and connection windows", () => {
+  test("sends at most 65,535 bytes until the peer increases the flow-control windows", () => {
     const { call, frames, feed } = harness();
     const bytes = numbered(200_000);
     call(bytes);
@@ -35,7 +35,7 @@ describe("outbound flow control", () => {
     expect(join(...sent.slice(1).map(({ payload }) => payload))).toEqual(bytes);
   });
 
-  test("shares the connection window round-robin, without letting a blocked stream stall the others", () => {
+  test("shares the connection window between streams in round-robin order", () => {
     const { call, frames, feed } = harness();
     feed(settings([4, 100]));
     const stalled = call(numbered(1_000));
@@ -52,7 +52,7 @@ describe("outbound flow control", () => {
     expect(stalled.failure).toBeUndefined();
   });
 
-  test("applies INITIAL_WINDOW_SIZE changes to open streams, even if a window becomes negative", () => {
+  test("applies INITIAL_WINDOW_SIZE changes to open streams", () => {
     const { call, frames, feed } = harness();
     feed(windowUpdate(0, 1_000_000));
     call(numbered(100_000));
@@ -87,7 +87,7 @@ describe("outbound flow control", () => {
     expect(frames().map(brief).slice(-1)).toEqual(["DATA 1 0 end"]);
   });
 
-  test("follows MAX_FRAME_SIZE changes, but caps DATA frames at 64 KiB", () => {
+  test("limits DATA frames to the smaller of MAX_FRAME_SIZE and 64 KiB", () => {
     const { call, frames, feed } = harness();
     feed(windowUpdate(0, 10_000_000), settings([4, 1_000_000], [5, 20_000]));
     call(numbered(50_000));
@@ -100,7 +100,7 @@ describe("outbound flow control", () => {
     expect(frames().slice(2).map(brief)).toEqual(["DATA 5 16384", "DATA 5 3616 end"]);
   });
 
-  test("sends nothing while stream windows are 0, and drops the data of cancelled calls", () => {
+  test("sends no data while the stream windows are 0", () => {
     const { connection, call, frames, feed, socket } = harness();
     feed(settings([4, 0]));
     const bytes = numbered(100_000);
@@ -130,7 +130,7 @@ describe("socket backpressure", () => {
     return all;
   }
 
-  test("pauses DATA until the socket drains, then resumes calls in order", () => {
+  test("pauses DATA frames until the socket drains", () => {
     const { connection, call, frames, socket } = full();
     call(numbered(10));
     expect(dataIn(frames())).toEqual({ 1: 10 });
@@ -158,7 +158,7 @@ describe("socket backpressure", () => {
     expect(frames().map(brief)).toEqual(["HEADERS 3 1", "RST 3 8"]);
   });
 
-  test("pauses again if the socket fills up after a drain", () => {
+  test("pauses sending again if the socket buffer refills after a drain event", () => {
     const { connection, call, frames, feed } = full();
     feed(settings([5, 65_536]));
     frames();

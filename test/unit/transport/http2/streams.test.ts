@@ -3,7 +3,7 @@ import { answer, data, goaway, good, headers, ok, rst, settings, windowUpdate } 
 import { harness } from "./harness.ts";
 
 describe("MAX_CONCURRENT_STREAMS", () => {
-  test("queues excess calls and starts them in order as open streams end", () => {
+  test("queues calls that exceed the stream limit", () => {
     const { connection, call, feed, sent } = harness();
     feed(settings([3, 2]));
     const calls = Array.from({ length: 6 }, (_, i) => call(Uint8Array.of(i)));
@@ -19,7 +19,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(sent()).toEqual(["RST 7 1", "HEADERS 11 1", "DATA 11 1 end"]);
   });
 
-  test("handles a stream limit that drops to 0 and rises again, without closing open streams", () => {
+  test("keeps existing streams open when the stream limit drops to 0", () => {
     const { call, feed, sent } = harness();
     const open = [call(), call()];
     feed(settings([3, 0]));
@@ -35,7 +35,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(open[1]?.failure).toBeUndefined();
   });
 
-  test("buffers writes to a queued call, and drops a queued call that is cancelled", () => {
+  test("buffers writes to a queued call until the call starts", () => {
     const { connection, call, feed, sent } = harness();
     feed(settings([3, 1]));
     call();
@@ -49,7 +49,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
     expect(given.events).toEqual([]);
   });
 
-  test("gives a queued stream the window size that applies when it starts", () => {
+  test("uses the current initial window size when a queued stream starts", () => {
     const { call, feed, sent } = harness();
     feed(settings([3, 0]));
     call(new Uint8Array(100));
@@ -59,7 +59,7 @@ describe("MAX_CONCURRENT_STREAMS", () => {
 });
 
 describe("GOAWAY", () => {
-  test("starts draining on the first GOAWAY, and refuses streams above the second GOAWAY's last stream ID", () => {
+  test("drains the connection when the peer shuts down with two GOAWAY frames", () => {
     const { connection, call, feed, told, socket } = harness();
     const [one, two, three] = [call(), call(), call()];
     feed(goaway(2 ** 31 - 1));
@@ -76,7 +76,7 @@ describe("GOAWAY", () => {
     expect([told, socket.ended]).toEqual([["draining", "end "], 1]);
   });
 
-  test("reports the error code of a GOAWAY and ignores the frames after it", () => {
+  test("reports the error code of a GOAWAY frame", () => {
     const { call, feed, told } = harness();
     const one = call();
     feed(goaway(0, 11), goaway(0, 11), answer(1));
@@ -91,7 +91,7 @@ describe("GOAWAY", () => {
     expect(connection.takesRequests()).toBe(false);
   });
 
-  test("refuses each queued call exactly once, even if no stream is open", () => {
+  test("refuses each queued call exactly once after GOAWAY", () => {
     const { call, feed } = harness();
     feed(settings([3, 0]));
     const waiting = [call(), call(), call()];
@@ -99,7 +99,7 @@ describe("GOAWAY", () => {
     expect(waiting.map(({ events }) => events)).toEqual(Array(3).fill(["failed refused 0"]));
   });
 
-  test("refuses unprocessed and queued calls, and starts no stream after GOAWAY", () => {
+  test("refuses unprocessed and queued calls after GOAWAY", () => {
     const { call, feed, sent } = harness();
     feed(settings([3, 2]));
     const calls = Array.from({ length: 4 }, () => call());
@@ -110,7 +110,7 @@ describe("GOAWAY", () => {
     expect(sent()).toEqual([]);
   });
 
-  test('fails a stream above the last stream ID as "lost" if its response has started', () => {
+  test('fails a partially answered call as "lost" if GOAWAY excludes its stream', () => {
     const { call, feed } = harness();
     const one = call();
     feed(headers(1, ok), goaway(0));
@@ -159,7 +159,7 @@ describe("RST_STREAM", () => {
 });
 
 describe("cancellation", () => {
-  test("resets a cancelled stream once and ignores its in-flight frames", () => {
+  test("ignores in-flight frames for a cancelled stream", () => {
     const { connection, call, feed, sent, told } = harness();
     const [one, two, three, four] = [call(), call(), call(), call()];
     sent();

@@ -41,7 +41,7 @@ describe("cancelled calls over node:http2", () => {
 
   const calls = (count: number) => Promise.all(Array.from({ length: count }, call));
 
-  test("resets 16 streams at a time until the server responds on a later stream", async () => {
+  test("sends resets in batches of 16 until the server responds on a newer stream", async () => {
     await serve();
     const given = await calls(100);
     const last = await call();
@@ -55,7 +55,7 @@ describe("cancelled calls over node:http2", () => {
     await expect.poll(() => reset).toBe(100);
   });
 
-  test("drains a cancelled stream instead of resetting it if its response arrives first", async () => {
+  test("skips a pending reset if the response arrives first", async () => {
     await serve();
     const given = await calls(40);
     await expect.poll(() => taken.length).toBe(40);

@@ -7,9 +7,9 @@ import { read } from "../../support/reading.ts";
 
 // After "reset" the client retries the call a few times. After "lost" it looks for another broker.
 test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]>([
-  ["reports RST_STREAM with CANCEL as reset", "reset", (stream) => stream.close(8)],
-  ["reports RST_STREAM with INTERNAL_ERROR as reset", "reset", (stream) => stream.close(2)],
-  ["reports a closed connection as lost", "lost", ({ session }) => session?.destroy()],
+  ['reports RST_STREAM with CANCEL as "reset"', "reset", (stream) => stream.close(8)],
+  ['reports RST_STREAM with INTERNAL_ERROR as "reset"', "reset", (stream) => stream.close(2)],
+  ['reports a closed connection as "lost"', "lost", ({ session }) => session?.destroy()],
 ])("%s", async (_, kind, end) => {
   const server = createServer();
   server.on("stream", (stream) => {
@@ -71,7 +71,7 @@ describe("cases in which connect-node's session manager crashes or hangs", () =>
     expect(told).toEqual(["lost"]);
   });
 
-  test("treats a call above the last stream ID of a GOAWAY as never sent", { timeout: 10_000 }, async () => {
+  test("treats a call as unsent if GOAWAY excludes its stream", { timeout: 10_000 }, async () => {
     const { told } = await callTo((socket) => socket.write(frame(7, 0, [...uint32(0), ...uint32(0)])));
     expect(told).toEqual(["refused"]);
   });

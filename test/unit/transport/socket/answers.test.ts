@@ -84,18 +84,18 @@ describe("a truncated message", () => {
     ["after its prefix", [message, message.subarray(0, 5)]],
   ];
 
-  test.each(cuts)('yields earlier messages, then fails as "garbled" if a message is truncated %s', async (_, body) => {
+  test.each(cuts)('fails a stream as "garbled" if a message is truncated %s', async (_, body) => {
     const { messages, failure } = await streamed({ body, trailer: ok });
     expect(messages.map(({ requestId }) => requestId)).toEqual([7n]);
     expect(failure).toMatchObject({ name: "CallFailure", kind: "garbled" });
   });
 
-  test.each(cuts)("prefers the broker's error status if a message is truncated %s", async (_, body) => {
+  test.each(cuts)("reports the broker's error status if a message is truncated %s", async (_, body) => {
     const { failure } = await streamed({ body, trailer: { "grpc-status": "14", "grpc-message": "going" } });
     expect(failure).toMatchObject({ kind: "status", status: Code.Unavailable, message: "going" });
   });
 
-  test.each(cuts)('fails as "lost" if a message is truncated %s and there is no status', async (_, body) => {
+  test.each(cuts)('fails a stream as "lost" if there is no status and a message is truncated %s', async (_, body) => {
     expect((await streamed({ body })).failure).toMatchObject({ kind: "lost" });
   });
 
@@ -125,11 +125,11 @@ describe("unary responses", () => {
     ["two messages", { body: [empty, empty], trailer: ok }, Code.Unimplemented],
     ["no message", { trailer: ok }, Code.Unimplemented],
     ["no status", { body: [empty] }, Code.Internal],
-    ["a body and a status only in the headers", { header: { "grpc-status": 9 }, body: [empty] }, Code.Unknown],
+    ["a body after a grpc-status header", { header: { "grpc-status": 9 }, body: [empty] }, Code.Unknown],
     ["HTTP status 400", { header: { ":status": 400 } }, Code.Internal],
     ["an unexpected content type", { header: { "content-type": "image/jpeg" } }, Code.Unknown],
     ["an unknown encoding", { header: { "grpc-encoding": "foo" }, body: [empty] }, Code.Internal],
-  ])("fails without a broker status if the response has %s", async (_, answer, code) => {
+  ])("fails with a client-side error if the response has %s", async (_, answer, code) => {
     const failure = await failureOf(answer);
     expect(failure.kind).not.toBe("status");
     expect(failure.cause).toMatchObject({ name: "ConnectError", code });

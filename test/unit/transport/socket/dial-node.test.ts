@@ -52,13 +52,13 @@ test('reports a closed port as "unreachable" exactly once', async () => {
   expect(await dial(url)).toEqual(["close unreachable"]);
 });
 
-test("closes without a failure after destroy()", async () => {
+test("closes without an error after destroy()", async () => {
   const url = await listen(() => {});
   const told = await dial(url, (it, word) => word === "open" && it.destroy());
   expect(told).toEqual(["open", "close undefined"]);
 });
 
-test("delivers the remaining data and closes without a failure when the peer closes", async () => {
+test("delivers the remaining data when the peer closes the connection", async () => {
   const url = await listen((socket) => socket.end("bye"));
   expect(await dial(url)).toEqual(["open", "bytes bye", "close undefined"]);
 });
@@ -68,7 +68,7 @@ test('reports a TCP reset as "lost"', async () => {
   expect(await dial(url, (it, word) => word === "open" && it.write(Buffer.from("x")))).toEqual(["open", "close lost"]);
 });
 
-test("closes despite unsent data if the peer stops reading and ends the connection", async () => {
+test("closes the socket without flushing if the peer stops reading and disconnects", async () => {
   const url = await listen((socket) => {
     socket.pause();
     setTimeout(() => socket.end("bye"), 50);
@@ -81,7 +81,7 @@ test("closes despite unsent data if the peer stops reading and ends the connecti
   expect(told).toEqual(["open", "bytes bye", "close undefined"]);
 });
 
-test("emits drain, and flushes data that was written before end()", async () => {
+test("flushes data that was written before end()", async () => {
   let got = 0;
   const url = await listen((socket) => {
     socket.on("data", ({ length }) => (got += length));
@@ -120,7 +120,7 @@ test("does not overwrite received chunks with later reads", async () => {
   expect(Buffer.compare(Buffer.concat(chunks), Buffer.concat(sent))).toBe(0);
 });
 
-test("allows reuse of written buffers once isTaken() is true, even with a slow reader", async () => {
+test("allows written buffers to be reused once isTaken() returns true", async () => {
   const pieces = Array.from({ length: 300 }, (_, i) => new Uint8Array(20_000).fill(i));
   const wanted = Buffer.concat(pieces);
   const got: Buffer[] = [];
@@ -162,7 +162,7 @@ test("allows reuse of written buffers once isTaken() is true, even with a slow r
   expect(Buffer.compare(Buffer.concat(got), wanted)).toBe(0);
 });
 
-test('reports an invalid client certificate as an "untrusted" failure instead of throwing', async () => {
+test('reports an invalid client certificate as an "untrusted" failure', async () => {
   const failures = await new Promise<unknown[]>((resolve) => {
     const told: unknown[] = [];
     dialNode(

@@ -18,7 +18,7 @@ describe("keepalive", () => {
   };
   const pings = (line: FakeLine) => line.frames().filter(({ type }) => type === PING).length;
 
-  test("pings after one second, and drops the connection if the peer responds only on a probe connection", async () => {
+  test("drops an unresponsive connection if the peer responds on a new connection", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -43,7 +43,7 @@ describe("keepalive", () => {
     expect(lines).toHaveLength(3);
   });
 
-  test("does not fail calls if the peer responds on the probe connection just before the original one", async () => {
+  test("does not fail calls if the peer responds on both the original and probe connections", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -59,7 +59,7 @@ describe("keepalive", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("fails calls after 30 s if the peer responds on neither the original nor the probe connection", async () => {
+  test("fails calls after 30 s if the peer does not respond on any connection", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -78,7 +78,7 @@ describe("keepalive", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("redials a failed probe connection, and stops probing once the peer responds", async () => {
+  test("reopens a probe connection that fails", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -95,7 +95,7 @@ describe("keepalive", () => {
     expect(lines).toHaveLength(3);
   });
 
-  test("waits longer for a ping ack while recently written data may still be in transit", async () => {
+  test("extends the ping timeout while written data may still be in transit", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept, new Uint8Array(140_000));
     line.speak(settings([4, 1 << 20]), windowUpdate(0, 1 << 20));
@@ -108,7 +108,7 @@ describe("keepalive", () => {
     expect(lines).toHaveLength(2);
   });
 
-  test("does not probe a broker that reads 128 KiB/s and sends a window update every 512 KiB", async () => {
+  test("does not open a probe connection while the broker is slowly reading a request", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept, new Uint8Array(1 << 20));
     line.speak(settings([4, 1 << 20]), windowUpdate(0, (1 << 20) - 65_535));
@@ -119,7 +119,7 @@ describe("keepalive", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("does not wait longer for a ping ack if the peer has acknowledged the written data", async () => {
+  test("does not extend the ping timeout if the peer has acknowledged the written data", async () => {
     const { call, accept, lines } = watched();
     const line = called(call, accept, new Uint8Array(1 << 20));
     line.speak(settings([4, 1 << 20]), windowUpdate(0, (1 << 20) - 65_535));
@@ -145,7 +145,7 @@ describe("keepalive", () => {
     expect([pings(line), lines.length]).toEqual([1, 2]);
   });
 
-  test("pings a slow but responsive peer every 20 s, and does not ping an idle connection", async () => {
+  test("pings the peer every 20 s while a call is pending", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -168,7 +168,7 @@ describe("keepalive", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("after the process resumes from suspension, reads pending data before probing the peer", async () => {
+  test("does not open a probe connection when the process resumes from suspension", async () => {
     const { call, accept, lines } = watched();
     const one = call();
     const line = accept();
@@ -182,7 +182,7 @@ describe("keepalive", () => {
     expect([one.events, line.done.includes("destroy"), lines.length]).toEqual([whole, false, 1]);
   });
 
-  test('reports a connect timeout as "unreachable", even after an earlier connection succeeded', () => {
+  test('reports a reconnection timeout as "unreachable"', () => {
     const { call, accept, lines } = watched();
     call();
     accept().speak(answer(1), goaway(1));
@@ -193,7 +193,7 @@ describe("keepalive", () => {
     expect(lines).toHaveLength(2);
   });
 
-  test("doubles the ping interval for new connections after each too_many_pings GOAWAY", async () => {
+  test("doubles the ping interval after each too_many_pings GOAWAY", async () => {
     const { call, accept } = watched();
     call();
     accept().speak(goaway(0, 0xb, "too_many_pings"));
@@ -216,7 +216,7 @@ describe("keepalive", () => {
     expect(pings(last)).toBe(0);
   });
 
-  test("keeps the ping interval if ENHANCE_YOUR_CALM has a reason other than too_many_pings", async () => {
+  test("does not change the ping interval after a GOAWAY other than too_many_pings", async () => {
     const { call, accept } = watched();
     call();
     accept().speak(goaway(0, 0xb, "too many resets"));
@@ -227,7 +227,7 @@ describe("keepalive", () => {
   });
 });
 
-test("shares the ping interval only between transports that connect to the same broker", () => {
+test("tracks the ping interval separately for each broker", () => {
   const quiets = createQuiets();
   quiets("http://a").double();
   quiets("http://a").double();

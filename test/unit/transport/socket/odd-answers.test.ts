@@ -33,7 +33,7 @@ const answers: Answer[] = [
     (id) => [headers(id, ok), data(id, message.subarray(0, 6)), headers(id, error, true)],
   ],
   ["unknown flags", (id) => [headers(id, ok), data(id, join([0xfe], message.subarray(1))), headers(id, good, true)]],
-  ["an undefined status code", (id) => [headers(id, head("grpc-status", "99"), true)]],
+  ["an unrecognized status code", (id) => [headers(id, head("grpc-status", "99"), true)]],
   ["a non-numeric status", (id) => [headers(id, ok), data(id, message), headers(id, ["grpc-status", "x"], true)]],
   ["a duplicate status", (id) => [headers(id, ok), data(id, message), headers(id, [...good, ...good], true)]],
   ["two messages", (id) => [headers(id, ok), data(id, empty), data(id, empty), headers(id, good, true)]],
@@ -74,10 +74,10 @@ const answers: Answer[] = [
 
 /** Only Connect parses status details, which brokers do not send. */
 const withDetails: Answer[] = [
-  ["empty details", (id) => [headers(id, head("grpc-status", "9", ...details("CAA=")), true)]],
-  ["invalid details", (id) => [headers(id, head(...error, ...details("%%")), true)]],
-  ["truncated details", (id) => [headers(id, head(...error, ...details("CAkSA2E=")), true)]],
-  ["valid details", (id) => [headers(id, head(...error, ...details("CAkSA2FiYw==")), true)]],
+  ["empty status details", (id) => [headers(id, head("grpc-status", "9", ...details("CAA=")), true)]],
+  ["invalid status details", (id) => [headers(id, head(...error, ...details("%%")), true)]],
+  ["truncated status details", (id) => [headers(id, head(...error, ...details("CAkSA2E=")), true)]],
+  ["valid status details", (id) => [headers(id, head(...error, ...details("CAkSA2FiYw==")), true)]],
 ];
 
 async function outcomeOf<T extends BrokerTransport | ConnectTransport>(
@@ -135,7 +135,7 @@ test.each<[...Answer, told: object]>([
     (id) => [headers(id, [":status", "200", "content-type", "application/grpc+json"]), headers(id, good, true)],
     { kind: "garbled" },
   ],
-])("native calls classify %s independently of Connect", async (_, frames, told) => {
+])("native calls report the expected failure for %s", async (_, frames, told) => {
   expect(await outcomeOf(start(), short, frames)).toMatchObject(told);
 });
 

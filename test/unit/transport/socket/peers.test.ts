@@ -94,7 +94,7 @@ test("neither loses nor duplicates calls when the server recycles connections wi
   expect([...done.values()].every((times) => times === 1)).toBe(true);
 });
 
-test("fails all calls when the server is killed, and reconnects after it restarts", async () => {
+test("reconnects after the server is killed and restarted", async () => {
   let came = 0;
   const port = await serve(() => void came++);
   transport = socketTransport(dialNode)(`http://127.0.0.1:${port}`, {});

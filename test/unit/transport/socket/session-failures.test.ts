@@ -16,7 +16,7 @@ describe("call failures", () => {
     ["a failed connection attempt", "unreachable", /^no$/, (line) => line.close(new CallFailure("unreachable", "no"))],
     ["a TLS failure", "untrusted", /^no$/, (line) => line.close(new CallFailure("untrusted", "no"))],
     [
-      "a close before any data",
+      "a connection that closes before any data arrives",
       "silent",
       /did not respond with HTTP\/2.*TLS/,
       (line) => {
@@ -34,7 +34,7 @@ describe("call failures", () => {
       },
     ],
     ["a broken connection", "lost", /^the wire was cut$/, opened((line) => line.close(lost))],
-    ["a close by the peer", "lost", /lost: the peer closed/, opened((line) => line.close())],
+    ["a connection closed by the peer", "lost", /lost: the peer closed/, opened((line) => line.close())],
     ["a protocol error", "lost", /stream 0.*PROTOCOL_ERROR/, opened((line) => line.speak(data(0, "x")))],
     ["RST_STREAM", "reset", /reset the call.*INTERNAL_ERROR/, opened((line) => line.speak(rst(1, 2)))],
     ["RST_STREAM with CANCEL", "reset", /\(CANCEL\)/, opened((line) => line.speak(rst(1, 8)))],
@@ -60,7 +60,7 @@ describe("call failures", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test('reports a close before any data as "lost" if the broker responded on an earlier connection', () => {
+  test('reports an immediate disconnect as "lost" if the broker has responded before', () => {
     const { call, lines, accept } = start();
     call();
     accept().speak(answer(1));
@@ -81,7 +81,7 @@ describe("call failures", () => {
 });
 
 describe("close", () => {
-  test('fails in-flight calls on all connections as "lost", and later calls as "aborted"', () => {
+  test('fails in-flight calls on all connections as "lost"', () => {
     const { session, call, accept, lines } = start();
     const old = call();
     accept().speak(goaway(2 ** 31 - 1));
@@ -99,7 +99,7 @@ describe("close", () => {
   });
 });
 
-test("delivers a trailers-only response and END_STREAM on a DATA frame", () => {
+test("delivers responses that end without separate trailers", () => {
   const { call, accept } = start();
   const [one, other] = [call(), call()];
   accept().speak(headers(1, [...ok, ...good], true), headers(3, ok), data(3, "abc", true));

@@ -8,7 +8,7 @@ import { requests, start, whole } from "./test-session.ts";
 afterEach(() => void vi.useRealTimers());
 
 describe("connections", () => {
-  test("opens a connection on the first call and shares it with later calls", async () => {
+  test("opens a connection on the first call and reuses the connection", async () => {
     const { call, lines, accept } = start();
     expect(lines).toHaveLength(0);
     const one = call();
@@ -20,7 +20,7 @@ describe("connections", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("supports a server that uses the HPACK dynamic table although the client disabled the table", async () => {
+  test("tolerates a server that ignores an HPACK table size of 0", async () => {
     const { call, accept } = start();
     const calls = [call(), call(), call()];
     const peer = accept();
@@ -46,7 +46,7 @@ describe("connections", () => {
     expect(calls.map(({ events }) => events)).toEqual([whole, whole]);
   });
 
-  test("completes accepted calls after GOAWAY and moves the others to a new connection", async () => {
+  test("moves unprocessed calls to a new connection after GOAWAY", async () => {
     const { call, lines, accept } = start();
     const calls = [call(), call(), call()];
     const old = accept();
@@ -93,7 +93,7 @@ describe("connections", () => {
     expect(line.done).toEqual(["unref", "ref", "unref", "ref", "unref"]);
   });
 
-  test("close() destroys a half-closed connection that the peer has not closed", async () => {
+  test("close() destroys a half-closed connection", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const { session, call, accept } = start();
     call();
@@ -106,7 +106,7 @@ describe("connections", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("destroys a half-closed connection after one second if the peer does not close it", async () => {
+  test("destroys a connection that stays half-closed for one second", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const { call, accept } = start();
     call();
@@ -149,7 +149,7 @@ describe("transparent retries", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("does not retry calls that have a partial response, have a streamed body or were cancelled", () => {
+  test("does not retry partially answered, client-streaming or cancelled calls", () => {
     const { call, lines, accept } = start();
     const [answered, pieces, given] = [call(), call("pieces"), call()];
     const line = accept();
@@ -161,7 +161,7 @@ describe("transparent retries", () => {
     expect(lines).toHaveLength(1);
   });
 
-  test("retries queued calls but fails sent calls when the connection is lost", async () => {
+  test("retries only unsent calls when the connection is lost", async () => {
     const { call, lines, accept } = start();
     const first = call();
     const line = accept();

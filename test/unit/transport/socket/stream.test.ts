@@ -34,7 +34,7 @@ async function widened(line: FakeLine, id: number): Promise<number> {
 }
 
 describe("server streams", () => {
-  test("delivers messages as they arrive, then the end of the stream", async () => {
+  test("delivers messages as they arrive", async () => {
     const { transport, accept } = start();
     const { told } = read(transport);
     const line = accept();
@@ -145,7 +145,7 @@ describe("server streams", () => {
     expect(told).toEqual(["end"]);
   });
 
-  test("cancel() resets the stream and drops the remaining messages of the same frame", async () => {
+  test("cancel() resets the stream and stops delivering messages", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage: (_, stream) => stream.cancel() });
     const line = accept();
@@ -157,7 +157,7 @@ describe("server streams", () => {
     expect(line.sent().filter((text) => text.startsWith("RST"))).toEqual(["RST 1 8"]);
   });
 
-  test("fails a stream when its timeout expires, and clears the timer", async () => {
+  test("fails a stream when its timeout expires", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
     const { transport, accept } = start();
     const limited = read(transport, { timeoutMs: 100 });
@@ -174,7 +174,7 @@ describe("server streams", () => {
 });
 
 describe("stream backpressure", () => {
-  test("withholds credit for a slow reader without blocking other calls", async () => {
+  test("applies backpressure to a slow stream without blocking other calls", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage() {} });
     const line = accept();
@@ -195,7 +195,7 @@ describe("stream backpressure", () => {
     expect(await widened(line, 1)).toBeGreaterThanOrEqual(1 << 19);
   });
 
-  test("returns credit for every consumed message", async () => {
+  test("returns flow-control credit for every consumed message", async () => {
     const { transport, accept } = start();
     read(transport);
     const line = accept();
@@ -211,7 +211,7 @@ describe("stream backpressure", () => {
     expect(allowed).toBeGreaterThanOrEqual(1 << 19);
   });
 
-  test("delivers a message larger than the window, and withholds the next until the first is consumed", async () => {
+  test("delivers a message that is larger than the flow-control window", async () => {
     const { transport, accept } = start();
     const { told, stream } = read(transport, { onMessage() {} });
     const line = accept();
@@ -240,7 +240,7 @@ describe("stream backpressure", () => {
 });
 
 describe("the connection of a server stream", () => {
-  test("keeps an open stream after GOAWAY and sends new calls on a new connection", async () => {
+  test("keeps an existing stream open after GOAWAY", async () => {
     const { transport, lines, accept } = start();
     const { told } = read(transport);
     const old = accept();
@@ -255,7 +255,7 @@ describe("the connection of a server stream", () => {
     expect(old.done).toContain("end");
   });
 
-  test("makes at most four attempts for a refused stream, and does not retry a stream that has opened", () => {
+  test("makes at most four attempts to open a refused stream", () => {
     const { transport, accept } = start();
     const refused = read(transport);
     const line = accept();
@@ -304,7 +304,7 @@ describe("the connection of a server stream", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("detects a half-open connection and fails its stream within 22 s", () => {
+  test("detects a half-open connection within 22 s", () => {
     const { transport, accept } = watched();
     const { told } = read(transport);
     accept().speak(headers(1, ok));
@@ -325,7 +325,7 @@ describe("the connection of a server stream", () => {
     expect(told).toEqual(["open", "lost"]);
   });
 
-  test("pings one second after a unary call starts, regardless of how long the stream has been idle", async () => {
+  test("sends a ping one second after a unary call starts on a quiet connection", async () => {
     const { transport, accept, lines } = watched();
     read(transport);
     const line = accept();

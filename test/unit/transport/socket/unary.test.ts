@@ -53,7 +53,7 @@ describe("unary responses", () => {
     expect(await call).toEqual(bytes.subarray(5));
   });
 
-  test("reads a large response in linear time, and resets one that exceeds the size limit", async () => {
+  test("accepts large responses only up to the size limit", async () => {
     const { transport, accept } = start();
     const big = short(transport);
     const line = accept();
@@ -98,7 +98,7 @@ describe("timeouts", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test('reports a timeout as "deadline" while connecting and as "refused" while the call is queued', async () => {
+  test('reports the timeout of a queued call as "refused"', async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, lines, accept } = start();
     const first = outcome(short(transport, { timeoutMs: 100 }));
@@ -151,7 +151,7 @@ describe("timeouts", () => {
 });
 
 describe("cancellation", () => {
-  test("does not notify the listener of a call that is cancelled while connecting", async () => {
+  test("does not notify the listener if a call is cancelled while connecting", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     call.cancel();
@@ -161,7 +161,7 @@ describe("cancellation", () => {
     expect(call.told).toEqual([]);
   });
 
-  test("resets the stream of an in-flight call and ignores later frames", async () => {
+  test("resets the stream when an in-flight call is cancelled", async () => {
     const { transport, accept } = start();
     const call = listened(transport);
     const line = accept();
@@ -175,7 +175,7 @@ describe("cancellation", () => {
     expect(call.told).toEqual([]);
   });
 
-  test("ignores cancel() after the call has ended, and leaves no timer running", async () => {
+  test("ignores cancel() after the call has ended", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const { transport, accept } = start();
     const calls = [listened(transport), listened(transport)];
