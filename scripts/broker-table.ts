@@ -32,7 +32,7 @@ const noticed: readonly Row[] = [
     feature: "redelivery",
     cells: [
       "Unacknowledged messages are redelivered when a consumer of the same name connects",
-      "The subscription stops; on 0.4.0, even if all messages were acknowledged. Run one process per subscription, and upgrade before you restart it.",
+      "The subscription stalls. On 0.4.0, it stalls even if all messages were acknowledged. Run one process per subscription, and upgrade before you restart it.",
     ],
   },
   {
@@ -78,13 +78,16 @@ const noticed: readonly Row[] = [
   },
   {
     feature: "restartsServe",
-    cells: ["A standalone broker serves its topics after a restart", "It accepts no more messages for them."],
+    cells: [
+      "A standalone broker serves its topics after a restart",
+      "After a restart, the broker rejects messages for its existing topics.",
+    ],
   },
   {
     feature: "cursorTimer",
     cells: [
       "The backlog in `explain` is up to date",
-      "It includes acknowledged messages until the cursor is next stored.",
+      "The backlog includes acknowledged messages until the cursor is next stored.",
     ],
   },
   {
