@@ -49,7 +49,7 @@ export const accessOptions = {
     type: "string",
     multiple: true,
     value: "FROM=TO",
-    help: "connect to the address TO when a broker advertises the address FROM, as in broker1:6650=localhost:6650 for a broker in a container; may be repeated",
+    help: "replace an advertised broker address, such as broker1:6650=localhost:6650 for a broker in a container; may be repeated",
   },
 } as const;
 

@@ -48,7 +48,7 @@ export interface TopicRecord {
 /** The metadata shared by all brokers of a cluster. Real brokers replicate it with Raft. */
 export interface ClusterMetadata {
   readonly topics: Map<string, TopicRecord>;
-  /** Deleted topics that their owner still serves, because the wrong broker was notified of the deletion. */
+  /** Topics that were deleted but are still served, because the deletion was sent to the wrong broker. */
   readonly forgotten: Set<TopicRecord>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;

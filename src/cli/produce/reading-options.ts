@@ -51,7 +51,7 @@ export const readingOptions = {
   delimiter: {
     type: "string",
     value: "END",
-    help: "line terminator, such as '\\0' or ';' (default: LF, CRLF, or CR in files without LF)",
+    help: "line terminator, such as '\\0' or ';' (default: LF or CRLF; CR if the file contains no LF)",
   },
   encoding: {
     type: "string",

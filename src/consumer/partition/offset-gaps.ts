@@ -32,10 +32,7 @@ export class OffsetGaps {
     this.next = Math.max(offset + 1, offset === 0 ? 0 : (this.next ?? 0));
   }
 
-  /**
-   * Resets the state after a takeover, because another consumer receives any late messages and the next offset is
-   * unpredictable.
-   */
+  /** Discards the open gaps and the expected offset. Called when another consumer takes over. */
   forget(): void {
     this.#open.clear();
     this.next = undefined;

@@ -3,8 +3,8 @@ import { isDanubeError } from "../../errors.ts";
 import type { RepairContext } from "./context.ts";
 
 /**
- * The failure policy for new subscriptions. By default, in all Danube releases, the sixth failed delivery of a message
- * stops its subscription. On 0.16 and earlier, a long-running handler can cause a message to reach that limit.
+ * The failure policy for new subscriptions. It replaces the broker's default policy, which stops a subscription after
+ * six failed deliveries of one message. On Danube 0.16 and earlier, a long-running handler can reach that limit.
  */
 const patient = { ackTimeoutMs: 10 * 60_000, maxRedeliveryCount: 1_000_000 };
 
