@@ -5,9 +5,10 @@ import type { Position } from "./seek.ts";
 /**
  * A client for the admin API of a cluster. Create one with `connectAdmin`.
  *
- * Methods reject with a `TypeError` for invalid arguments, and otherwise with a `DanubeError`. In addition to the codes
- * that each method documents, expect `UNAVAILABLE`, `TIMEOUT`, `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED`, and
- * `UNSUPPORTED` for operations that are not available in standalone mode.
+ * Methods reject with a `TypeError` if an argument is invalid. All other failures reject with a `DanubeError`. Each
+ * method documents its specific error codes. These general codes can also occur: `UNAVAILABLE`, `TIMEOUT`, `CLOSED`,
+ * `UNAUTHENTICATED` and `PERMISSION_DENIED`. On a standalone broker, operations that require a cluster reject with
+ * `UNSUPPORTED`.
  *
  * Topic names have the form `"/namespace/topic"`. A call on a partitioned topic applies to all of its partitions. Use
  * `"/namespace/topic-part-0"` to address a single partition.
@@ -23,7 +24,7 @@ export interface Admin {
   readonly brokers: AdminBrokers;
   /** Manages roles, which are named sets of permissions. */
   readonly roles: AdminRoles;
-  /** Manages bindings, which grant roles to principals. */
+  /** Manages role bindings. A binding grants roles to a user or service account. */
   readonly bindings: AdminBindings;
   /** Creates authentication tokens for clients. */
   readonly tokens: AdminTokens;
@@ -57,12 +58,17 @@ export interface AdminTopics {
    */
   describe(topic: string): Promise<TopicDescription>;
   /**
-   * Creates a topic, or the missing partitions of a partitioned topic. Resolves with `false` if the topic already
-   * exists with the requested settings. In a cluster, the topic becomes available about half a second later. To attach
-   * a schema, use the client's `schemas.configureTopic`.
+   * Creates a topic. If a partitioned topic is incomplete, creates the missing partitions. Resolves with `false` if the
+   * topic already exists with the requested settings.
    *
-   * Rejects with `NAMESPACE_NOT_FOUND` if the namespace does not exist, and with `TOPIC_CONFLICT` or
-   * `DISPATCH_MISMATCH` if the topic exists with a different partition layout or dispatch mode.
+   * In a cluster, a new topic becomes available after about half a second. To attach a schema to the topic, call
+   * `schemas.configureTopic` on the messaging client.
+   *
+   * Rejects with:
+   *
+   * - `NAMESPACE_NOT_FOUND` if the namespace does not exist.
+   * - `TOPIC_CONFLICT` if the topic exists with a different partition layout.
+   * - `DISPATCH_MISMATCH` if the topic exists with a different dispatch mode.
    *
    * @example
    * ```ts
@@ -71,11 +77,11 @@ export interface AdminTopics {
    */
   create(topic: string, options: CreateTopicOptions | IntentTopicOptions): Promise<boolean>;
   /**
-   * Deletes a topic with its messages and subscriptions. For a partitioned topic, also deletes the dead-letter topics
-   * that brokers created (`{topic}-part-0-dlq` and so on). Resolves with `false` if the topic does not exist.
+   * Deletes a topic, including its messages and subscriptions. Resolves with `false` if the topic does not exist. For a
+   * partitioned topic, also deletes the dead-letter topics that brokers created, such as `{topic}-part-0-dlq`.
    *
-   * When deleting, a cluster matches topic names by prefix. Rejects with `TOPIC_CONFLICT` if the deletion would
-   * therefore affect another topic.
+   * Rejects with `TOPIC_CONFLICT` if the deletion would affect another topic. This can happen in a cluster, where
+   * brokers match topic names by prefix.
    *
    * @example
    * ```ts
@@ -87,16 +93,26 @@ export interface AdminTopics {
    * Moves a reliable topic to another broker. Producers and consumers reconnect automatically. Requires a cluster with
    * at least two brokers.
    *
-   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `UNSUPPORTED` in standalone mode. Also
-   * rejects with `UNSUPPORTED` for a non-reliable topic, because the move would leave that topic without an owner.
+   * Rejects with:
+   *
+   * - `TOPIC_NOT_FOUND` if the topic does not exist.
+   * - `UNSUPPORTED` if the broker runs in standalone mode.
+   * - `UNSUPPORTED` if the topic is non-reliable. No broker would serve such a topic after the move.
    */
   unload(topic: string): Promise<void>;
   /**
-   * Reads stored messages from a reliable topic without a subscription. Returns up to `limit` messages (default 10) per
-   * partition, starting at offset `from` (default: the oldest message). Requires Danube 0.17 or later.
+   * Reads stored messages from a reliable topic without using a subscription. Requires Danube 0.17 or later.
    *
-   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist, with `DISPATCH_MISMATCH` if the topic is non-reliable,
-   * and with `TOPIC_CONFLICT` if the `from` option is set for a topic with several partitions.
+   * Options:
+   *
+   * - `from`: the offset of the first message to read. Default: the offset of the oldest stored message.
+   * - `limit`: the maximum number of messages per partition. Default: 10.
+   *
+   * Rejects with:
+   *
+   * - `TOPIC_NOT_FOUND` if the topic does not exist.
+   * - `DISPATCH_MISMATCH` if the topic is non-reliable.
+   * - `TOPIC_CONFLICT` if `from` is set and the topic has several partitions.
    *
    * @example
    * ```ts
@@ -107,8 +123,8 @@ export interface AdminTopics {
    */
   peek(topic: string, options?: { from?: number | undefined; limit?: number | undefined }): Promise<PeekedMessage[]>;
   /**
-   * Returns the offset and publish time of the oldest and newest stored message in each partition of a reliable topic.
-   * Requires Danube 0.17 or later.
+   * Returns the offsets and publish times of the oldest and newest messages stored in a reliable topic. The result has
+   * one entry per partition. Requires Danube 0.17 or later.
    */
   timeRange(topic: string): Promise<TimeRange[]>;
 }
@@ -133,7 +149,7 @@ export interface PeekedMessage {
   publishedAt: Date;
 }
 
-/** The range of stored messages in a topic or partition, returned by {@link AdminTopics.timeRange}. */
+/** The range of messages stored in a topic or partition. Returned by {@link AdminTopics.timeRange}. */
 export interface TimeRange {
   /** Name of the topic or partition. */
   topic: string;
@@ -149,13 +165,13 @@ export interface TopicSummary {
   topic: string;
   /** The dispatch mode: reliable or non-reliable. */
   dispatch: Dispatch;
-  /** ID of the broker that serves the topic. `undefined` in standalone mode and while the topic is unassigned. */
+  /** ID of the broker that serves the topic. `undefined` in standalone mode, or if no broker is assigned. */
   broker: string | undefined;
 }
 
 /** The result of {@link AdminTopics.describe}. */
 export interface TopicDescription {
-  /** The requested topic name. */
+  /** The topic name that was passed to `describe()`. */
   topic: string;
   /** The dispatch mode: reliable or non-reliable. */
   dispatch: Dispatch;
@@ -167,26 +183,36 @@ export interface TopicDescription {
 
 /** Options for {@link AdminTopics.create}. */
 export interface CreateTopicOptions {
-  /** The dispatch mode. With `"reliable"`, brokers store messages until they are consumed. Cannot be changed later. */
+  /**
+   * The dispatch mode. With `"reliable"`, brokers store messages until they are consumed. The mode cannot be changed
+   * after the topic is created.
+   */
   dispatch: Dispatch;
-  /** Number of partitions. By default, the topic is not partitioned. */
+  /** Number of partitions. Default: the topic is not partitioned. */
   partitions?: number | undefined;
 }
 
-/** Options for creating a topic by intent with {@link AdminTopics.create}. Requires Danube 0.17 or later. */
+/**
+ * Options for {@link AdminTopics.create} that specify the topic's purpose (its intent). Requires Danube 0.17 or later.
+ */
 export interface IntentTopicOptions extends Partial<CreateTopicOptions> {
-  /** The purpose of the topic, which determines its dispatch mode. The intent of an existing topic is not changed. */
+  /** The purpose of the topic. The intent determines the dispatch mode. An existing topic keeps its current intent. */
   intent: Intent;
 }
 
 /** Subscription operations, available as {@link Admin.subscriptions}. */
 export interface AdminSubscriptions {
-  /** Lists the names of a topic's subscriptions, including those for which only a failure policy has been set. */
+  /**
+   * Lists the names of a topic's subscriptions. Includes subscriptions that have a failure policy but have never had a
+   * consumer.
+   */
   list(topic: string): Promise<string[]>;
   /**
-   * Checks whether a subscription exists on every partition of a topic, which means that brokers retain messages for
-   * it. A subscription exists once it has been created or has had a consumer. With Danube 0.17 or later, setting a
-   * failure policy is also enough for this method to report the subscription as existing.
+   * Checks whether a subscription exists on every partition of a topic. Brokers retain messages for a subscription that
+   * exists.
+   *
+   * A subscription exists after it is created explicitly or its first consumer connects. With Danube 0.17 or later,
+   * this method also returns `true` if only a failure policy has been set.
    *
    * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
    */
@@ -208,10 +234,11 @@ export interface AdminSubscriptions {
    */
   failurePolicy(topic: string, subscription: string): Promise<FailurePolicy | undefined>;
   /**
-   * Sets the failure policy of a subscription. Omitted settings are reset to their defaults. Call this before the first
-   * consumer connects, because that is when brokers read the policy.
+   * Sets the failure policy of a subscription. Omitted settings are reset to their defaults. Brokers read the policy
+   * when the first consumer connects, so call this method before subscribing.
    *
-   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist, and with `DISPATCH_MISMATCH` if it is non-reliable.
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `DISPATCH_MISMATCH` if the topic is
+   * non-reliable.
    *
    * @example
    * ```ts
@@ -223,14 +250,17 @@ export interface AdminSubscriptions {
    * ```
    */
   setFailurePolicy(topic: string, subscription: string, policy: Partial<FailurePolicy>): Promise<void>;
-  /** Returns the backlog of a subscription and the broker's diagnosis, per partition. Requires Danube 0.17 or later. */
+  /**
+   * Returns the backlog of a subscription and the broker's diagnosis of any delivery problem. The result has one entry
+   * per partition. Requires Danube 0.17 or later.
+   */
   explain(topic: string, subscription: string): Promise<(BrokerDiagnosis & { topic: string })[]>;
   /**
-   * Moves a subscription's cursor, creating the subscription if necessary. Resolves with the next offset to be
-   * delivered in each partition. Requires Danube 0.17 or later.
+   * Moves a subscription's cursor to the given position. Creates the subscription if it does not exist. Resolves with
+   * the offset of the next message to be delivered in each partition. Requires Danube 0.17 or later.
    *
-   * Rejects with `EXCLUSIVE_CONSUMER` if the subscription has consumers, or if the broker cannot rule that out. Brokers
-   * cannot report the consumers of a subscription whose name contains a slash.
+   * Rejects with `EXCLUSIVE_CONSUMER` if the subscription has consumers. The same code is used if the broker cannot
+   * report whether there are consumers. This happens when the subscription name contains a slash.
    *
    * @example
    * ```ts
@@ -240,7 +270,7 @@ export interface AdminSubscriptions {
    */
   seek(topic: string, subscription: string, to: Position): Promise<{ topic: string; offset: number }[]>;
   /**
-   * Republishes the messages in a subscription's dead-letter topic to `topic`, with their keys and schemas. Every
+   * Republishes a subscription's dead-lettered messages to `topic`. The messages keep their keys and schemas. Every
    * subscription of `topic` receives the republished messages. Requires Danube 0.17 or later.
    *
    * The messages also remain in the dead-letter topic. To avoid replaying them twice, pass the returned `next` offset
@@ -260,9 +290,9 @@ export interface AdminSubscriptions {
 export interface ReplayOptions {
   /** The topic to read dead letters from. Default: the dead-letter topic of the subscription's failure policy. */
   deadLetterTopic?: string | undefined;
-  /** Offset of the first dead letter to replay. Defaults to the oldest dead letter. */
+  /** Offset in the dead-letter topic at which the replay starts. Default: the offset of the oldest stored message. */
   from?: number | undefined;
-  /** Maximum number of messages to replay per partition. Defaults to all messages that exist when the call starts. */
+  /** Maximum number of messages to replay per partition. Default: all messages that exist when the call starts. */
   limit?: number | undefined;
 }
 
@@ -272,31 +302,34 @@ export interface ReplayResult {
   topic: string;
   /** Number of messages replayed. */
   replayed: number;
-  /** Offset of the first dead letter that was not replayed. */
+  /** Offset of the next message in the dead-letter topic. Pass it as {@link ReplayOptions.from} to continue. */
   next: number;
 }
 
 /** Controls how a broker handles the unacknowledged messages of a subscription. */
 export interface FailurePolicy {
-  /** Time in milliseconds before an unacknowledged message is redelivered. Default 30,000. */
+  /** Time in milliseconds before an unacknowledged message is redelivered. Default: 30,000. */
   ackTimeoutMs: number;
-  /** Maximum number of redeliveries per message. Default 5. */
+  /** Maximum number of redeliveries per message. Default: 5. */
   maxRedeliveryCount: number;
-  /** Delay in milliseconds between a failure and the redelivery. Default 1,000. */
+  /** Initial delay in milliseconds before a failed message is redelivered. Default: 1,000. */
   baseRedeliveryDelayMs: number;
-  /** Maximum redelivery delay in milliseconds with `"exponential"` backoff. Default 60,000. */
+  /** Maximum redelivery delay in milliseconds. Applies to `"exponential"` backoff. Default: 60,000. */
   maxRedeliveryDelayMs: number;
-  /** Whether the redelivery delay stays fixed or doubles after each attempt. Default `"exponential"`. */
+  /** Whether the redelivery delay stays fixed or doubles after each attempt. Default: `"exponential"`. */
   backoffStrategy: "fixed" | "exponential";
   /**
-   * The action to take when a message exhausts its redeliveries.
+   * The action to take when a message exceeds `maxRedeliveryCount`. Default: `"block"`.
    *
-   * - `"block"` (default): stop delivering to the subscription until the message is acknowledged.
+   * - `"block"`: stop delivering to the subscription until the message is acknowledged.
    * - `"drop"`: treat the message as acknowledged.
    * - `"dead-letter"`: publish the message to `deadLetterTopic` and treat it as acknowledged.
    */
   poisonPolicy: "block" | "drop" | "dead-letter";
-  /** Destination topic for the `"dead-letter"` policy. Must be reliable. The broker creates it if it does not exist. */
+  /**
+   * Destination topic for the `"dead-letter"` policy. The topic must be reliable. The broker creates the topic if it
+   * does not exist.
+   */
   deadLetterTopic: string | undefined;
 }
 
@@ -314,8 +347,8 @@ export interface AdminNamespaces {
    */
   create(namespace: string): Promise<boolean>;
   /**
-   * Deletes an empty namespace. Resolves with `false` if it does not exist. Rejects with `TOPIC_CONFLICT` if it has
-   * topics.
+   * Deletes an empty namespace. Resolves with `false` if the namespace does not exist. Rejects with `TOPIC_CONFLICT` if
+   * the namespace contains topics.
    */
   delete(namespace: string): Promise<boolean>;
   /**
@@ -348,8 +381,9 @@ export interface AdminBrokers {
   /** Lists the brokers that are registered in the cluster. */
   list(): Promise<BrokerSummary[]>;
   /**
-   * Drains a broker before shutdown by moving its reliable topics to other brokers. The drained broker is not assigned
-   * new topics until it is reactivated. It keeps serving its non-reliable topics, which are reassigned after shutdown.
+   * Drains a broker in preparation for shutdown. The broker's reliable topics move to other brokers. Its non-reliable
+   * topics are reassigned only after it shuts down. A drained broker receives no new topics until you call
+   * {@link AdminBrokers.activate}.
    *
    * Resolves once the move has started. Rejects with `UNAVAILABLE` if there is no other active broker.
    *
@@ -362,7 +396,7 @@ export interface AdminBrokers {
    * ```
    */
   unload(broker: string, options?: UnloadBrokerOptions): Promise<UnloadResult>;
-  /** Reactivates an unloaded broker, so that it can be assigned topics again. */
+  /** Reactivates a drained broker so that the cluster can assign topics to it again. */
   activate(broker: string): Promise<void>;
 }
 
@@ -370,7 +404,7 @@ export interface AdminBrokers {
 export interface BrokerSummary {
   /** The broker ID. */
   id: string;
-  /** The client URL that the broker advertises. */
+  /** The URL that the broker advertises for client connections. */
   url: string;
   /** The admin API URL that the broker advertises. */
   adminUrl: string;
@@ -378,15 +412,18 @@ export interface BrokerSummary {
   metricsAddress: string;
   /** Whether the broker is the cluster leader. `false` in standalone mode. */
   leader: boolean;
-  /** The broker's state: `"active"`, `"draining"` while its topics are being moved, or `"drained"`. */
+  /**
+   * The broker's state: `"active"`, `"draining"` or `"drained"`. A draining broker is moving its topics to other
+   * brokers.
+   */
   status: string;
 }
 
 /** Options for {@link AdminBrokers.unload}. */
 export interface UnloadBrokerOptions {
-  /** Moves only the topics in these namespaces. Default: all namespaces. */
+  /** The namespaces whose topics are moved. Default: all namespaces. */
   namespaces?: readonly string[] | undefined;
-  /** If `true`, only counts the topics and does not move them. Default `false`. */
+  /** Whether to count the topics without moving them. Default: `false`. */
   dryRun?: boolean | undefined;
 }
 
@@ -394,7 +431,7 @@ export interface UnloadBrokerOptions {
 export interface UnloadResult {
   /** Number of topics that the broker served when the call was made. */
   topics: number;
-  /** The topics that could not be moved, each with the reason. */
+  /** The topics that could not be moved. Each entry contains the topic name and the reason. */
   failed: string[];
 }
 
@@ -416,7 +453,7 @@ export interface AdminRoles {
   /** Lists all roles. */
   list(): Promise<Role[]>;
   /**
-   * Creates a role, or replaces the role with the same name.
+   * Creates a role. Replaces any existing role that has the same name.
    *
    * @example
    * ```ts
@@ -434,7 +471,7 @@ export interface Role {
   name: string;
   /** The permissions that the role grants. */
   permissions: readonly Permission[];
-  /** Whether this is a built-in role, which cannot be deleted. */
+  /** Whether the role is built in. Built-in roles cannot be deleted. */
   system: boolean;
 }
 
@@ -443,7 +480,7 @@ export interface AdminBindings {
   /** Lists all bindings. */
   list(): Promise<Binding[]>;
   /**
-   * Creates a binding, or replaces the binding with the same ID and scope.
+   * Creates a binding. Replaces any existing binding that has the same ID and scope.
    *
    * @example
    * ```ts
@@ -455,13 +492,19 @@ export interface AdminBindings {
   delete(binding: Pick<Binding, "id" | "namespace" | "resource">): Promise<boolean>;
 }
 
-/** Grants roles to a principal. The scope is the whole cluster unless `namespace` or `resource` is set. */
+/**
+ * Grants roles to a user or service account. A binding applies to the whole cluster unless `namespace` or `resource`
+ * restricts its scope.
+ */
 export interface Binding {
-  /** The binding ID, unique within its scope. */
+  /** The binding ID. Must be unique among the bindings that have the same scope. */
   id: string;
-  /** The principal name in the token. See {@link CreateTokenOptions.subject}. */
+  /**
+   * Name of the user or service account that receives the roles. Must match the token's
+   * {@link CreateTokenOptions.subject}.
+   */
   principal: string;
-  /** The principal type in the token. Default `"service_account"`. */
+  /** The type of the principal, as specified in its token. Default: `"service_account"`. */
   principalType?: PrincipalType | undefined;
   /** Names of the roles to grant. */
   roles: readonly string[];
@@ -477,8 +520,8 @@ export type PrincipalType = "service_account" | "user";
 /** Token operations, available as {@link Admin.tokens}. */
 export interface AdminTokens {
   /**
-   * Creates a JWT for authenticating with the brokers. The token is signed locally with `secretKey`; no request is
-   * sent.
+   * Creates a JWT for authenticating with the brokers. The client signs the token locally with `secretKey` and does not
+   * contact a broker.
    *
    * @example
    * ```ts
@@ -490,14 +533,17 @@ export interface AdminTokens {
 
 /** Options for {@link AdminTokens.create}. */
 export interface CreateTokenOptions {
-  /** The principal that the token identifies. Bindings refer to it as {@link Binding.principal}. */
+  /**
+   * Name of the user or service account that the token identifies. To grant it roles, use this name as
+   * {@link Binding.principal}.
+   */
   subject: string;
   /** The signing key. Must match `auth.jwt.secret_key` in the broker configuration. */
   secretKey: string;
-  /** The principal type. Default `"service_account"`. */
+  /** Whether the token identifies a service account or a user. Default: `"service_account"`. */
   type?: PrincipalType | undefined;
   /** Token lifetime in milliseconds. Default: one year. */
   expiresInMs?: number | undefined;
-  /** The token issuer. Must match `auth.jwt.issuer` in the broker configuration. Default `"danube-auth"`. */
+  /** The token issuer. Must match `auth.jwt.issuer` in the broker configuration. Default: `"danube-auth"`. */
   issuer?: string | undefined;
 }

@@ -12,8 +12,8 @@ import { createToken } from "./tokens.ts";
 import { createAdminTopics } from "./topics.ts";
 
 /**
- * Creates a client for the admin API. Performs no I/O: the first call opens the connection. An idle connection does not
- * keep the process alive.
+ * Creates a client for the admin API. The client does not connect until it sends its first request. An idle connection
+ * does not keep the process alive.
  *
  * @throws `TypeError` if the options are invalid.
  *

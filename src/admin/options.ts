@@ -10,9 +10,9 @@ import { atOwnPort } from "./own-port.ts";
 /** Options for {@link connectAdmin}. Only `url` is required. */
 export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
   /**
-   * The broker URL: `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. Without a scheme, https is used if
-   * `tls` is set, and http otherwise. To list several brokers of a cluster, separate the URLs with commas. The client
-   * uses the first broker that responds.
+   * The broker URL, such as `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. A URL without a scheme uses
+   * HTTPS if `tls` is set, and HTTP otherwise. To list several brokers of a cluster, separate the URLs with commas. The
+   * client uses the first broker that responds.
    *
    * Danube 0.16 and earlier serve the admin API on a separate port. The client detects the default admin port, 50051,
    * automatically. If the admin API uses a different port, specify that port in this URL.
@@ -24,14 +24,15 @@ export interface AdminOptions<Tls extends TlsSource = TlsOptions> {
   proxy?: string | undefined;
   /** The JWT to send with every request, or a function that returns the JWT. See the `token` option of `connect`. */
   token?: TokenSource | undefined;
-  /** Allows sending `token` to remote hosts without TLS. Default `false`. */
+  /** Whether `token` may be sent to remote hosts without TLS. Default: `false`. */
   allowInsecure?: boolean | undefined;
   /**
-   * Rewrites advertised broker addresses that are unreachable from this host, such as container names. Needed for
-   * operations that must reach the owner of a topic, such as `subscriptions.unsubscribe` and `topics.peek`.
+   * Rewrites the URLs that brokers advertise. Use this option if those URLs are unreachable from this host, for example
+   * because they contain container names. Some operations, such as `topics.peek` and `subscriptions.unsubscribe`,
+   * connect directly to the broker that serves the topic.
    */
   mapBrokerUrl?: ((url: string) => string) | undefined;
-  /** Timeout for each request to a broker, in milliseconds. Default 10,000. */
+  /** Timeout for each request to a broker, in milliseconds. Default: 10,000. */
   timeoutMs?: number | undefined;
 }
 
