@@ -1,7 +1,7 @@
 import type { TopicSchema } from "../protocol/dialect.ts";
 import type { SchemaType } from "../schema/schema.ts";
 
-/** A definition to register or check. */
+/** A schema definition to register or to check for compatibility. */
 export interface DefinitionOptions {
   /** The schema type. */
   type: SchemaType;
@@ -16,7 +16,7 @@ export interface DefinitionOptions {
 export interface RegisterOptions extends DefinitionOptions {
   /** Human-readable description of the version. */
   description?: string | undefined;
-  /** Author of the version. Default `"danube-js"`. */
+  /** Author of the version. Default: `"danube-js"`. */
   createdBy?: string | undefined;
   /** Free-form tags to store with the version. */
   tags?: readonly string[] | undefined;
@@ -36,7 +36,7 @@ export interface CheckResult {
   errors: string[];
 }
 
-/** Metadata of a schema version, returned by {@link Schemas.versions}. */
+/** Metadata of a schema version. Returned by {@link Schemas.versions}. */
 export interface SchemaVersionSummary {
   /** The version number, starting at 1. */
   version: number;
@@ -44,7 +44,7 @@ export interface SchemaVersionSummary {
   schemaId: bigint;
   /** Human-readable description of the version. */
   description: string;
-  /** Registration time in milliseconds since the Unix epoch, with a precision of one second. */
+  /** Registration time, in milliseconds since the Unix epoch. The precision is one second. */
   createdAtMs: number;
   /** Author of the version, as specified at registration. */
   createdBy: string;
@@ -75,21 +75,28 @@ export interface TopicSchemaOptions extends ValidationOptions {
 }
 
 /**
- * A client for the schema registry. Topic-specific calls are sent to the topic's owner, and all other calls are sent to
- * the seed brokers. If brokers are unavailable, calls are retried until the client's `createTimeoutMs` expires.
+ * A client for the schema registry. Requires Danube 0.6 or later. If access control is enabled, calls require the
+ * `ManageSchema` permission.
  *
- * Methods reject with a `TypeError` for invalid arguments, and otherwise with a `DanubeError`. In addition to the codes
- * that it documents, every method can reject with `TIMEOUT`, `CLOSED`, `UNAUTHENTICATED`, `PERMISSION_DENIED` or
- * `UNSUPPORTED`. If access control is enabled, calls require the ManageSchema permission. The registry requires Danube
- * 0.6 or later.
+ * Calls that concern a topic are sent to the broker that serves the topic. All other calls are sent to the brokers
+ * listed in the client's `url` option. If brokers are unavailable, calls are retried until the client's
+ * `createTimeoutMs` expires.
+ *
+ * Methods reject with a `TypeError` if an argument is invalid. All other failures reject with a `DanubeError`. Each
+ * method documents its specific error codes. These general codes can also occur: `TIMEOUT`, `CLOSED`,
+ * `UNAUTHENTICATED`, `PERMISSION_DENIED` and `UNSUPPORTED`.
  */
 export interface Schemas {
   /**
-   * Registers a definition as version 1 of a new subject, or as the next version of an existing subject. If the subject
-   * already has the definition, resolves with the existing version. Uses the RegisterSchema RPC.
+   * Registers a definition as the next version of a subject. Creates the subject if it does not exist. If the
+   * definition is already registered under the subject, resolves with the existing version. Uses the RegisterSchema
+   * RPC.
    *
-   * Rejects with `SCHEMA_INCOMPATIBLE` if the definition violates the subject's compatibility mode; the error message
-   * lists the reasons. Rejects with `SCHEMA_REJECTED` if the definition is invalid.
+   * Rejects with:
+   *
+   * - `SCHEMA_INCOMPATIBLE` if the definition violates the subject's compatibility mode. The error message lists the
+   *   reasons.
+   * - `SCHEMA_REJECTED` if the definition is invalid.
    *
    * @example
    * ```ts
@@ -101,7 +108,7 @@ export interface Schemas {
    */
   register(subject: string, options: RegisterOptions): Promise<Registration>;
   /**
-   * Returns a version of the schema with the given ID, or its latest version if `version` is omitted. Rejects with
+   * Returns a schema by ID and version. If `version` is omitted, returns the latest version. Rejects with
    * `SCHEMA_NOT_FOUND` if the schema or the version does not exist. Uses the GetSchema RPC.
    */
   get(schemaId: bigint, version?: number): Promise<RegisteredSchema>;
@@ -121,8 +128,10 @@ export interface Schemas {
    */
   versions(subject: string): Promise<SchemaVersionSummary[]>;
   /**
-   * Checks whether a subject would accept a definition as its next version. Rejects with `SCHEMA_NOT_FOUND` if the
-   * subject does not exist, and with `SCHEMA_REJECTED` if the definition is invalid. Uses the CheckCompatibility RPC.
+   * Checks whether a definition is compatible with a subject, without registering it. Uses the CheckCompatibility RPC.
+   *
+   * Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist. Rejects with `SCHEMA_REJECTED` if the definition is
+   * invalid.
    *
    * @example
    * ```ts
@@ -139,16 +148,21 @@ export interface Schemas {
    */
   setCompatibility(subject: string, compatibility: Compatibility): Promise<void>;
   /**
-   * Deletes a version of a subject, so that `get()` and `versions()` no longer return it. With Danube 0.15.1 and
-   * earlier, `latest()` still returns the deleted version, and deleting a nonexistent version succeeds. Uses the
+   * Deletes a version of a subject. Afterwards, `get()` and `versions()` no longer return that version. Uses the
    * DeleteSchemaVersion RPC.
+   *
+   * With Danube 0.15.1 and earlier, `latest()` still returns the deleted version. Those brokers also report success if
+   * the version does not exist.
    */
   delete(subject: string, version: number): Promise<void>;
   /** Lists all subjects, sorted by name. Uses the ListSubjects RPC. */
   subjects(): Promise<SubjectSummary[]>;
   /**
-   * Sets the subject and validation settings of a topic and all its partitions. Rejects with `TOPIC_NOT_FOUND` if the
-   * topic does not exist, and with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses the ConfigureTopicSchema RPC.
+   * Sets the schema subject and validation settings of a topic and all its partitions. Uses the ConfigureTopicSchema
+   * RPC.
+   *
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `SCHEMA_NOT_FOUND` if the subject does not
+   * exist.
    *
    * @example
    * ```ts
@@ -157,15 +171,19 @@ export interface Schemas {
    */
   configureTopic(topic: string, options: TopicSchemaOptions): Promise<void>;
   /**
-   * Updates the validation settings of a topic and all its partitions. Rejects with `TOPIC_NOT_FOUND` if the topic does
-   * not exist, and with `SCHEMA_NOT_FOUND` if the topic has no subject. Uses the UpdateTopicValidationPolicy RPC.
+   * Updates the validation settings of a topic and all its partitions. Uses the UpdateTopicValidationPolicy RPC.
+   *
+   * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Rejects with `SCHEMA_NOT_FOUND` if the topic has no
+   * schema subject.
    */
   validationPolicy(topic: string, options: ValidationOptions): Promise<void>;
   /**
    * Returns the schema of a topic, or `undefined` if the topic has none. Rejects with `TOPIC_NOT_FOUND` if the topic
-   * does not exist. With Danube 0.6 or later, the result is the latest version of the topic's subject, read with the
-   * GetTopicSchemaConfig and GetLatestSchema RPCs. With earlier brokers, the result is the schema stored with the
-   * topic, read with the GetSchema RPC of the Discovery service.
+   * does not exist.
+   *
+   * - With Danube 0.6 or later, returns the latest version of the topic's subject. Uses the GetTopicSchemaConfig and
+   *   GetLatestSchema RPCs.
+   * - With earlier brokers, returns the schema stored with the topic. Uses the GetSchema RPC of the Discovery service.
    */
   ofTopic(topic: string): Promise<TopicSchema | undefined>;
   /**
@@ -176,14 +194,15 @@ export interface Schemas {
 }
 
 /**
- * The compatibility mode of a subject, which determines whether a new version is accepted.
+ * The compatibility mode of a subject. The mode determines whether the registry accepts a new version.
  *
  * - `"backward"`: the new version can read data written with the latest version.
  * - `"forward"`: the latest version can read data written with the new version.
- * - `"full"`: both backward and forward.
+ * - `"full"`: the new version must be both backward and forward compatible.
  * - `"none"`: any new version is accepted.
  *
- * The broker performs the check. Danube 0.15.1 and earlier detect only some incompatibilities; see docs/known-issues.md.
+ * The broker performs the check. Danube 0.15.1 and earlier detect only some incompatibilities. See
+ * docs/known-issues.md.
  */
 export type Compatibility = "none" | "backward" | "forward" | "full";
 
@@ -201,7 +220,7 @@ export interface RegisteredSchema {
   definition: string;
   /** Human-readable description of the version. */
   description: string;
-  /** Registration time on the broker, in milliseconds since the Unix epoch, with a precision of one second. */
+  /** Registration time on the broker, in milliseconds since the Unix epoch. The precision is one second. */
   createdAtMs: number;
   /** Author of the version, as specified at registration. */
   createdBy: string;
@@ -217,7 +236,7 @@ export interface RegisteredSchema {
 export interface Registration {
   /** The schema ID, shared by all versions of the subject. */
   schemaId: bigint;
-  /** The number of the version that has this definition. */
+  /** The version number under which the definition is registered. */
   version: number;
   /** Whether a new version was created. `false` if the definition was already registered. */
   isNewVersion: boolean;
@@ -226,24 +245,28 @@ export interface Registration {
 }
 
 /**
- * How the broker handles a message that has no schema or the schema of another subject.
+ * Controls how the broker handles a message that does not use the topic's schema subject. This includes messages that
+ * have no schema. Default: `"warn"`.
  *
  * - `"none"`: accept the message.
- * - `"warn"` (default): accept the message and log a warning.
+ * - `"warn"`: accept the message and log a warning.
  * - `"enforce"`: reject the message with `SCHEMA_REJECTED`.
  */
 export type ValidationPolicy = "none" | "warn" | "enforce";
 
 /** Broker-side validation settings of a topic. */
 export interface ValidationOptions {
-  /** How the broker handles messages with a missing or different schema. */
+  /** Controls how the broker handles messages that do not use the topic's schema subject. */
   policy: ValidationPolicy;
   /**
-   * Whether the broker also validates payloads against the schema definition and rejects invalid ones. Has no effect if
-   * `policy` is `"none"`. Default `false`.
+   * Whether the broker rejects payloads that do not match the schema definition. Has no effect if `policy` is `"none"`.
+   * Default: `false`.
    *
-   * Danube 0.15.1 and earlier have limitations: they accept Avro payloads only as object container files, validate all
-   * payloads against the first schema version that they encountered, and crash on Protobuf payloads.
+   * Danube 0.15.1 and earlier have these limitations:
+   *
+   * - Avro payloads are accepted only as object container files.
+   * - All payloads are validated against the first schema version that the broker encountered.
+   * - A Protobuf payload crashes the broker's request handler.
    */
   payloadValidation?: boolean | undefined;
 }
@@ -254,7 +277,7 @@ export interface TopicSchemaConfig {
   subject: string | undefined;
   /** The schema ID of the subject, or `undefined` if the topic has no subject. */
   schemaId: bigint | undefined;
-  /** How the broker handles messages with a missing or different schema. */
+  /** Controls how the broker handles messages that do not use the topic's schema subject. */
   policy: ValidationPolicy;
   /** Whether the broker validates payloads against the schema definition. */
   payloadValidation: boolean;

@@ -1,8 +1,8 @@
 import type { Schema } from "./schema.ts";
 
 /**
- * Declares a custom schema and infers its types. Using this helper is optional, because every entry point also accepts
- * a plain {@link Schema} object.
+ * Declares a custom schema and infers its types. This helper is optional. You can pass a plain {@link Schema} object
+ * wherever a schema is expected.
  *
  * @example
  * ```ts

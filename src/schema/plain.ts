@@ -6,7 +6,7 @@ import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.
 
 // Schemas without a definition, which the broker identifies by their type alone.
 
-/** An `ArrayBuffer`, or any view of one, such as a `Uint8Array` or a `DataView`. */
+/** An `ArrayBuffer` or an `ArrayBuffer` view, such as a `Uint8Array` or a `DataView`. */
 export type BinaryData = ArrayBufferLike | ArrayBufferView;
 
 // Invalid UTF-8 suggests that the message uses another schema, so throw instead of returning replacement characters.
@@ -36,7 +36,7 @@ export function bytes(subject?: string, options: SchemaOptions = {}): Schema<Bin
 }
 
 /**
- * Creates a schema for UTF-8 strings, registered with the type `string`.
+ * Creates a schema for UTF-8 strings. Its type in the registry is `string`.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *
@@ -61,12 +61,14 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
 }
 
 /**
- * Creates a schema for signed 64-bit integers, registered with the type `number`. `send` accepts a bigint or a safe
- * integer, and consumers receive a bigint.
+ * Creates a schema for signed 64-bit integers. Its type in the registry is `number`. `send` accepts a bigint or a safe
+ * integer. Consumers receive a bigint.
  *
- * Values are encoded as 8 bytes in big-endian order. Danube 0.6 or later requires 4 or 8 bytes but does not define a
- * byte order. With Danube 0.5 and earlier, the schema type is Int64 and values are sent as decimal text, which is the
- * format that consumers of those brokers expect.
+ * With Danube 0.6 or later, values are encoded as 8 bytes in big-endian order. These brokers require 4 or 8 bytes but
+ * do not define a byte order.
+ *
+ * With Danube 0.5 and earlier, the schema type is Int64. Values are encoded as decimal text, because consumers of those
+ * brokers expect that format.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *
@@ -93,8 +95,8 @@ export function int64(subject: string, options: SchemaOptions = {}): Schema<bigi
 }
 
 /**
- * Creates a schema for 64-bit floating-point numbers (IEEE 754), registered with the type `number`. Values are encoded
- * as 8 bytes, big-endian.
+ * Creates a schema for 64-bit floating-point numbers (IEEE 754). Its type in the registry is `number`. Values are
+ * encoded as 8 bytes in big-endian order.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *

@@ -17,16 +17,19 @@ export type SchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" 
 export const schemaTypes: readonly SchemaType[] = ["bytes", "string", "number", "avro", "json_schema", "protobuf"];
 
 /**
- * The schema version that messages carry: `"latest"` for the newest version when the producer is created, a number for
- * a specific version, or `{ min }` for the newest version, which must be at least `min`.
+ * Selects the schema version that a producer attaches to its messages.
+ *
+ * - `"latest"`: the latest version at the time the producer is created.
+ * - A number: that exact version.
+ * - `{ min }`: the latest version. Creating the producer fails if that version is lower than `min`.
  */
 export type SchemaVersion = "latest" | number | { readonly min: number };
 
 /**
- * Controls which schemas a producer may register:
+ * Controls when a producer registers its schema.
  *
- * - `"if-missing"`: registers version 1 if the subject does not exist, but never adds a version to an existing one.
- * - `"evolve"`: registers the definition as a new version if the subject does not have it.
+ * - `"if-missing"`: registers version 1 if the subject does not exist. Never adds a version to an existing subject.
+ * - `"evolve"`: registers the definition as a new version if no existing version matches it.
  * - `false`: never registers a schema.
  */
 export type Register = false | "if-missing" | "evolve";
@@ -34,18 +37,20 @@ export type Register = false | "if-missing" | "evolve";
 /** Options shared by all built-in schemas. */
 export interface SchemaOptions {
   /**
-   * The schema version that messages carry. Default: the newest version that matches the schema's definition, or the
-   * latest version if the schema has no definition.
+   * The schema version that the producer attaches to its messages. Default: the newest version that matches the
+   * schema's definition. A schema without a definition uses the latest version.
    */
   version?: SchemaVersion | undefined;
-  /** Whether the producer may register the schema or a new version of it. Default `"if-missing"`. */
+  /** Controls when the producer registers the schema. Default: `"if-missing"`. */
   register?: Register | undefined;
 }
 
 /**
- * Encodes and decodes payloads, and describes them to the schema registry. The built-in schemas are `bytes`, `text`,
- * `int64`, `double` and `json`, plus `avro` and `protobuf` in separate entry points. Any object with a `subject` and an
- * `encode` function can serve as a custom schema.
+ * Encodes and decodes payloads, and describes their format to the schema registry.
+ *
+ * The built-in schemas are `bytes`, `text`, `int64`, `double`, `json`, `avro` and `protobuf`. Import `avro` and
+ * `protobuf` from their separate entry points. Any object with a `subject` and an `encode` function can serve as a
+ * custom schema.
  *
  * @example
  * ```ts
@@ -59,41 +64,41 @@ export interface Schema<T, Decoded = T> {
    */
   readonly subject: string | undefined;
   /**
-   * Encodes a value during `send`. If it throws a `TypeError` or a `DanubeError`, `send` rejects with that error. Any
-   * other error becomes the `cause` of a `SCHEMA_REJECTED` error.
+   * Encodes a value that is passed to `send`. If this function throws a `TypeError` or a `DanubeError`, `send` rejects
+   * with that error. Any other error is wrapped in a `SCHEMA_REJECTED` error.
    */
   readonly encode: (value: T) => Uint8Array;
   /** Decodes a message payload. */
   readonly decode?: ((bytes: Uint8Array) => Decoded) | undefined;
   /**
-   * Creates a decoder for payloads written with another definition of the same subject. Only needed for formats that
-   * require the writer's schema, such as Avro. If this function is set, consumers fetch the definition of each schema
-   * version that they encounter.
+   * Creates a decoder for payloads that were written with another version of the schema. Receives the definition of
+   * that version. Implement this function only if decoding requires the writer's schema, as in Avro. If it is set,
+   * consumers fetch the definition of each schema version that they encounter.
    */
   readonly decodeWith?: ((definition: string) => (bytes: Uint8Array) => unknown) | undefined;
-  /** The schema type in the registry. Default `"bytes"`. */
+  /** The schema type in the registry. Default: `"bytes"`. */
   readonly type?: SchemaType | undefined;
   /** The Avro, JSON Schema or Protobuf definition to register. The other schema types have no definition. */
   readonly definition?: string | undefined;
   /**
-   * Whether payloads can only be decoded with the writer's definition, as in Avro. If `true` and the subject does not
-   * have this definition, `createProducer` rejects with `SCHEMA_MISMATCH` instead of emitting a warning. Default
-   * `false`.
+   * Whether decoding requires the exact definition that a payload was written with, as in Avro. This setting applies
+   * when the definition is not registered under the subject. If `true`, `createProducer` then rejects with
+   * `SCHEMA_MISMATCH` instead of emitting a warning. Default: `false`.
    */
   readonly exact?: boolean | undefined;
   /**
-   * Lists the incompatibilities between a reader's and a writer's definition, for use in warnings. Returns `undefined`
-   * if the definitions cannot be compared.
+   * Lists the incompatibilities between a reader's definition and a writer's definition. The client includes them in
+   * warnings. Returns `undefined` if the definitions cannot be compared.
    */
   readonly compare?: ((reader: string, writer: string) => string[] | undefined) | undefined;
   /**
-   * Returns whether a registered definition is equivalent to the definition of this schema. By default, definitions are
+   * Returns whether a registered definition is equivalent to this schema's definition. Default: the definitions are
    * compared as text or as JSON.
    */
   readonly isSame?: ((definition: string) => boolean) | undefined;
-  /** See {@link SchemaOptions.version}. */
+  /** The schema version that the producer attaches to its messages. See {@link SchemaOptions.version}. */
   readonly version?: SchemaVersion | undefined;
-  /** See {@link SchemaOptions.register}. */
+  /** Controls when the producer registers the schema. See {@link SchemaOptions.register}. */
   readonly register?: Register | undefined;
   /**
    * Loads any dependencies of `encode`. `createProducer` awaits this function before it creates the producer. If the
@@ -102,14 +107,16 @@ export interface Schema<T, Decoded = T> {
    */
   readonly prepare?: (() => Promise<void>) | undefined;
   /**
-   * The schema type and encoding to use with Danube 0.5 and earlier, which only support the types Bytes, String, JSON
-   * and Int64. By default, string and JSON schemas keep their type, all other schemas use Bytes, and payloads are
-   * encoded with `encode`. `int64()` is the only built-in schema that sets this property.
+   * Overrides the schema type and encoding for Danube 0.5 and earlier. Those brokers support only the types Bytes,
+   * String, JSON and Int64. Among the built-in schemas, only `int64()` sets this property.
+   *
+   * If this property is omitted, payloads are encoded with `encode`. String and JSON schemas then keep their type, and
+   * all other schemas use Bytes.
    */
   readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
-  /** @deprecated Ignored. */
+  /** @deprecated This property has no effect. */
   readonly registry?: unknown;
-  /** For internal use. Returns a copy of the schema that reports the warnings of `encode` and `decode`. */
+  /** For internal use. Returns a copy of the schema whose `encode` and `decode` functions report warnings. */
   readonly warning?:
     | ((
         schema: Schema<never, unknown>,
@@ -121,9 +128,9 @@ export interface Schema<T, Decoded = T> {
 /** Receives the code and message of a warning. */
 export type Warn = Parameters<NonNullable<Schema<never, unknown>["warning"]>>[1];
 
-/** The type and encoding of a schema for Danube 0.5 and earlier, which have no schema registry. */
+/** The schema type and encoding to use with Danube 0.5 and earlier. Those brokers have no schema registry. */
 export interface SchemaBeforeRegistry<T, Decoded = T> {
-  /** The broker's integer type, whose values are encoded as decimal text. */
+  /** The schema type on the broker. Int64 values are encoded as decimal text. */
   readonly type: "Int64";
   /** Encodes a value in the format that consumers of Danube 0.5 and earlier expect. */
   readonly encode: (value: T) => Uint8Array;
@@ -213,7 +220,9 @@ export function checkRegistered(schema: Schema<never, unknown>): void {
   }
 }
 
-/** The part of a schema that a subscription uses. Any object with a `decode` function is accepted. */
+/**
+ * Decodes the payloads that a subscription receives. Can be a {@link Schema} or any object with a `decode` function.
+ */
 export type PayloadDecoder<T> = Partial<
   Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "prepare" | "beforeRegistry" | "warning">
 >;

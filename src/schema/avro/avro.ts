@@ -15,55 +15,66 @@ import { type AvroType, readerOf, type Writer, writerOf } from "./types.ts";
 import { JsonValue, type UnknownField, writable } from "./values.ts";
 
 /**
- * The wire format of Avro messages:
+ * The wire format of Avro messages.
  *
- * - `"datum"`: Avro's binary encoding without a header. The smallest format, but only readable with the writer's
- *   schema. The broker's payload validation rejects it.
- * - `"container"`: an object container file with one record and the embedded schema. A few hundred bytes larger. The
- *   broker's payload validation accepts it.
- * - `"json"`: Avro's JSON encoding. The broker's payload validation rejects it.
- * - `"plain-json"`: JSON without union wrappers, as sent by the examples of Danube's Rust and Python clients. Decimals
- *   are strings of digits. The broker's payload validation rejects it.
+ * - `"datum"`: Avro's binary encoding without a header. This is the smallest format. Decoding requires the writer's
+ *   schema.
+ * - `"container"`: an object container file that holds one record and its schema. Each message is a few hundred bytes
+ *   larger than with `"datum"`.
+ * - `"json"`: Avro's JSON encoding.
+ * - `"plain-json"`: JSON without union wrappers. Decimals are encoded as strings of digits. The examples for Danube's
+ *   Rust and Python clients use this format.
+ *
+ * If payload validation is enabled on the topic, the broker accepts only `"container"`.
  */
 export type AvroEncoding = "datum" | "container" | "json" | "plain-json";
 
 /** Options for {@link avro}. */
 export interface AvroOptions extends SchemaOptions {
-  /** The Avro schema, as an object or a JSON string. It is registered as the definition, and values must match it. */
+  /**
+   * The Avro schema, as an object or a JSON string. This schema is stored in the registry. Every value that you send
+   * must match it.
+   */
   schema: object | string;
   /**
-   * Schemas that define the named types used by `schema`, in any order. They are inlined into the registered
-   * definition.
+   * Additional Avro schemas that define the named types used by `schema`. Their order does not matter. The client
+   * inlines these types into the definition that it registers.
    */
   references?: readonly object[] | undefined;
-  /** The wire format. Required, because producers and consumers must agree on it. */
+  /** The wire format. Producers and consumers must use the same format, so this option has no default. */
   encoding: AvroEncoding;
   /**
-   * Whether to reject values with fields that are not in the schema. If `false`, such fields are omitted and a
-   * `FIELD_LEFT_OUT` warning is emitted. Default `false`.
+   * Whether to reject a value that has fields not defined in the schema. If `false`, the client omits those fields and
+   * emits a `FIELD_LEFT_OUT` warning. Default: `false`.
    */
   strict?: boolean | undefined;
 }
 
 /**
- * Creates an Avro schema, registered with the type `avro`. `T` is the type that `send` accepts:
+ * Creates an Avro schema. Its type in the registry is `avro`. `T` is the type of the values that `send` accepts.
+ *
+ * `send` accepts these JavaScript values for each Avro type:
  *
  * - `long`: a `bigint` or a safe integer.
  * - `bytes`, `fixed`: a `Uint8Array` or other binary data.
  * - `map`: an object or a `Map`.
- * - Unions: a plain value, which selects the first branch that matches exactly, or else the first that matches at all.
- *   To select a branch by name, use `{ long: 5 }`. An omitted field becomes `null` if the union allows it.
- * - `date`, `timestamp-millis`, `-micros`, `-nanos` and their local variants: a `Date`, an ISO 8601 string or the
- *   underlying number.
+ * - Unions: a value of any branch. The first branch that represents the value without loss is used. If there is none,
+ *   the first branch that accepts the value is used. To select a branch by name, wrap the value, as in `{ long: 5 }`.
+ *   An omitted field becomes `null` if the union allows it.
+ * - `date`, `timestamp-millis`, `timestamp-micros`, `timestamp-nanos` and the local timestamp types: a `Date`, an ISO
+ *   8601 string or the underlying number.
  * - `decimal`: a number, a bigint, a string of digits or the underlying bytes.
  * - `uuid`: a string.
  *
  * `decode` returns logical types as their underlying numbers, bytes or strings. It returns a `long` as a number if the
  * value is a safe integer, and otherwise as a bigint.
  *
- * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema. With the `"datum"` encoding,
- * `createProducer` rejects with `SCHEMA_MISMATCH` if the subject does not have this definition, because consumers could
- * not read the messages. Avro schemas do not work in Cloudflare Workers, because `avsc` generates code at run time.
+ * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema.
+ *
+ * With the `"datum"` encoding, consumers need the registered definition to decode messages. `createProducer` therefore
+ * rejects with `SCHEMA_MISMATCH` if this definition is not registered under the subject.
+ *
+ * Avro schemas do not work in Cloudflare Workers, because the `avsc` package generates code at run time.
  *
  * @throws `TypeError` if the subject, the schema or an option is invalid.
  *

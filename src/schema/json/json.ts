@@ -16,30 +16,38 @@ import { jsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
 /** Options for {@link json}. */
 export interface JsonOptions extends SchemaOptions {
   /**
-   * The JSON Schema, as an object or a JSON string. It is registered as the definition, and every message is validated
-   * before it is sent, with the same rules as on the broker. `$schema` selects the draft: 4, 6, 7, 2019-09 or 2020-12
-   * (default). `format` is checked in draft 7 and earlier, and ignored in later drafts. Every `$ref` must resolve
-   * within the schema or `references`. Requires the package `@cfworker/json-schema`.
+   * The JSON Schema, as an object or a JSON string. This schema is stored in the registry. The producer validates each
+   * message before sending it and applies the same rules as the broker. Validation requires the `@cfworker/json-schema`
+   * package.
+   *
+   * - `$schema` selects draft 4, 6, 7, 2019-09 or 2020-12. Default: 2020-12.
+   * - `format` is checked only in draft 7 and earlier.
+   * - Every `$ref` must resolve within the schema or `references`.
    *
    * You can also pass a [Standard Schema](https://standardschema.dev) from Zod, Valibot, ArkType or another library.
    * That library then validates messages, and `@cfworker/json-schema` is not required.
    *
-   * If this option is omitted, any JSON value can be sent. If the subject does not exist, it is registered with a
-   * schema that allows any value.
+   * If this option is omitted, any JSON value can be sent. In that case, a new subject is registered with a schema that
+   * allows any value.
    */
   schema?: object | string | undefined;
-  /** The documents that `$ref` refers to, keyed by relative path or URL. They are bundled into the definition. */
+  /**
+   * The external schemas that `$ref` refers to. Each key is a relative path or a URL. The client bundles these schemas
+   * into the definition that it registers.
+   */
   references?: Readonly<Record<string, object>> | undefined;
   /**
-   * The JSON Schema to register when `schema` is a Standard Schema. By default, the schema's library generates the JSON
-   * Schema, provided that it supports the conversion (for example, Zod 4.2 or later).
+   * The JSON Schema to register when `schema` is a Standard Schema. Default: the JSON Schema that the validation
+   * library generates, if any. For example, Zod 4.2 or later can generate one.
    */
   jsonSchema?: object | string | undefined;
   /**
-   * Whether consumers validate messages against `schema`. If `true`, a message that does not match is rejected with
-   * `SCHEMA_REJECTED`, like invalid JSON. If `false`, such messages are delivered, and the first one triggers a
-   * `MESSAGE_INVALID` warning. Producers always validate messages. Default: `true` for a Standard Schema, otherwise
-   * `false`.
+   * Whether consumers validate messages against `schema`. Producers always validate messages.
+   *
+   * - `true`: a message that does not match fails to decode with `SCHEMA_REJECTED`. It is handled like invalid JSON.
+   * - `false`: a message that does not match is still delivered. The first mismatch emits a `MESSAGE_INVALID` warning.
+   *
+   * Default: `true` for a Standard Schema, otherwise `false`.
    */
   validate?: boolean | undefined;
 }
@@ -47,10 +55,10 @@ export interface JsonOptions extends SchemaOptions {
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true });
 
 /**
- * Creates a JSON schema from a Standard Schema, such as a Zod schema, and infers its types. `send` accepts the input
- * type, and consumers receive the output type.
+ * Creates a JSON schema from a Standard Schema, such as a Zod schema. The TypeScript types are inferred. `send` accepts
+ * the schema's input type, and consumers receive its output type.
  *
- * @throws `TypeError` if the subject or an option is invalid, or the schema is asynchronous.
+ * @throws `TypeError` if the subject or an option is invalid. Also thrown if the schema validates asynchronously.
  *
  * @example
  * ```ts
@@ -62,7 +70,7 @@ export function json<In, Out>(
   options: JsonOptions & { schema: StandardSchema<In, Out>; validate?: true | undefined },
 ): Schema<In, Out>;
 /**
- * Creates a JSON schema from a Standard Schema, with validation on the producer only. Consumers receive the parsed JSON
+ * Creates a JSON schema from a Standard Schema. Only the producer validates messages. Consumers receive the parsed JSON
  * without validation or transforms.
  */
 export function json<In>(
@@ -70,11 +78,13 @@ export function json<In>(
   options: JsonOptions & { schema: StandardSchema<In, unknown>; validate: false },
 ): Schema<In>;
 /**
- * Creates a JSON schema, registered with the type `json_schema`. `T` is the type that `send` accepts.
+ * Creates a JSON schema. Its type in the registry is `json_schema`. `T` is the type of the values that `send` accepts.
  *
- * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema. It rejects with a `TypeError` if JSON
- * cannot represent the value (a bigint, a function, `undefined`) or would reduce it to `{}` (a `Map`, a `Blob`, a
- * promise).
+ * `send` rejects with:
+ *
+ * - `SCHEMA_REJECTED` if the value does not match the schema.
+ * - A `TypeError` if JSON cannot represent the value. Examples are a bigint, a function and `undefined`.
+ * - A `TypeError` if serialization would reduce the value to `{}`. Examples are a `Map`, a `Blob` and a promise.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *

@@ -16,13 +16,13 @@ interface Checked {
 export type Check = (value: unknown, budget: Budget) => Checked;
 
 /**
- * A [Standard Schema](https://standardschema.dev), as implemented by Zod, Valibot, ArkType and others. `In` is its
- * input type and `Out` its output type.
+ * A schema that implements the [Standard Schema](https://standardschema.dev) interface, such as a Zod, Valibot or
+ * ArkType schema. `In` is the input type, and `Out` is the output type.
  */
 export interface StandardSchema<In = unknown, Out = In> {
   /** The properties defined by the Standard Schema specification. */
   readonly "~standard": {
-    /** Validates a value, and returns either the output value or the validation issues. */
+    /** Validates a value. Returns either the output value or the validation issues. */
     readonly validate: (value: unknown) => unknown;
     /** The input and output types. Used only for type inference. */
     readonly types?: { readonly input: In; readonly output: Out } | undefined;

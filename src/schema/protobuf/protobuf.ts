@@ -20,15 +20,15 @@ import { fieldsOf } from "./fields.ts";
 /** Options for {@link protobuf}. */
 export interface ProtobufOptions extends SchemaOptions {
   /**
-   * The contents of the `.proto` file to register as the definition. Default: the message's base64-encoded
-   * FileDescriptorSet, including imports. Danube 0.15.1 and earlier store either form without parsing it.
+   * The contents of the `.proto` file to store in the registry. Danube 0.15.1 and earlier store the definition without
+   * parsing it. Default: a base64-encoded `FileDescriptorSet` that contains the message's file and its imports.
    */
   source?: string | undefined;
 }
 
 /**
- * Creates a Protobuf schema from a protobuf-es message descriptor, registered with the type `protobuf`. `send` accepts
- * a message or a plain object with its fields.
+ * Creates a Protobuf schema from a protobuf-es message descriptor. The schema's type in the registry is `protobuf`.
+ * `send` accepts a message or a plain object that has the message's fields.
  *
  * Keep payload validation disabled on the topic. In Danube 0.15.1 and earlier, validating a Protobuf message crashes
  * the broker's request handler.
