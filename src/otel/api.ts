@@ -1,6 +1,8 @@
 /**
- * The subset of `@opentelemetry/api` that the client uses. The client does not depend on that package, so import it
- * with `import * as api from "@opentelemetry/api"` and pass `api`. The type parameter is the package's `Context` type.
+ * The subset of `@opentelemetry/api` that the client uses. The client does not depend on that package. Import it with
+ * `import * as api from "@opentelemetry/api"` and pass `api` to {@link openTelemetry}.
+ *
+ * The type parameter is the `Context` type of `@opentelemetry/api`.
  */
 export interface OpenTelemetryApi<Context> {
   /** The empty root context. */
@@ -14,7 +16,7 @@ export interface OpenTelemetryApi<Context> {
     /** Activates `context` for the rest of the calling function. Available in `@opentelemetry/api` 1.10 or later. */
     attach?(context: Context): unknown;
   };
-  /** The propagation API, used to carry trace context in message attributes. */
+  /** The propagation API. The client uses it to carry trace context in message attributes. */
   readonly propagation: {
     /** Writes `context` into message attributes. */
     inject(context: Context, carrier: Record<string, string>): void;
@@ -108,7 +110,7 @@ export interface Meter {
   ): void;
 }
 
-/** An asynchronous instrument, whose value is read when metrics are collected. */
+/** An asynchronous instrument. Its value is read each time metrics are collected. */
 export interface ObservableInstrument {
   /** Registers a callback that reports the value of this instrument. */
   addCallback(callback: (result: { observe(value: number): void }) => void): void;

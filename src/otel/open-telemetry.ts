@@ -16,7 +16,8 @@ export interface OpenTelemetry<Context> extends Telemetry {
    * Returns the trace context of a message. After the message has been delivered to the application, this is the
    * context of its processing span. Before delivery, it is the context in which the message was sent.
    *
-   * This context is already active in `run` handlers and `for await` loops. Elsewhere, pass it to `api.context.with`.
+   * The context is already active in `run` handlers and `for await` loops. To activate it elsewhere, pass it to
+   * `api.context.with`.
    *
    * @example
    * ```ts

@@ -1,7 +1,7 @@
 import { checkOneOf } from "../lib/check.ts";
 import { has, type Version } from "../protocol/features.ts";
 
-/** A Danube version that the embedded broker can emulate. Each value represents all versions with the same protocol. */
+/** A Danube version that the embedded broker can emulate. Each value covers all releases that use the same protocol. */
 export type BrokerGeneration = "0.4" | "0.5" | "0.6" | "0.7" | "0.15" | "0.17" | "0.19";
 
 /** The exact release that each generation emulates. */

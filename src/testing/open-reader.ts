@@ -3,8 +3,8 @@ import { nodeTransports } from "../transport/tables/node.ts";
 import { openReaderOver, type Reader, type Reading } from "./reader.ts";
 
 /**
- * Subscribes to an existing topic and reads the messages published from now on. Intended for tests and demos, with the
- * embedded broker or a real one. Applications should use `subscribe()`.
+ * Subscribes to an existing topic and returns a reader for newly published messages. Works with both the embedded
+ * broker and real brokers. This function is intended for tests and demos. In applications, use `subscribe()` instead.
  *
  * Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
  *

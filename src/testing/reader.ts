@@ -39,11 +39,13 @@ export interface ReadMessage {
 /** Reads messages from a topic so that a test can check what was published. Created by {@link openReader}. */
 export interface Reader {
   /**
-   * Resolves to the next `count` messages in delivery order. Messages are acknowledged automatically, and concurrent
-   * calls are served in order.
+   * Resolves to the next `count` messages in delivery order. Messages are acknowledged automatically. Concurrent calls
+   * resolve in the order in which they were made.
    *
-   * Rejects with `TIMEOUT` if too few messages arrive within `timeoutMs` (default 10,000). The error reports how many
-   * were received.
+   * Rejects with `TIMEOUT` if fewer than `count` messages arrive before the timeout. The error reports how many
+   * messages were received.
+   *
+   * @param timeoutMs Maximum time to wait, in milliseconds. Default: 10,000.
    *
    * @example
    * ```ts
@@ -58,9 +60,9 @@ export interface Reader {
 
 /** Options for {@link openReader}. */
 export interface Reading {
-  /** Subscription name. Readers with different subscriptions each receive every message. Default `"reader"`. */
+  /** Subscription name. Each subscription receives its own copy of every message. Default: `"reader"`. */
   subscription?: string | undefined;
-  /** Consumer name. Default `"reader"`. */
+  /** Consumer name. Default: `"reader"`. */
   consumer?: string | undefined;
 }
 

@@ -52,11 +52,13 @@ interface Node {
 }
 
 /**
- * Starts the embedded broker, an in-memory gRPC server that implements the Danube protocol over HTTP/2. By default it
- * emulates Danube 0.15.1, but with shorter delays and without most of its known bugs. Use {@link BrokerOptions.faults}
- * to enable those bugs, and {@link BrokerOptions.generation} to emulate other versions.
+ * Starts the embedded broker, an in-memory gRPC server that implements the Danube protocol.
  *
- * Rejects with a `TypeError` if an option is invalid, or with the system error if a requested port is in use.
+ * By default, the broker emulates Danube 0.15.1. It has shorter delays than a real broker and omits most known bugs.
+ * Use {@link BrokerOptions.faults} to enable those bugs. Use {@link BrokerOptions.generation} to emulate another
+ * version.
+ *
+ * Rejects with a `TypeError` if an option is invalid. Rejects with a system error if a requested port is in use.
  *
  * @example
  * ```ts

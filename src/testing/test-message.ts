@@ -5,7 +5,7 @@ import { utf8 } from "../lib/utf8.ts";
 
 /** A message created by {@link createTestMessage}. It records the handler's `ack()`, `nack()` and `reply()` calls. */
 export interface TestMessage<T = Uint8Array> extends Message<T> {
-  /** The method that the handler called first, `ack()` or `nack()`, or `undefined` if it called neither. */
+  /** Indicates whether the handler called `ack()` or `nack()` first. The value is `undefined` if it called neither. */
   readonly outcome: "ack" | "nack" | undefined;
   /** The options passed to `nack()`, if `outcome` is `"nack"`. */
   readonly nackOptions: NackOptions | undefined;
@@ -22,8 +22,11 @@ export interface TestContext extends HandlerContext {
 /**
  * Creates a message for unit testing a handler without a broker.
  *
- * All members are optional. `bytes` defaults to the encoded payload: bytes are used unchanged, strings are encoded as
- * UTF-8, and other values as JSON. Methods passed in `members` replace the recording implementations.
+ * All members are optional. If `bytes` is omitted, it is derived from `payload`. A `Uint8Array` payload is used as is.
+ * A string is encoded as UTF-8, and any other value is encoded as JSON.
+ *
+ * The message records calls to `ack()`, `nack()` and `reply()`. If you override one of these methods in `members`,
+ * calls to that method are not recorded.
  *
  * @example
  * ```ts
@@ -74,7 +77,8 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
 }
 
 /**
- * Creates a handler context (the handler's second argument) for a unit test. By default, `signal` never aborts.
+ * Creates a context for unit testing a handler. Pass it as the handler's second argument. The context's `signal` never
+ * aborts unless you provide one in `members`.
  *
  * @example
  * ```ts

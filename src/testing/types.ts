@@ -5,119 +5,126 @@ import type { BrokerGeneration } from "./generations.ts";
 /** Options for {@link startBroker}. By default, the broker emulates Danube 0.15.1. */
 export interface BrokerOptions {
   /**
-   * Danube version to emulate: `"0.4"` (0.4.0), `"0.5"` (0.5.2), `"0.6"` (0.6.0), `"0.7"` (0.7.2), `"0.15"` (0.15.1,
-   * the default), `"0.17"` or `"0.19"`. Request formats, available RPCs and error messages match the selected version.
-   * When a version before 0.15 is selected, all other behavior matches 0.15.1. The retention settings of Danube 0.4 are
-   * reported by `topics()` but have no effect.
+   * Danube version to emulate. Request formats, available RPCs and error messages match the selected version. In all
+   * other respects, versions before 0.15 behave like 0.15.1. Default: `"0.15"`.
+   *
+   * The values `"0.4"`, `"0.5"`, `"0.6"`, `"0.7"` and `"0.15"` select releases 0.4.0, 0.5.2, 0.6.0, 0.7.2 and 0.15.1,
+   * respectively. With `"0.4"`, `topics()` reports retention settings, but the broker does not apply them.
    */
   generation?: BrokerGeneration | undefined;
-  /**
-   * Number of brokers, from 1 to 100. Default 1. Multiple brokers form a cluster. A single broker runs in standalone
-   * mode, except when emulating versions before 0.14.
-   */
+  /** Number of brokers to start, from 1 to 100. See also {@link BrokerOptions.mode}. Default: 1. */
   brokers?: number | undefined;
   /**
-   * Deployment mode. With `"standalone"`, new topics are served immediately, but Danube versions before 0.18 stop
-   * serving them after a restart. With `"cluster"`, each new topic is assigned to a broker, and the topics of a failed
-   * broker are reassigned. Defaults to `"standalone"` for a single broker and to `"cluster"` for multiple brokers.
-   * Danube versions before 0.14 support only `"cluster"`.
+   * Deployment mode.
+   *
+   * - `"standalone"`: new topics are available immediately. Before Danube 0.18, existing topics become unavailable
+   *   after a restart. This mode requires Danube 0.14 or later.
+   * - `"cluster"`: each new topic is assigned to a broker. If that broker fails, its topics are reassigned.
+   *
+   * Default: `"standalone"` for a single broker that supports it, otherwise `"cluster"`.
    */
   mode?: "standalone" | "cluster" | undefined;
-  /** Port of the first broker. Additional brokers use consecutive ports. Default 0, which selects free ports. */
+  /** Port of the first broker. Additional brokers use consecutive ports. Default: 0 (any free port for each broker). */
   port?: number | undefined;
   /**
-   * Admin API port of the first broker. Additional brokers use consecutive ports. Default 0, which selects free ports.
-   * Danube 0.17 or later serves the admin API on the client port, and opens a separate port only if this option is set.
+   * Admin API port of the first broker. Additional brokers use consecutive ports. A value of 0 selects free ports.
+   *
+   * Danube 0.17 or later serves the admin API on the client port. For these versions, a separate port is opened only if
+   * you set this option. Default: 0 for earlier versions.
    */
   adminPort?: number | undefined;
   /**
-   * IP address or host name to listen on. Default `127.0.0.1`. With `0.0.0.0` or `::`, the broker URLs use the loopback
-   * address.
+   * IP address or host name to listen on. If you pass `0.0.0.0` or `::`, the broker URLs contain the loopback address.
+   * Default: `"127.0.0.1"`.
    */
   host?: string | undefined;
-  /** Host name or IP address that the brokers advertise to clients. Defaults to the host in the broker URLs. */
+  /** Host name or IP address that the brokers advertise to clients. Default: the host in the broker URLs. */
   advertisedHost?: string | undefined;
   /**
-   * Rejects a producer that would share a topic with an exclusive producer. Default `false`, because Danube 0.15.1 and
-   * earlier do not enforce exclusive access.
+   * Whether the broker enforces exclusive producer access. If `true`, an exclusive producer cannot share a topic with
+   * another producer. Danube 0.15.1 and earlier do not enforce exclusive access. Default: `false`.
    */
   enforceExclusive?: boolean | undefined;
   /**
-   * Starts a proxy that emulates Danube's Envoy setup. Clients reach the brokers only through the proxy, which routes
-   * by the `x-danube-broker-url` header. Default `false`.
+   * Whether to start a proxy that emulates Danube's Envoy setup. Clients then connect to the proxy instead of the
+   * brokers. The proxy routes each request by its `x-danube-broker-url` header. Default: `false`.
    */
   proxy?: boolean | undefined;
   /**
    * URL of an external proxy, such as Envoy. Equivalent to the broker's `--connect-url` flag. The brokers direct
    * clients to this URL, and clients select a broker with the `x-danube-broker-url` header. The brokers also remain
-   * directly reachable. As with real brokers, `host:port` is advertised as `http://host:port`.
+   * directly reachable. If the URL has no scheme, `http://` is prepended.
    */
   connectUrl?: string | undefined;
   /**
-   * Also serves gRPC-Web at {@link EmbeddedBroker.webUrl}, so that browsers and edge runtimes can connect without
-   * Envoy. Default `false`. Requires generation `"0.15"` or later.
+   * Enables a gRPC-Web endpoint at {@link EmbeddedBroker.webUrl}. Browsers and edge runtimes can use this endpoint to
+   * connect without an Envoy proxy. Requires `generation` to be `"0.15"` or later. Default: `false`.
    */
   web?: boolean | WebOptions | undefined;
   /** Namespaces to create in addition to `default` and `system`. */
   namespaces?: readonly string[] | undefined;
-  /** Whether creating a producer also creates its topic if the topic does not exist. Default `true`. */
+  /** Whether the broker automatically creates a missing topic when a producer is created. Default: `true`. */
   autoCreateTopics?: boolean | undefined;
-  /** Maximum number of producers per topic. Default 0 (unlimited). */
+  /** Maximum number of producers per topic. Default: 0 (unlimited). */
   maxProducersPerTopic?: number | undefined;
   /**
-   * Maximum number of subscriptions per topic. Default 0 (unlimited). Once the limit is reached, the broker also
-   * rejects new consumers of existing subscriptions.
+   * Maximum number of subscriptions per topic. Once the limit is reached, the broker also rejects new consumers of
+   * existing subscriptions. Default: 0 (unlimited).
    */
   maxSubscriptionsPerTopic?: number | undefined;
-  /** Maximum number of consumers per topic, including disconnected ones. Default 0 (unlimited). */
+  /** Maximum number of consumers per topic. Disconnected consumers count toward the limit. Default: 0 (unlimited). */
   maxConsumersPerTopic?: number | undefined;
-  /** Maximum number of consumers per subscription, including disconnected ones. Default 0 (unlimited). */
+  /**
+   * Maximum number of consumers per subscription. Disconnected consumers count toward the limit.
+   * Default: 0 (unlimited).
+   */
   maxConsumersPerSubscription?: number | undefined;
   /**
-   * Maximum number of unacknowledged messages per reliable subscription, from 1 to 10,000. Equivalent to the broker's
-   * `dispatch.max_unacked_messages` setting. Default 10.
+   * Maximum number of unacknowledged messages per subscription on a reliable topic. Must be between 1 and 10,000.
+   * Equivalent to the broker's `dispatch.max_unacked_messages` setting. Default: 10.
    */
   maxUnackedMessages?: number | undefined;
   /**
-   * Time in milliseconds after which an unacknowledged message is redelivered. Default 30,000, as on real brokers. The
-   * backoff between redeliveries scales with this value.
+   * Time in milliseconds after which an unacknowledged message is redelivered. The backoff between redeliveries is
+   * proportional to this value. Default: 30,000 (the same as real brokers).
    */
   redeliveryMs?: number | undefined;
   /**
-   * Known broker bugs to emulate: a list of {@link BrokerFault} names, or a Danube version to enable the bugs of that
-   * version. By default, messages are delivered as described in the Danube documentation.
+   * Known broker bugs to emulate. Pass a list of {@link BrokerFault} names to enable individual bugs. Pass a Danube
+   * version to enable the bugs of that version. If this option is omitted, messages are delivered as described in the
+   * Danube documentation.
    */
   faults?: "0.15.1" | "0.17" | "0.19" | readonly BrokerFault[] | undefined;
   /**
-   * Maximum payload size in bytes, enforced as a namespace policy. Default 0, which disables the policy. The gRPC
-   * message size limit of 4,194,304 bytes always applies.
+   * Maximum payload size in bytes. The broker enforces this limit as a namespace policy. The gRPC message size limit of
+   * 4,194,304 bytes applies regardless of this option. Default: 0 (no policy).
    */
   maxMessageSize?: number | undefined;
   /** Enables TLS with a PEM-encoded certificate and key. If `ca` is set, clients must present a certificate (mTLS). */
   tls?: { cert: string; key: string; ca?: string | undefined } | undefined;
   /**
-   * Accepted bearer tokens. Danube 0.10 and earlier expect the token without the `Bearer` prefix. Authentication is
-   * disabled unless `tokens` or `apiKeys` is set.
+   * Bearer tokens that the broker accepts. Danube 0.10 and earlier expect the token without the `Bearer` prefix.
+   * Authentication is disabled unless `tokens` or `apiKeys` is set.
    */
   tokens?: readonly string[] | undefined;
   /** API keys that the Authenticate RPC accepts. Supported only when emulating Danube 0.10 and earlier. */
   apiKeys?: readonly string[] | undefined;
   /**
-   * Delay in milliseconds before the topics of a failed broker are reassigned. Default 1,000. Real clusters take 32 to
-   * 40 seconds.
+   * Delay in milliseconds before the topics of a failed broker are reassigned. In a real cluster, failover takes 32 to
+   * 40 seconds. Default: 1,000.
    */
   failoverMs?: number | undefined;
-  /** Time in milliseconds that a broker takes to load an assigned topic. Default 50. Real brokers take up to 500 ms. */
+  /** Time in milliseconds for a broker to load an assigned topic. Real brokers take up to 500 ms. Default: 50. */
   loadMs?: number | undefined;
 }
 
 /** Settings for {@link BrokerOptions.web}. */
 export interface WebOptions {
-  /** Port for gRPC-Web. Default 0, which selects a free port. */
+  /** Port of the gRPC-Web endpoint. Default: 0 (any free port). */
   port?: number | undefined;
   /**
-   * Origins allowed by CORS, such as `"https://app.example.com"`. Defaults to `localhost` and loopback addresses on
-   * any port.
+   * Origins allowed by CORS, such as `"https://app.example.com"`. Default: `localhost` and loopback addresses on any
+   * port.
    */
   origins?: readonly string[] | undefined;
 }
@@ -126,21 +133,22 @@ export interface WebOptions {
  * A known Danube bug that loses, delays or stalls messages. The versions known to be affected are shown in parentheses.
  * If no versions are shown, the bug affects all versions.
  *
- * - `"unread-stream-blocks-topic"` (0.15 and earlier): a consumer that subscribes to a reliable topic but does not open
- *   or read its stream blocks the topic. Producers stop receiving responses after 37 messages, or after 133 messages if
- *   the subscription is key-shared.
+ * - `"unread-stream-blocks-topic"` (0.15 and earlier): a reliable topic is blocked if a subscribed consumer does not
+ *   open or read its stream. Producers stop receiving responses after 37 messages. For a key-shared subscription, the
+ *   threshold is 133 messages.
  * - `"unread-stream-blocks-subscription"` (0.16 or later): a consumer that does not read its stream blocks delivery to
- *   the subscription's other consumers, and eventually also blocks their RPCs.
+ *   the subscription's other consumers. Eventually, their RPCs are blocked too.
  * - `"sixth-delivery-stops-subscription"`: if the sixth delivery of a message is nacked or times out, the subscription
  *   stops delivering messages. A key-shared subscription stops delivering only the messages with the same key.
  * - `"lag-is-lost"` (0.16 and earlier): a subscription that lags by more than 256 messages receives only the newest
- *   256. The skipped messages are delivered after the topic is moved, as on brokers with shared storage.
+ *   256. The skipped messages are delivered after the topic moves to another broker. This matches real brokers that use
+ *   shared storage.
  * - `"lag-stops-subscription"` (0.17): a subscription that lags by more than 256 messages receives the next 256, then
  *   stalls until the topic is moved.
  * - `"redelivery-waits-for-publish"`: if the newest message is acknowledged before an older one, deliveries stop and
  *   acknowledgements have no effect until the next message is published.
- * - `"resumed-subscription-stops"` (0.17 and earlier): a subscription that resumes after a topic move stalls once
- *   several messages are published concurrently. The next move restores delivery.
+ * - `"resumed-subscription-stops"` (0.17 and earlier): after its topic moves to another broker, a subscription stalls
+ *   as soon as several messages are published concurrently. Moving the topic again restores delivery.
  * - `"moved-stream-stays-open"`: consumer streams stay open when their topic is moved, but deliver no more messages.
  * - `"killed-broker-loses-log"` (0.17 and earlier): a killed broker loses the messages of its topics, and offsets
  *   restart at 0.
@@ -149,7 +157,7 @@ export interface WebOptions {
  * - `"cursor-is-stored-late"` (0.17 and earlier): a cursor is persisted only when it advances, and at most every 10 s.
  *   After the broker is killed, the subscription resumes at the persisted cursor, or at the next message if no cursor
  *   was persisted. If `"killed-broker-loses-log"` is also enabled, the subscription receives nothing until the new log
- *   reaches that cursor. If `"unread-stream-blocks-topic"` is enabled as well, the topic is blocked during that time.
+ *   reaches that cursor. If `"unread-stream-blocks-topic"` is enabled as well, the topic is blocked until then.
  * - `"new-subscription-waits-for-publish"` (0.17 and earlier): a subscription that starts at the end of a non-empty
  *   topic processes no consumer RPCs until the next message is published. A blocked RPC also delays Subscribe.
  * - `"replay-drops-key-and-schema"` (0.17 or later): replayed dead letters lose their key and schema ID.
@@ -169,9 +177,9 @@ export interface WebOptions {
  *   more messages under the same name.
  * - `"key-shared-loses-messages"` (0.18 and earlier): the unacknowledged messages of a disconnected key-shared consumer
  *   are not redelivered to other consumers.
- * - `"cold-reads-give-up"` (0.17 or later): the first admin API read at any offset except the newest returns nothing,
- *   as happens with slow object storage. As a result, a peek returns no messages, a time range is incomplete, and a
- *   seek by time moves to the end of the topic.
+ * - `"cold-reads-give-up"` (0.17 or later): the first admin API read at an offset returns nothing, unless that offset
+ *   is the newest. This emulates slow object storage. As a result, a peek returns no messages, a time range is
+ *   incomplete, and a seek by time moves to the end of the topic.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -195,8 +203,8 @@ export type BrokerFault =
   | "cold-reads-give-up";
 
 /**
- * Name of a broker RPC. `"GetSchema"` refers to the schema registry RPC or, before Danube 0.6, to the RPC that returns
- * a topic's schema.
+ * Name of a broker RPC. In Danube 0.6 or later, `"GetSchema"` is the schema registry RPC. In earlier versions, it is
+ * the RPC that returns a topic's schema.
  */
 export type Rpc =
   | "TopicLookup"
@@ -229,19 +237,21 @@ export type Rpc =
 export interface Fault {
   /** The RPC to inject the fault into. */
   rpc: Rpc;
-  /** Number of calls to affect. Default 1. */
+  /** Number of calls that the fault applies to. Default: 1. */
   times?: number | undefined;
-  /** Index of the broker to affect. Defaults to all brokers. */
+  /** Index of the broker that the fault applies to. Default: all brokers. */
   broker?: number | undefined;
   /** Delay in milliseconds before the call is handled. */
   delayMs?: number | undefined;
-  /** Fails the call with this numeric gRPC status code (for example, 14 for UNAVAILABLE) instead of executing it. */
+  /** Numeric gRPC status code to fail the call with, such as 14 (UNAVAILABLE). The call is not executed. */
   code?: number | undefined;
   /** The gRPC status message to send with `code`. */
   message?: string | undefined;
   /**
-   * Drops the client's connection, either before the call is executed (`"request"`) or after it is executed but before
-   * the response is sent (`"response"`).
+   * Drops the client's connection during the call.
+   *
+   * - `"request"`: the connection is dropped before the call is executed.
+   * - `"response"`: the call is executed, but the connection is dropped before the response is sent.
    */
   drop?: "request" | "response" | undefined;
 }
@@ -260,7 +270,7 @@ export interface AcceptedMessage {
   key: string | undefined;
   /** Name of the producer that sent the message. */
   producer: string;
-  /** Request ID, from a counter maintained by the producer. */
+  /** Request ID that the producer assigned to the message. */
   requestId: bigint;
   /** Publish time according to the producer's clock, in milliseconds since the Unix epoch. */
   publishTime: bigint;
@@ -276,7 +286,12 @@ export interface AcceptedMessage {
 export interface TopicRetention {
   /** Size of a log segment, in MiB. */
   segmentSizeMb: number;
-  /** When a segment may be deleted: after all subscriptions have acknowledged it, or after it expires. */
+  /**
+   * Determines when a log segment may be deleted.
+   *
+   * - `"until-acknowledged"`: after all subscriptions have acknowledged its messages.
+   * - `"until-expired"`: after the segment expires.
+   */
   retention: "until-acknowledged" | "until-expired";
   /** Age in seconds at which a segment expires. */
   retentionSeconds: number;
@@ -286,35 +301,37 @@ export interface TopicRetention {
 export interface TopicState {
   /** Name of the topic or partition. */
   topic: string;
-  /** Dispatch strategy, fixed when the topic is created. */
+  /** The topic's dispatch strategy. It cannot change after the topic is created. */
   dispatch: "reliable" | "non-reliable";
   /**
-   * The schema that the topic was created with. Set only for Danube versions before 0.6, which store a schema with each
-   * topic.
+   * The schema that the topic was created with. Set only when emulating Danube versions before 0.6. Those versions
+   * store a schema with each topic.
    */
   schema?: { name: string; type: "bytes" | "string" | "int64" | "json"; definition: string } | undefined;
   /** Retention settings requested by the producer that created the topic. Set only for Danube 0.4. */
   retention?: TopicRetention | undefined;
-  /** Index of the broker that the topic is assigned to, or `undefined` if it is unassigned. */
+  /** Index of the broker that the topic is assigned to, or `undefined` if the topic is unassigned. */
   owner: number | undefined;
   /**
-   * Indexes of the brokers that serve the topic. May include a broker that wrongly considers itself the topic's owner.
+   * Indexes of the brokers that currently serve the topic. The list can include a broker that the topic is not assigned
+   * to.
    */
   servedBy: number[];
-  /** The topic's registered producers, each with the index of its broker. */
+  /** The producers registered on the topic. In each entry, `broker` is the index of the producer's broker. */
   producers: { name: string; access: "shared" | "exclusive"; broker: number }[];
 }
 
 /** Options for {@link EmbeddedBroker.createTopic}. */
 export interface NewTopicOptions {
-  /** Dispatch strategy. Default `"reliable"`, which retains messages until they are acknowledged. */
+  /** Dispatch strategy. A reliable topic retains messages until they are acknowledged. Default: `"reliable"`. */
   dispatch?: "reliable" | "non-reliable" | undefined;
-  /** Number of partitions. By default, the topic is not partitioned. */
+  /** Number of partitions. If omitted, the topic is not partitioned. */
   partitions?: number | undefined;
   /**
-   * The topic's purpose, which determines its dispatch strategy and failure policy. With `"event_stream"` and
-   * `"task_queue"`, failed messages are dead-lettered to the topic `<name>-dlq`. Requires Danube 0.17 or later, and
-   * cannot be combined with `dispatch`.
+   * A preset that determines the topic's dispatch strategy and failure policy. With `"event_stream"` and
+   * `"task_queue"`, failed messages are moved to the dead-letter topic `<name>-dlq`.
+   *
+   * Requires Danube 0.17 or later. Cannot be combined with `dispatch`.
    */
   intent?: "realtime" | "event_stream" | "task_queue" | "audit_log" | undefined;
 }
@@ -325,7 +342,7 @@ export interface PublishOptions {
   key?: string | undefined;
   /** The message attributes. */
   attributes?: Readonly<Record<string, string>> | undefined;
-  /** Producer name to set on the message. Default `"test"`. */
+  /** Producer name to set on the message. Default: `"test"`. */
   producer?: string | undefined;
   /** ID of the schema subject to set on the message. */
   schemaId?: bigint | undefined;
@@ -335,21 +352,21 @@ export interface PublishOptions {
 
 /** A running embedded broker or cluster. */
 export interface EmbeddedBroker {
-  /** URLs for clients to connect to: one per broker, or only the proxy's URL if the `proxy` option is set. */
+  /** URLs for clients to connect to, one per broker. If the `proxy` option is set, contains only the proxy's URL. */
   readonly urls: string[];
   /**
-   * URL of the first broker's admin API, for use with `connectAdmin()`. For Danube 0.17 or later, this is the broker's
-   * client URL unless the `adminPort` option is set.
+   * URL of the first broker's admin API. Pass it to `connectAdmin()`. For Danube 0.17 or later, this is the same as the
+   * broker's client URL, unless the `adminPort` option is set.
    */
   readonly adminUrl: string;
   /**
-   * gRPC-Web URL for browsers, edge runtimes and clients that use `transport: "fetch"`. `undefined` unless the `web`
-   * option is set.
+   * URL of the gRPC-Web endpoint, or `undefined` if the `web` option is not enabled. Use it in browsers, in edge
+   * runtimes, or with `transport: "fetch"`.
    */
   readonly webUrl: string | undefined;
   /**
-   * Returns the messages accepted for a topic or partition, oldest first. Only the newest 100,000 messages are
-   * returned.
+   * Returns the messages that the broker accepted for a topic or partition, oldest first. The result is limited to the
+   * newest 100,000 messages.
    *
    * @example
    * ```ts
@@ -360,8 +377,10 @@ export interface EmbeddedBroker {
   /** Returns the state of every topic in the cluster. */
   topics(): TopicState[];
   /**
-   * Creates a topic and resolves when a broker serves it. Useful for consumer tests, because brokers do not create
-   * topics for consumers. Rejects with a `RangeError` if the topic already exists.
+   * Creates a topic and resolves when the topic is ready for use. Brokers do not create topics for consumers, so call
+   * this method before subscribing to a new topic.
+   *
+   * Rejects with a `RangeError` if the topic already exists.
    *
    * @example
    * ```ts
@@ -370,8 +389,10 @@ export interface EmbeddedBroker {
    */
   createTopic(topic: string, options?: NewTopicOptions): Promise<void>;
   /**
-   * Publishes a message without a producer, and resolves when the broker has accepted it. On a partitioned topic, the
-   * message is routed with the client's default routing. Rejects with a `RangeError` if the topic does not exist.
+   * Publishes a message directly, without creating a producer. Resolves when the broker has accepted the message. On a
+   * partitioned topic, the client's default routing selects the partition.
+   *
+   * Rejects with a `RangeError` if the topic does not exist.
    *
    * @example
    * ```ts
@@ -380,11 +401,13 @@ export interface EmbeddedBroker {
    */
   publish(topic: string, payload: string | BinaryData, options?: PublishOptions): Promise<void>;
   /**
-   * Resolves when a subscription has acknowledged, on all partitions, every message published since the subscription
-   * was created.
+   * Waits until a subscription has acknowledged every message published since the subscription was created. On a
+   * partitioned topic, this includes all partitions.
    *
-   * Rejects with `TIMEOUT` after `timeoutMs` (default 10,000), listing the unacknowledged messages. Rejects with a
-   * `RangeError` if the topic does not exist or is non-reliable.
+   * Rejects with `TIMEOUT` if the timeout expires first. The error message lists the unacknowledged messages. Rejects
+   * with a `RangeError` if the topic does not exist or is non-reliable.
+   *
+   * @param timeoutMs Maximum time to wait, in milliseconds. Default: 10,000.
    *
    * @example
    * ```ts
@@ -393,7 +416,7 @@ export interface EmbeddedBroker {
    * ```
    */
   acknowledged(topic: string, subscription: string, timeoutMs?: number): Promise<void>;
-  /** Returns the number of calls to an RPC, across all brokers or on the broker with the given index. */
+  /** Returns the number of times an RPC was called. Pass a broker index to count only the calls to that broker. */
   calls(rpc: Rpc, broker?: number): number;
   /**
    * Stops the broker with index `i` abruptly, like `kill -9`. Rejects with a `RangeError` if `i` is out of range.
@@ -408,13 +431,16 @@ export interface EmbeddedBroker {
   /** Restarts the broker with index `i` on the same address. If the broker is running, it is killed first. */
   restart(i: number): Promise<void>;
   /**
-   * Unloads a reliable or non-reliable topic and assigns it to the broker with index `i`. Rejects with a `RangeError`
-   * if the topic or the broker does not exist.
+   * Moves a topic to the broker with index `i`. Works for both reliable and non-reliable topics.
+   *
+   * Rejects with a `RangeError` if the topic or the broker does not exist.
    */
   moveTopic(topic: string, i: number): Promise<void>;
   /**
-   * Unloads a topic, like `danube-admin topics unload`. A reliable topic moves to another broker, and a non-reliable
-   * topic is left without an owner. Rejects with a `RangeError` if the topic does not exist.
+   * Unloads a topic from its broker, like `danube-admin topics unload`. A reliable topic moves to another broker, if
+   * one is available. A non-reliable topic is not reassigned.
+   *
+   * Rejects with a `RangeError` if the topic does not exist.
    */
   unloadTopic(topic: string): Promise<void>;
   /**
@@ -429,6 +455,6 @@ export interface EmbeddedBroker {
   fault(fault: Fault): () => void;
   /** Stops all brokers. Idempotent. */
   close(): Promise<void>;
-  /** Calls `close()`, to support `await using`. */
+  /** Calls `close()`. This method supports the `await using` syntax. */
   [Symbol.asyncDispose](): Promise<void>;
 }

@@ -10,11 +10,11 @@ import { ClientProxy, type ReadPacket, type WritePacket } from "@nestjs/microser
 import { type CommonOptions, type DanubeHealth, type Outcome, outcomeAttribute, topicOf } from "./common.ts";
 import { Connection, Listeners } from "./connection.ts";
 
-/** Options for {@link DanubeClient}. Includes all options of `connect`. */
+/** Options for {@link DanubeClient}. Includes all options of the Danube client's `connect()` function. */
 export interface DanubeClientOptions extends CommonOptions {
-  /** Options for the producers that `emit` uses. `dispatch` defaults to `"reliable"`. */
+  /** Options for the producers that `emit()` uses to publish events. The `dispatch` option defaults to `"reliable"`. */
   producer?: Omit<ProducerOptions, "topic" | "schema"> | undefined;
-  /** The topic and subscription on which `send` receives replies. */
+  /** The topic and subscription that are used to receive replies to `send()` requests. */
   requester?: Pick<RequesterOptions, "replyTopic" | "replySubscription"> | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface DanubeClientOptions extends CommonOptions {
  * ```
  */
 export class DanubeRecord<T = unknown> {
-  /** The message data, which is serialized as JSON. */
+  /** The message data. It is serialized as JSON. */
   readonly data: T;
   /** The send options for this message. */
   readonly options: Omit<SendOptions, "signal">;
@@ -43,7 +43,7 @@ export class DanubeRecord<T = unknown> {
  *
  * - `connect`: a broker is reachable.
  * - `close`: the brokers became unreachable, or the client was closed.
- * - `error`: an outage began, or an event could not be published.
+ * - `error`: no broker could be reached, or an event could not be published.
  */
 type ClientEvents = { connect: () => void; close: () => void; error: (error: unknown) => void };
 
@@ -89,8 +89,8 @@ export class DanubeClient extends ClientProxy {
   }
 
   /**
-   * Resolves immediately with the underlying Danube client, without waiting for a broker. Messages are sent once a
-   * broker is available. If called after `close()`, creates a new Danube client.
+   * Resolves to the underlying Danube client. This method does not wait for a broker connection. Messages are sent once
+   * a broker is available. Calling this method after `close()` creates a new Danube client.
    */
   async connect(): Promise<Danube> {
     if (this.#session.connection.isClosed) {
@@ -117,7 +117,7 @@ export class DanubeClient extends ClientProxy {
   }
 
   /**
-   * Returns a health indicator result for `HealthCheckService.check` of `@nestjs/terminus`.
+   * Returns a health indicator result. Use it with `HealthCheckService.check()` from `@nestjs/terminus`.
    *
    * @param probe Whether to report readiness or liveness. Default: `"ready"`.
    * @param key The name of the indicator in the result. Default: `"danube"`.

@@ -1,11 +1,11 @@
 import type { ConnectOptions, TelemetryOptions, TlsSource } from "@danube-messaging/client";
 
 export interface CommonOptions extends ConnectOptions<TlsSource>, TelemetryOptions {
-  /** The namespace for patterns that are not full topic names. Default: `"default"`. */
+  /** The Danube namespace used to map patterns to topics. Ignored for full topic names. Default: `"default"`. */
   namespace?: string | undefined;
 }
 
-/** A health indicator result in the format of `@nestjs/terminus`. */
+/** A health indicator result in the format that `@nestjs/terminus` expects. */
 export type DanubeHealth = Record<string, { status: "up" | "down"; reasons: string[] }>;
 
 /**

@@ -5,17 +5,20 @@ import { BaseRpcContext } from "@nestjs/microservices";
 export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerContext, string]> {
   /** The message being handled. */
   readonly message: Message<unknown> = this.args[0];
-  /** Aborts when the handler should stop, for example because it timed out. */
+  /** A signal that aborts when the handler should stop, for example when the handler times out. */
   readonly signal: AbortSignal = this.args[1].signal;
-  /** Saves the handler's progress, so that processing can resume if the message is redelivered. */
+  /** Saves the handler's progress. If the message is redelivered, the handler can resume from the saved value. */
   readonly checkpoint: HandlerContext["checkpoint"] = this.args[1].checkpoint;
 
-  /** Returns the handler's pattern. An object pattern is returned as JSON. */
+  /** Returns the pattern that the handler is registered for. An object pattern is returned as a JSON string. */
   getPattern(): string {
     return this.args[2];
   }
 
-  /** Returns the attributes set by the sender or its dispatch hook, or `undefined` if there are none. */
+  /**
+   * Returns the message attributes, or `undefined` if there are none. The result includes metadata that the sender's
+   * NestJS dispatch hook added. It excludes internal attributes, whose names start with `x-danube-` or `x-nest-`.
+   */
   getMetadata(): Record<string, string> | undefined {
     const own = Object.entries(this.message.attributes).filter(([name]) => !/^x-(danube|nest)-/.test(name));
     return own.length > 0 ? Object.fromEntries(own) : undefined;

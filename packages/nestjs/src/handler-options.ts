@@ -2,8 +2,10 @@ import type { RunOptions, SubscribeOptions } from "@danube-messaging/client";
 import type { MessageHandler } from "@nestjs/microservices";
 
 /**
- * The `subscribe` and `run` options used to consume a pattern. Set them for all handlers with the server's `consumer`
- * option, or for one handler with `@EventPattern("orders", { danube: options })`.
+ * Consumer options for a NestJS handler. They are passed to the Danube client's `subscribe()` and `run()` methods.
+ *
+ * To configure all handlers, use the server's `consumer` option. To configure one handler, use
+ * `@EventPattern("orders", { danube: options })`.
  */
 export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topic">> &
   Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs">;

@@ -7,9 +7,12 @@ import { DanubeContext } from "./context.ts";
 import { type DanubeHandlerOptions, optionsOf } from "./handler-options.ts";
 import { collect, isRequest, replyWith } from "./outcome.ts";
 
-/** Options for {@link DanubeServer}. Includes all options of `connect`. */
+/** Options for {@link DanubeServer}. Includes all options of the Danube client's `connect()` function. */
 export interface DanubeServerOptions extends CommonOptions {
-  /** The subscription name, usually the name of the service. Replicas with the same name share the messages. */
+  /**
+   * The subscription name, usually the name of the service. Messages are distributed among the replicas that use the
+   * same subscription name.
+   */
   subscription: string;
   /** Default consumer options for all handlers. */
   consumer?: DanubeHandlerOptions | undefined;
@@ -20,7 +23,7 @@ export interface DanubeServerOptions extends CommonOptions {
  *
  * - `listening`: a broker is reachable.
  * - `close`: the brokers became unreachable, or the server was closed.
- * - `error`: an outage began, or the consumer for a pattern stopped.
+ * - `error`: no broker could be reached, or the consumer for a pattern stopped.
  */
 type Events = { listening: () => void; close: () => void; error: (error: unknown) => void };
 
@@ -96,7 +99,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     super.addHandler(pattern, ...rest);
   }
 
-  /** Subscribes to the topic of each pattern. Called by Nest at startup; errors are passed to `callback`. */
+  /** Subscribes to the topic of each pattern. NestJS calls this method at startup. Errors are passed to `callback`. */
   async listen(callback: (error?: unknown) => void): Promise<void> {
     if (this.#connection.isClosed) {
       this.#connection = this.#connect();
@@ -128,7 +131,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
     callback();
   }
 
-  /** Waits up to 20 seconds for running handlers, then closes the client. */
+  /** Waits up to 20 seconds for running handlers to finish, then closes the Danube client. */
   async close(): Promise<void> {
     this.#resumeTimers.forEach(clearTimeout);
     this.#resumeTimers.clear();
@@ -136,8 +139,8 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
   }
 
   /**
-   * Returns a health indicator result for `HealthCheckService.check` of `@nestjs/terminus`. The status is also `"down"`
-   * while the consumer for any pattern is stopped.
+   * Returns a health indicator result. Use it with `HealthCheckService.check()` from `@nestjs/terminus`. The status is
+   * `"down"` if the probe fails or if the consumer for any pattern has stopped.
    *
    * @param probe Whether to report readiness or liveness. Default: `"ready"`.
    * @param key The name of the indicator in the result. Default: `"danube"`.
