@@ -9,7 +9,7 @@ export type DanubeErrorCode =
   | "INVALID_TOPIC"
   /** The topic's namespace does not exist. Brokers create topics automatically, but not namespaces. */
   | "NAMESPACE_NOT_FOUND"
-  /** The topic does not exist, and the broker configuration or the options do not allow creating it. */
+  /** The topic does not exist. The broker configuration or the client options prevent its automatic creation. */
   | "TOPIC_NOT_FOUND"
   /** The topic exists with a different partition layout, or its name conflicts with another topic. */
   | "TOPIC_CONFLICT"
@@ -17,15 +17,24 @@ export type DanubeErrorCode =
   | "DISPATCH_MISMATCH"
   /** The schema subject or the requested version is not registered. */
   | "SCHEMA_NOT_FOUND"
-  /** The topic is bound to a different schema subject, or the subject has a different type or definition. */
+  /**
+   * The topic is bound to a different schema subject. Also reported when the subject is registered with a different
+   * schema type or definition.
+   */
   | "SCHEMA_MISMATCH"
   /** The new schema version violates the subject's compatibility mode. */
   | "SCHEMA_INCOMPATIBLE"
   /** The message does not match the schema, or the registry rejected the schema definition as invalid. */
   | "SCHEMA_REJECTED"
-  /** The topic has an exclusive producer, or exclusive access was requested while it has other producers. */
+  /**
+   * The topic already has an exclusive producer. Also reported when a producer requests exclusive access to a topic
+   * that has other producers.
+   */
   | "EXCLUSIVE_PRODUCER"
-  /** Another consumer has exclusive access to the subscription, or the operation requires that it has no consumers. */
+  /**
+   * Another consumer has exclusive access to the subscription. Also reported when a connected consumer prevents an
+   * operation on the subscription.
+   */
   | "EXCLUSIVE_CONSUMER"
   /** The namespace's limit on producers per topic was reached. */
   | "PRODUCER_LIMIT"
@@ -34,21 +43,30 @@ export type DanubeErrorCode =
   /** The encoded message exceeds `maxMessageBytes` or the broker's size limit. */
   | "MESSAGE_TOO_LARGE"
   /**
-   * A message handler failed. Reported when too many messages of a subscription have failed, in which case `cause` is
-   * the last handler error. Also reported to a requester when the handler that received its request has failed.
+   * A message handler failed. This code is used in these cases:
+   *
+   * - The handler failed on a single message. The `handler-failed` event contains the error.
+   * - Too many messages of a subscription have failed. `cause` is the last handler error.
+   * - The handler for a request failed. The requester receives the error.
    */
   | "HANDLER_FAILED"
   /** Credentials are missing, or the broker rejected them. */
   | "UNAUTHENTICATED"
-  /** The credentials lack the required permission, or the runtime denied network access (Deno's `--allow-net`). */
+  /**
+   * The credentials lack the required permission. Also reported when the runtime denies network access, as Deno does
+   * without `--allow-net`.
+   */
   | "PERMISSION_DENIED"
   /** The operation timed out. `cause` is the last failure before the timeout, if any. */
   | "TIMEOUT"
   /** No broker was reachable, or the broker could not serve the request. */
   | "UNAVAILABLE"
   /**
-   * The caller's `AbortSignal` was aborted, or the task that a request belongs to was canceled. Also reported when a
-   * consumer writes a checkpoint for a message that it no longer holds.
+   * The operation was canceled for one of these reasons:
+   *
+   * - The caller's `AbortSignal` was aborted.
+   * - The request belongs to a task that was canceled.
+   * - A consumer tried to write a checkpoint for a message that is no longer assigned to it.
    */
   | "CANCELED"
   /** The producer or client was closed. */
@@ -57,7 +75,7 @@ export type DanubeErrorCode =
   | "QUEUE_FULL"
   /** The broker version or the imported entry point does not support the operation. */
   | "UNSUPPORTED"
-  /** The server does not implement the Danube protocol, or does not support it over this transport. */
+  /** The server does not support the Danube protocol over the selected transport. */
   | "PROTOCOL";
 
 /**
@@ -75,7 +93,7 @@ export interface DanubeErrorOptions {
   cause?: unknown;
   /** Whether a retry may succeed. Default: `true` for `TIMEOUT`, `UNAVAILABLE` and `QUEUE_FULL`, otherwise `false`. */
   retryable?: boolean | undefined;
-  /** Delivery state of the message, for errors from `send`. */
+  /** Delivery state of the message. Applies only to errors from `send`. */
   outcome?: SendOutcome | undefined;
 }
 
@@ -88,8 +106,8 @@ const retryableCodes: ReadonlySet<DanubeErrorCode> = new Set(["TIMEOUT", "UNAVAI
 /**
  * The error type for failed operations. Invalid arguments cause a `TypeError` instead.
  *
- * The output of `JSON.stringify` includes the error message, as well as the name and code of the cause. The message of
- * the cause is included only if the cause is a `DanubeError` or a {@link CallFailure}.
+ * `JSON.stringify` includes the error message in its output. It also includes the name and code of the cause. The
+ * message of the cause is included only if the cause is a `DanubeError` or a {@link CallFailure}.
  *
  * @example
  * ```ts
@@ -107,12 +125,12 @@ export class DanubeError extends Error {
   override readonly name: string = "DanubeError";
   /** Stable identifier of the failure. */
   readonly code: DanubeErrorCode;
-  /** Whether the failure is transient, so that retrying the same call may succeed. */
+  /** Whether the failure is transient. If `true`, retrying the same call may succeed. */
   readonly retryable: boolean;
-  /** Delivery state of the message, for errors from `send`. */
+  /** Delivery state of the message. Set only on errors from `send`. */
   readonly outcome: SendOutcome | undefined;
 
-  /** Creates an error. Use it in tests to simulate client failures. */
+  /** Creates a `DanubeError`. Use this constructor in tests to simulate client failures. */
   constructor(code: DanubeErrorCode, message: string, options: DanubeErrorOptions = {}) {
     super(safeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
@@ -160,7 +178,7 @@ function inShort(cause: unknown): object {
 }
 
 /**
- * Returns whether `value` is a {@link DanubeError}, including one from another copy of this package.
+ * Returns whether `value` is a {@link DanubeError}. Also recognizes errors from other copies of this package.
  *
  * @example
  * ```ts

@@ -14,7 +14,7 @@ export type StallCode =
   | "SUBSCRIPTION_SUSPECT"
   | "BACKLOG_SUSPECT";
 
-/** A producer or subscription that makes no progress, or may have lost messages. */
+/** Describes a producer or subscription that has stopped making progress or may have lost messages. */
 export interface Stall {
   /** Code of the warning that was emitted when the stall began. */
   code: StallCode;
@@ -27,11 +27,11 @@ export interface Stall {
 }
 
 /**
- * A non-fatal problem that needs attention. A client emits each distinct warning once, up to 100 per code, with these
- * exceptions:
+ * Emitted for a non-fatal problem that needs attention. A client emits each distinct warning only once, and emits at
+ * most 100 warnings per code. These limits do not apply in the following cases:
  *
  * - Outages and stalls are reported each time they begin.
- * - The number of dead-lettered messages is reported once a minute for as long as it keeps increasing.
+ * - The number of dead-lettered messages is reported once a minute while it is increasing.
  * - Warnings about a single job or task are reported each time.
  */
 export interface WarningEvent {
@@ -82,7 +82,7 @@ export interface WarningEvent {
   message: string;
 }
 
-/** Emitted when a broker connection receives its first response. */
+/** Emitted when the client receives the first response on a broker connection. */
 export interface ConnectedEvent {
   /** Event type. */
   type: "connected";
@@ -100,7 +100,7 @@ export interface DisconnectedEvent {
   error: DanubeError;
 }
 
-/** Emitted when the client finds the broker that owns a topic. */
+/** Emitted when the client discovers which broker serves a topic. */
 export interface OwnerFoundEvent {
   /** Event type. */
   type: "owner-found";
@@ -112,15 +112,15 @@ export interface OwnerFoundEvent {
   brokerUrl: string;
 }
 
-/** Emitted when the last known owner of a topic no longer serves it. */
+/** Emitted when a topic's broker becomes unavailable or stops serving the topic. */
 export interface OwnerLostEvent {
   /** Event type. */
   type: "owner-lost";
   /** Topic or partition name. */
   topic: string;
-  /** URL of the previous owner. */
+  /** URL of the broker that previously served the topic. */
   url: string;
-  /** The error that invalidated the owner. */
+  /** The error that showed that the broker no longer serves the topic. */
   error: DanubeError;
 }
 
@@ -128,7 +128,7 @@ export interface OwnerLostEvent {
 export interface RetryingEvent {
   /** Event type. */
   type: "retrying";
-  /** Topic or partition name. For a schema registry call, the subject or other resource requested. */
+  /** Topic or partition name. For a schema registry call, this is the requested resource, such as a subject. */
   topic: string;
   /** Number of consecutive failures, including this one. */
   attempt: number;
@@ -150,7 +150,10 @@ export interface RecoveredEvent {
   tookMs: number;
 }
 
-/** Emitted when the client detects that the brokers use a different protocol version. The default is the newest. */
+/**
+ * Emitted when the client switches protocol versions to match the brokers. The client initially uses the newest
+ * version.
+ */
 export interface ProtocolFoundEvent {
   /** Event type. */
   type: "protocol-found";
@@ -173,8 +176,8 @@ export interface AttachedEvent {
 }
 
 /**
- * Emitted when a consumer goes on standby because another consumer with the same name is active. The standby consumer
- * takes over when the active consumer disconnects.
+ * Emitted when a consumer enters standby mode. This happens when another consumer with the same name is active. The
+ * standby consumer takes over when the active consumer disconnects.
  */
 export interface StandbyEvent {
   /** Event type. */
@@ -195,11 +198,11 @@ export interface HandlerFailedEvent {
   id: string;
   /** Number of times the message has been delivered to the application. */
   attempt: number;
-  /** The failure. If the handler threw, `cause` is the thrown value. */
+  /** The error that describes the failure. If the handler threw, `cause` is the thrown value. */
   error: DanubeError;
 }
 
-/** Emitted when a failed message is dead-lettered according to the `deadLetter` option of `subscribe`. */
+/** Emitted when a failed message is dead-lettered. See the `deadLetter` option of `subscribe`. */
 export interface DeadLetteredEvent {
   /** Event type. */
   type: "dead-lettered";
@@ -207,7 +210,7 @@ export interface DeadLetteredEvent {
   topic: string;
   /** ID of the dead-lettered message. */
   id: string;
-  /** The failure. Its `cause` is the error from the last attempt. */
+  /** The error that describes the failure. Its `cause` is the error from the last attempt. */
   error: DanubeError;
 }
 
@@ -225,15 +228,15 @@ export interface SubscriptionRepairedEvent {
   /**
    * The repair method:
    *
-   * - `"renewed"`: the subscription was deleted and recreated, so newly published messages are delivered again.
-   * - `"moved"`: the topic was moved to another broker, which delivers the messages that the previous one skipped.
+   * - `"renewed"`: the subscription was deleted and recreated. Delivery of newly published messages resumes.
+   * - `"moved"`: the topic was moved to another broker. The new broker delivers the skipped messages.
    */
   how: "renewed" | "moved";
-  /** Number of messages that were published before the subscription was recreated and that the repair recovered. */
+  /** Number of messages that the repair recovered. These were published before the subscription was recreated. */
   late: number;
 }
 
-/** A client event. Events are passed to `onEvent`, and the most recent ones are listed in `status().events`. */
+/** An event emitted by the client. Each event is passed to `onEvent`. `status().events` lists recent events. */
 export type DanubeEvent =
   | WarningEvent
   | ConnectedEvent

@@ -16,18 +16,20 @@ import type { Generation } from "../wire/generation.ts";
 /**
  * A client for one Danube cluster. Its methods do not use `this`, so they can be destructured.
  *
- * In browsers and edge runtimes, the package root is publish-only, like `/web` and `/edge`: `subscribe`,
- * `createRequester`, `cancel`, `health` and `schemas` fail with `UNSUPPORTED`. Import `/web/full` to use them. In
- * Cloudflare Workers, the package root is the full client.
+ * In Cloudflare Workers, the package root exports the full client. In browsers and other edge runtimes, it exports a
+ * publish-only client. The `/web` and `/edge` entry points are also publish-only.
+ *
+ * In a publish-only client, `subscribe`, `createRequester`, `cancel`, `health` and `schemas` fail with `UNSUPPORTED`.
+ * Import `/web/full` or `/edge/full` to use them.
  */
 export interface Danube {
   /**
-   * Creates a producer on the broker that owns the topic, creating the topic if it does not exist. Retries for up to
-   * `createTimeoutMs` while brokers are unavailable.
+   * Creates a producer for a topic. Also creates the topic if it does not exist. If brokers are unavailable, the client
+   * retries for up to `createTimeoutMs`.
    *
-   * Rejects with a `TypeError` for invalid options, or with a {@link DanubeError}:
+   * Rejects with a `TypeError` if the options are invalid. Other failures reject with a {@link DanubeError}:
    *
-   * - `TIMEOUT`, with the last failure as its `cause`.
+   * - `TIMEOUT`. The error's `cause` is the last failure.
    * - A broker error, such as `NAMESPACE_NOT_FOUND`, `TOPIC_CONFLICT`, `DISPATCH_MISMATCH` or `PRODUCER_LIMIT`.
    * - A schema registry error: `SCHEMA_NOT_FOUND`, `SCHEMA_MISMATCH` or `SCHEMA_INCOMPATIBLE`.
    *
@@ -39,7 +41,7 @@ export interface Danube {
    */
   createProducer<T>(options: ProducerOptions<T> & { schema: Schema<T, unknown> }): Promise<Producer<T>>;
   /**
-   * Creates a producer without a schema. Its `send` accepts bytes and strings.
+   * Creates a producer without a schema. The producer's `send` method accepts bytes and strings.
    *
    * @example
    * ```ts
@@ -51,11 +53,12 @@ export interface Danube {
     options: ProducerOptions<T>,
   ): Promise<Producer<T>>;
   /**
-   * Subscribes to a topic, and resolves when the streams of all its partitions are open. A new subscription starts at
+   * Subscribes to a topic. Resolves when a message stream is open for every partition. A new subscription starts at
    * the next published message, unless `from` is set.
    *
-   * Rejects with a `TypeError` for invalid options, or with a {@link DanubeError} such as `TOPIC_NOT_FOUND`,
-   * `EXCLUSIVE_CONSUMER`, `CONSUMER_LIMIT`, `PERMISSION_DENIED`, or `TIMEOUT` with the last failure as its `cause`.
+   * Rejects with a `TypeError` if the options are invalid. Other failures reject with a {@link DanubeError}. Common
+   * codes are `TOPIC_NOT_FOUND`, `EXCLUSIVE_CONSUMER`, `CONSUMER_LIMIT`, `PERMISSION_DENIED` and `TIMEOUT`. The `cause`
+   * of a `TIMEOUT` error is the last failure.
    *
    * @example
    * ```ts
@@ -82,10 +85,10 @@ export interface Danube {
   createRequester<T = unknown, R = Uint8Array>(options: RequesterOptions<T, R>): Promise<Requester<T, R>>;
   /**
    * Cancels a task. For the next hour, brokers skip the task's messages in the given reliable topics. If a handler is
-   * already processing a message of the task, the handler's `signal` normally aborts within seconds. The client emits
+   * already processing one of these messages, the handler's `signal` normally aborts within seconds. The client emits
    * the `CANCEL_UNCONFIRMED` warning if the abort may be delayed.
    *
-   * Rejects with `UNSUPPORTED` on Danube 0.16 and earlier, and with `TOPIC_NOT_FOUND` if a topic does not exist.
+   * Rejects with `TOPIC_NOT_FOUND` if a topic does not exist. Rejects with `UNSUPPORTED` on Danube 0.16 and earlier.
    *
    * @example
    * ```ts
@@ -97,9 +100,11 @@ export interface Danube {
   /** The schema registry API. */
   readonly schemas: Schemas;
   /**
-   * Checks that a broker is reachable. Tries each URL in `brokers` at most once, and resolves on the first successful
-   * health check. Otherwise rejects with a code such as `UNAVAILABLE`, `PROTOCOL` or `UNAUTHENTICATED`, and a message
-   * that lists the failure of each broker.
+   * Checks that at least one broker is reachable. Tries each URL in `brokers` at most once. Resolves as soon as a
+   * health check succeeds.
+   *
+   * If all checks fail, rejects with a code such as `UNAVAILABLE`, `PROTOCOL` or `UNAUTHENTICATED`. The error message
+   * lists the failure of each broker.
    *
    * @example
    * ```ts
@@ -109,8 +114,8 @@ export interface Danube {
    */
   ready(): Promise<void>;
   /**
-   * Returns the client's state for readiness and liveness probes. Returns immediately, and starts a background broker
-   * check whose result is used by the next call.
+   * Returns the client's state for readiness and liveness probes. This method does not wait for the network. It starts
+   * a broker check in the background, and later calls report the result.
    *
    * @example
    * ```ts
@@ -129,8 +134,10 @@ export interface Danube {
    */
   status(): DanubeStatus;
   /**
-   * Closes subscriptions, requesters, producers and connections, in that order. Idempotent. Rejects only with a
-   * `TypeError`, for invalid options.
+   * Closes subscriptions, requesters, producers and connections, in that order. Calling this method more than once is
+   * safe.
+   *
+   * Rejects only if the options are invalid. In that case, the error is a `TypeError`.
    *
    * @example
    * ```ts
@@ -154,13 +161,23 @@ export interface HealthOptions {
 /** The result of {@link Danube.health}. */
 export interface Health {
   /**
-   * Whether the client is ready: brokers respond, no message is waiting for a broker, every subscription is being read
-   * or is on standby, and no producer or delivery window has stalled.
+   * Whether the client is ready for traffic. All of these conditions must hold:
+   *
+   * - The client is open, and a broker is responding.
+   * - No message is waiting for an unavailable broker.
+   * - Every subscription is connected or on standby.
+   * - No subscription has stopped or failed.
+   * - No producer is stalled.
+   * - No partition is blocked by messages that are waiting to be retried or processed in key order.
    */
   ready: boolean;
   /**
-   * `false` if a restart is required: the client is closed, a subscription or its `run` has failed permanently, or a
-   * handler is stuck. Unavailable brokers do not affect liveness.
+   * Whether the client can continue without a restart. Unavailable brokers do not affect this value. It is `false` in
+   * these cases:
+   *
+   * - The client is closed.
+   * - A subscription or its `run` call has failed permanently.
+   * - A handler has exceeded `stuckAfterMs`.
    */
   live: boolean;
   /** Human-readable reasons why the client is not ready or not live. Also lists standby subscriptions and stalls. */
@@ -172,13 +189,13 @@ export interface DanubeStatus {
   /** Lifecycle state. Changes to `"closing"` as soon as `close()` is called. */
   state: "open" | "closing" | "closed";
   /**
-   * The configured or detected protocol version. Defaults to the newest version until another version is detected. See
-   * `ConnectOptions.protocol`.
+   * The configured or detected protocol version. The client assumes the newest version until it detects a different
+   * one. See `ConnectOptions.protocol`.
    */
   protocol: Generation;
   /** The connections that are open or being opened. */
   connections: ConnectionStatus[];
-  /** The broker that owns each topic or partition, as far as the client knows. */
+  /** The last known broker for each topic or partition. */
   owners: { topic: string; url: string; brokerUrl: string }[];
   /** Status of each open producer. */
   producers: ProducerStatus[];
@@ -188,19 +205,19 @@ export interface DanubeStatus {
   stalls?: Stall[];
   /** Cumulative counters since the client was created. */
   counters: {
-    /** Number of topic owner lookups. A single lookup may involve several broker calls. */
+    /** Number of lookups to find a topic's broker. A single lookup may involve several broker calls. */
     lookups: number;
     /** Number of transports created. */
     transports: number;
     /** Number of established connections that failed and were replaced. */
     disconnected: number;
-    /** Number of `owner-found` events. */
+    /** Number of times the client discovered a topic's broker (`owner-found` events). */
     ownersFound: number;
-    /** Number of `owner-lost` events. */
+    /** Number of times a topic's broker became unavailable or stopped serving the topic (`owner-lost` events). */
     ownersLost: number;
     /** Number of retries after transient failures. */
     retries: number;
-    /** Number of `recovered` events. */
+    /** Number of times a topic became available again after a failure (`recovered` events). */
     recoveries: number;
     /** Number of messages acknowledged by brokers. */
     messagesAcknowledged: bigint;

@@ -24,101 +24,116 @@ import { type Generation, generations } from "../wire/generation.ts";
 import type { Telemetry, TelemetryOptions } from "./telemetry.ts";
 
 /**
- * Options for {@link connect}. Only `brokers` is required. The default type parameter allows only static `tls` values;
- * use `ConnectOptions<TlsSource>` if `tls` contains functions.
+ * Options for {@link connect}. Only `brokers` is required. By default, this type allows only static `tls` values. Use
+ * `ConnectOptions<TlsSource>` if `tls` is a function or contains functions.
  */
 export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
   /**
-   * Bootstrap brokers, tried in order: `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. Without a scheme,
-   * https is used if `tls` is set, and http otherwise. A string can be a comma-separated list. The client discovers the
-   * rest of the cluster from any one broker. Listing all brokers lets the client start even if some of them are down.
+   * Addresses of the bootstrap brokers, as an array or a comma-separated string. Each address has the form
+   * `"http://host:6650"`, `"https://host:6650"` or `"host:6650"`. An address without a scheme uses HTTPS if `tls` is
+   * set, and HTTP otherwise.
+   *
+   * The client tries the addresses in order. It discovers the rest of the cluster from any one broker. List all brokers
+   * so that the client can start even if some of them are down.
    */
   brokers: string | readonly string[];
   /**
    * TLS settings for `https://` brokers. Default: the runtime's CAs and no client certificate.
    *
-   * The settings are read for each new connection; open connections are not affected. To rotate certificates, mutate
-   * the object, or pass a function for one setting (`ca: () => readFile(path)`) or for the whole object. If such a
-   * function fails, the client retries as it would for an unavailable broker.
+   * The client reads the settings for each new connection. Changes do not affect open connections. To rotate
+   * certificates, mutate the object or use a function. The function can return the whole object or a single setting,
+   * as in `ca: () => readFile(path)`. If the function fails, the client retries as it would for an unavailable broker.
    */
   tls?: Tls | undefined;
   /**
-   * URL of an HTTP CONNECT proxy for all connections: `"http://host:port"`, or `"http://user:password@host:port"` with
-   * percent-encoded credentials. The proxy resolves broker host names. Environment variables such as `HTTPS_PROXY` and
-   * `NO_PROXY` are ignored. Supported only for socket connections on Node, Deno and Bun.
+   * URL of an HTTP CONNECT proxy for all connections. Use the form `"http://host:port"` or
+   * `"http://user:password@host:port"`. Credentials must be percent-encoded.
+   *
+   * The proxy resolves broker host names. Environment variables such as `HTTPS_PROXY` and `NO_PROXY` are ignored. This
+   * option is supported only for socket connections on Node, Deno and Bun.
    */
   proxy?: string | undefined;
   /**
-   * The JWT to send with every call, or a function that returns the JWT and optionally its expiry time. The token is
-   * sent in the `authorization: Bearer …` header. For Danube 0.10 and earlier, the `Bearer` prefix is omitted.
+   * The JWT to send with every call, or a function that returns the JWT. The function can also return an
+   * {@link ExpiringToken} to specify the expiry time. The token is sent in the `authorization: Bearer …` header. For
+   * Danube 0.10 and earlier, the `Bearer` prefix is omitted.
    *
-   * The function's result is cached until it expires or a broker responds with UNAUTHENTICATED. Concurrent calls share
-   * one refresh. Equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
+   * The client caches the function's result until the token expires or a broker responds with `UNAUTHENTICATED`.
+   * Concurrent calls share a single token refresh.
+   *
+   * This option is equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
    */
   token?: TokenSource | undefined;
   /**
-   * API key for Danube 0.10 and earlier, as an alternative to `token`. The client exchanges it for a JWT, which is
-   * cached for one hour or until a broker responds with UNAUTHENTICATED. With Danube 0.11 or later, calls that use an
-   * API key fail with `UNSUPPORTED`.
+   * API key to use instead of `token` with Danube 0.10 and earlier. The client exchanges the key for a JWT. The JWT is
+   * cached for one hour, or until a broker responds with `UNAUTHENTICATED`. With Danube 0.11 or later, calls that use
+   * an API key fail with `UNSUPPORTED`.
    */
   apiKey?: string | undefined;
   /**
-   * Protocol version, named after the first Danube release that uses it:
+   * The protocol version to use. Each version is named after the Danube release that introduced it:
    *
-   * - `"0.4"`: CreateProducer carries the schema and retention settings.
-   * - `"0.5"`: CreateProducer carries the schema only.
+   * - `"0.4"`: the `CreateProducer` request contains the schema and the retention settings.
+   * - `"0.5"`: the `CreateProducer` request contains the schema, but no retention settings.
    * - `"0.6"`: schemas are stored in the schema registry. All later releases use this version.
    *
-   * By default, the client detects the version automatically whenever a broker cannot decode a CreateProducer request.
-   * If this option is set, calls to brokers that use a different protocol version fail with `PROTOCOL`.
+   * If this option is set, calls to brokers that use a different version fail with `PROTOCOL`. Otherwise, the client
+   * detects the version whenever a broker cannot decode a `CreateProducer` request. Default: automatic detection.
    */
   protocol?: Generation | undefined;
-  /** Allows sending `token` or `apiKey` to non-loopback hosts without TLS. Default `false`. */
+  /** Allows the client to send `token` or `apiKey` over unencrypted connections to remote hosts. Default: `false`. */
   allowInsecure?: boolean | undefined;
   /**
-   * The transport to use: `"auto"` (default), the name of a built-in transport, or a function that creates a Connect
-   * transport for a broker URL. A custom transport can have a `close` method, and can reject calls with
-   * {@link CallFailure} to report the exact kind of failure.
+   * The name of a built-in transport, or a function that creates a Connect transport for a broker URL. A custom
+   * transport can have a `close` method. It can also reject calls with {@link CallFailure} to report the exact kind of
+   * failure. Default: `"auto"`.
    */
   transport?: TransportName | TransportFactory | undefined;
   /**
-   * Sends every call to the URL in `brokers`, which must be a gateway that routes by the `x-danube-broker-url` header.
-   * Not needed if the brokers advertise the gateway with `--connect-url`. Default `false`.
+   * Sends every call to the URL in `brokers`. That URL must point to a gateway that routes calls using the
+   * `x-danube-broker-url` header. You do not need this option if the brokers advertise the gateway with
+   * `--connect-url`. Default: `false`.
    */
   gateway?: boolean | undefined;
   /**
-   * Rewrites the URLs that brokers advertise. Use this option if the advertised URLs are not reachable from this
-   * machine, for example because they contain container host names. If the function throws, the client does not connect
-   * and the call fails with `PROTOCOL`.
+   * Rewrites the URLs that brokers advertise. Use this option if the client cannot reach the advertised URLs, such as
+   * URLs with container host names. If the function throws, the call fails with `PROTOCOL` and no connection is opened.
    */
   mapBrokerUrl?: ((url: string) => string) | undefined;
   /**
    * Timeout for a single broker call, in milliseconds. Increase this value if you send large messages over a slow
-   * network. Default 10,000.
+   * network. Default: 10,000.
    */
   attemptTimeoutMs?: number | undefined;
-  /** Timeout for `createProducer` in milliseconds, including retries. Default 60,000. */
+  /** Timeout for `createProducer`, in milliseconds. Includes the time spent on retries. Default: 60,000. */
   createTimeoutMs?: number | undefined;
   /**
-   * Timeout for `send` in milliseconds, including queueing and retries. Default 60,000, because a Danube cluster takes
-   * 24 to 40 seconds to reassign the topics of a failed broker.
+   * Timeout for `send`, in milliseconds. Includes the time spent on queueing and retries. Allow enough time for
+   * failover: a Danube cluster takes 24 to 40 seconds to reassign the topics of a failed broker. Default: 60,000.
    */
   sendTimeoutMs?: number | undefined;
-  /** Exponential backoff settings for retries, or a function that maps the failure count to a delay in milliseconds. */
+  /**
+   * Controls the delay between retries. Pass exponential backoff settings or a function. The function receives the
+   * number of failures and returns a delay in milliseconds.
+   */
   backoff?: BackoffOptions | Backoff | undefined;
-  /** Maximum size of an encoded message, in bytes. Default 4,194,304, the limit of Danube 0.15.1 and earlier. */
+  /**
+   * Maximum size of an encoded message, in bytes. The default matches the limit in Danube 0.15.1 and earlier.
+   * Default: 4,194,304.
+   */
   maxMessageBytes?: number | undefined;
   /** Listener for all client events. If omitted, warnings are printed with `console.warn`. */
   onEvent?: ((event: DanubeEvent) => void) | undefined;
   /**
-   * Connect interceptors to apply to every broker call. An error thrown by an interceptor is not rethrown unchanged:
-   * the client translates it like a transport failure, and may retry the call. A custom `transport` function receives
-   * the interceptors in its options and must apply them itself.
+   * Connect interceptors to apply to every broker call. If an interceptor throws, the client handles the error as a
+   * transport failure and may retry the call. The original error is not rethrown.
+   *
+   * A custom `transport` function receives the interceptors in its options and must apply them itself.
    */
   interceptors?: readonly Interceptor[] | undefined;
   /**
-   * A cache created with `cacheIn(store)`. It stores topic owners and producer IDs, so that clients created later can
-   * skip those broker calls. Default: no cache.
+   * A cache for producer IDs and the broker address of each topic. New clients use the cached values to skip broker
+   * calls. Create the cache with `cacheIn(store)`. Default: no cache.
    */
   cache?: ProducerCache | undefined;
 }

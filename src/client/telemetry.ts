@@ -8,18 +8,18 @@ import type { Danube } from "./danube.ts";
  * provide a custom implementation.
  */
 export interface Telemetry {
-  /** Returns an instrumented wrapper around the client. Called once per `connect`. */
+  /** Returns an instrumented wrapper around the client. Called once for each `connect` call. */
   instrument(danube: Danube): Danube;
   /** Called before each attempt to send a message to a broker, including retries. */
   sending?(message: SentMessage): void;
   /**
-   * Called when a consumer acknowledges a message. The returned function is called when the broker responds or the
-   * client stops retrying.
+   * Called when a consumer acknowledges a message. Returns a callback. The client invokes the callback when the broker
+   * responds to the acknowledgment, or when the client stops retrying it.
    */
   acknowledging?(message: AcknowledgedMessage): OnEnd;
 }
 
-/** Additional options for `connect`. Not available in the publish-only entry points. */
+/** Telemetry options for `connect`. These options are not available in the publish-only entry points. */
 export interface TelemetryOptions {
   /** Records traces and metrics. Pass `openTelemetry(api)` from `@danube-messaging/client/otel`. Default: none. */
   telemetry?: Telemetry | undefined;

@@ -12,7 +12,7 @@ export interface ExpiringToken {
   expiresAtMs: number;
 }
 
-/** A JWT, or a function that returns one; see `ConnectOptions.token`. */
+/** A JWT, or a function that returns a JWT. See `ConnectOptions.token`. */
 export type TokenSource = string | (() => string | ExpiringToken | Promise<string | ExpiringToken>);
 
 /**

@@ -18,11 +18,14 @@ export * from "./public.ts";
  * Creates a publish-only client. This function performs no I/O, so you can create the client in global scope and use it
  * in any request.
  *
- * `subscribe`, `createRequester`, `cancel`, `health`, `schemas` and the `subscriptions` option of `createProducer` fail
- * with `UNSUPPORTED`. Telemetry, interceptors, custom transports, `transport: "fetch"`, and Danube 0.5 and earlier are
- * not supported either. Import `@danube-messaging/client/edge/full` for these features.
+ * The following features require `@danube-messaging/client/edge/full`:
  *
- * @throws `TypeError` for invalid or unsupported options.
+ * - `subscribe`, `createRequester`, `cancel`, `health` and `schemas`. These fail with `UNSUPPORTED`.
+ * - The `subscriptions` option of `createProducer`. This also fails with `UNSUPPORTED`.
+ * - Telemetry, interceptors, custom transports and `transport: "fetch"`.
+ * - Support for Danube 0.5 and earlier.
+ *
+ * @throws `TypeError` if the options are invalid or unsupported.
  *
  * @example
  * ```ts

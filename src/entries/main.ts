@@ -17,9 +17,9 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a client. Performs no I/O: connections are opened on first use.
+ * Creates a client. This function performs no I/O. The client opens connections on first use.
  *
- * @throws `TypeError` for invalid options.
+ * @throws `TypeError` if the options are invalid.
  *
  * @example
  * ```ts

@@ -15,7 +15,8 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a client. Performs no I/O. `brokers` must be the URL of a gRPC-Web proxy; see `examples/edge/envoy.yaml`.
+ * Creates a client. This function performs no I/O. `brokers` must be the URL of a gRPC-Web proxy. See
+ * `examples/edge/envoy.yaml` for a proxy configuration.
  *
  * @throws `TypeError` if the options are invalid or unsupported. The `"node"` and `"socket"` transports are not
  * supported. `tls.ca`, `tls.cert`, `tls.key` and `tls.serverName` are not supported either, because the runtime decides

@@ -15,14 +15,17 @@ import type { TlsSource } from "../transport/transport-options.ts";
 export * from "./public.ts";
 
 /**
- * Creates a publish-only client. Performs no I/O. `brokers` must be the URL of a gRPC-Web proxy; see
- * `examples/edge/envoy.yaml`.
+ * Creates a publish-only client. This function performs no I/O. `brokers` must be the URL of a gRPC-Web proxy. See
+ * `examples/edge/envoy.yaml` for a proxy configuration.
  *
- * `subscribe`, `createRequester`, `cancel`, `health`, `schemas` and the `subscriptions` option of `createProducer` fail
- * with `UNSUPPORTED`. Telemetry, interceptors, custom transports, and Danube 0.5 and earlier are not supported either.
- * Import `@danube-messaging/client/web/full` for these features.
+ * The following features require `@danube-messaging/client/web/full`:
  *
- * @throws `TypeError` for invalid or unsupported options.
+ * - `subscribe`, `createRequester`, `cancel`, `health` and `schemas`. These fail with `UNSUPPORTED`.
+ * - The `subscriptions` option of `createProducer`. This also fails with `UNSUPPORTED`.
+ * - Telemetry, interceptors and custom transports.
+ * - Support for Danube 0.5 and earlier.
+ *
+ * @throws `TypeError` if the options are invalid or unsupported.
  *
  * @example
  * ```ts

@@ -1,12 +1,15 @@
 /** Exponential backoff settings for retries. */
 export interface BackoffOptions {
-  /** Delay before the first retry, in milliseconds. Default 50. */
+  /** Delay before the first retry, in milliseconds. Default: 50. */
   initialMs?: number | undefined;
-  /** Maximum delay, in milliseconds. Default 2,000. */
+  /** Maximum delay between retries, in milliseconds. Default: 2,000. */
   maxMs?: number | undefined;
-  /** Multiplier applied to the delay after each failure, from 1 to 100. Default 2. */
+  /** Multiplier applied to the delay after each failure. Must be from 1 to 100. Default: 2. */
   factor?: number | undefined;
-  /** Fraction of each delay that is randomized, from 0 to 1, so that clients do not retry in sync. Default 0.5. */
+  /**
+   * Fraction of each delay that is randomized. Must be from 0 to 1. Jitter prevents clients from retrying at the same
+   * time. Default: 0.5.
+   */
   jitter?: number | undefined;
 }
 

@@ -1,8 +1,8 @@
 import { detailsOf, withDetails } from "../lib/error-details.ts";
 
 /**
- * The category of a failed call, which determines how the client recovers. Transports translate runtime errors into
- * these categories, so recovery does not depend on runtime-specific error codes.
+ * The category of a failed call. The category determines how the client recovers. Transports translate
+ * runtime-specific errors into these categories.
  */
 export type FailureKind =
   /** The broker responded with a gRPC error status. */
@@ -16,19 +16,26 @@ export type FailureKind =
   /** The broker reset the stream, but the connection is still open. The broker may have processed the call. */
   | "reset"
   /**
-   * The connection closed before any HTTP/2 data arrived or, with `fetch`, before any HTTP data arrived. The peer may
-   * not be a broker, may expect TLS, or may be a proxy with no broker behind it.
+   * The connection closed before any HTTP/2 data arrived. With `fetch`, this applies to any HTTP version. Possible
+   * causes:
+   *
+   * - The server is not a broker.
+   * - The server expects TLS.
+   * - The server is a proxy with no broker behind it.
    */
   | "silent"
   /** The attempt timed out. The broker may have processed the call. */
   | "deadline"
   /** The caller's signal aborted the call. */
   | "aborted"
-  /** The TLS handshake failed: one side does not trust the other, or does not use TLS. Nothing was sent. */
+  /** The TLS handshake failed. Either a certificate is untrusted or one side does not use TLS. Nothing was sent. */
   | "untrusted"
-  /** The runtime (for example, Deno without `--allow-net`) or a proxy denied the connection. Nothing was sent. */
+  /**
+   * The runtime or a proxy denied the connection. For example, Deno denies connections without `--allow-net`. Nothing
+   * was sent.
+   */
   | "forbidden"
-  /** The peer does not support gRPC, or the runtime cannot open the connection. Not retryable. */
+  /** The server does not support gRPC, or the runtime cannot open the connection. The call is not retried. */
   | "garbled";
 
 /** Options for the {@link CallFailure} constructor. */
@@ -42,8 +49,8 @@ export interface CallFailureOptions {
 }
 
 /**
- * A failed call, as reported by a transport. A custom transport (see `TransportFactory`) can reject with this error to
- * control how the client recovers.
+ * An error that a transport reports for a failed call. A custom transport can reject with this error to control how the
+ * client recovers. See `TransportFactory`.
  *
  * @example
  * ```ts
@@ -56,13 +63,13 @@ export class CallFailure extends Error {
   /** The category of the failure. */
   readonly kind: FailureKind;
   /**
-   * The gRPC status code, if `kind` is `"status"`. If `kind` is `"garbled"` and the peer sent an HTTP error status,
-   * this is the gRPC code that the HTTP status maps to.
+   * The gRPC status code. Set if `kind` is `"status"`. Also set if `kind` is `"garbled"` and the server returned an
+   * HTTP error. In that case, the value is the gRPC equivalent of the HTTP status.
    */
   readonly status: number | undefined;
   /**
-   * The response headers and trailers, if `kind` is `"status"` and the response has custom metadata. Older brokers send
-   * error details in them.
+   * The response headers and trailers. Set if `kind` is `"status"` and the response has custom metadata. Older brokers
+   * send error details in this metadata.
    */
   readonly metadata: Headers | undefined;
 

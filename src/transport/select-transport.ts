@@ -6,8 +6,8 @@ import type { BrokerTransportOptions, DialOptions, TransportOptions } from "./tr
  * Names of the built-in transports.
  *
  * - `"auto"`: the default transport for the runtime.
- * - `"socket"`: gRPC over the library's HTTP/2 implementation, in runtimes that have sockets.
- * - `"node"`: gRPC over `node:http2`, in Node, Deno and Bun.
+ * - `"socket"`: gRPC over this library's HTTP/2 implementation. Requires a runtime with TCP sockets.
+ * - `"node"`: gRPC over `node:http2`. Available in Node, Deno and Bun.
  * - `"fetch"`: gRPC-Web over `fetch`. Requires a gRPC-Web proxy.
  */
 export type TransportName = "auto" | "node" | "socket" | "fetch";

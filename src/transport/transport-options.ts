@@ -4,7 +4,7 @@ import type { Interceptor } from "@connectrpc/connect";
 export interface TlsOptions {
   /** CA certificates to trust, in PEM format. Default: the runtime's trust store. */
   ca?: string | Uint8Array | (string | Uint8Array)[] | undefined;
-  /** Client certificate for mutual TLS, in PEM format, followed by any intermediate certificates. Requires `key`. */
+  /** Client certificate for mutual TLS, in PEM format. Append any intermediate certificates. Requires `key`. */
   cert?: string | Uint8Array | undefined;
   /** Private key for `cert`, in PEM format. */
   key?: string | Uint8Array | undefined;
@@ -15,8 +15,8 @@ export interface TlsOptions {
 }
 
 /**
- * Like {@link TlsOptions}, but each setting can also be a function that returns the value or a promise of the value.
- * These functions are called for each new connection.
+ * A variant of {@link TlsOptions} in which each setting can also be a function. The function returns the value or a
+ * promise of the value. The client calls the function for each new connection.
  */
 export type TlsSettings = {
   [name in keyof TlsOptions]:
@@ -27,9 +27,9 @@ export type TlsSettings = {
 /** TLS settings, or a function that returns them. See `ConnectOptions.tls`. */
 export type TlsSource = TlsSettings | (() => TlsSettings | Promise<TlsSettings>);
 
-/** Options passed to a {@link TransportFactory}. They are the same for all brokers of a client. */
+/** Options passed to a {@link TransportFactory}. A client uses the same options for every broker. */
 export interface TransportOptions {
-  /** TLS settings for `https://` URLs, resolved when the transport is created. */
+  /** TLS settings for `https://` URLs. The client resolves function-valued settings before it creates the transport. */
   tls?: TlsOptions | undefined;
   /** Connect interceptors to apply to every call. */
   interceptors?: Interceptor[] | undefined;

@@ -1,8 +1,8 @@
 // Broker differences that do not affect the protocol version are listed in protocol/features.ts.
 
 /**
- * A protocol version, named after the first Danube release that uses it. Each version has an incompatible
- * CreateProducer request. See `ConnectOptions.protocol`.
+ * A version of the Danube protocol. Each version is named after the Danube release that introduced it. The versions use
+ * incompatible formats for the `CreateProducer` request. See `ConnectOptions.protocol`.
  */
 export type Generation = "0.4" | "0.5" | "0.6";
 
