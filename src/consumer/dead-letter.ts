@@ -17,13 +17,13 @@ export interface DeadLetter {
   readonly subscription: string;
   /** Number of processing attempts before the message was dead-lettered. */
   readonly attempts: number;
-  /** The error message from the last attempt. This client truncates it to 1,000 characters. */
+  /** The error message from the last attempt. This client truncates the text to 1,000 characters. */
   readonly reason?: string | undefined;
-  /** The attributes to use when republishing the message: its original attributes, without the deadline. */
+  /** The original message's attributes, excluding its deadline. Use them to republish the message. */
   readonly attributes: Readonly<Record<string, string>>;
   /**
-   * The ID and version of the schema that the message was written with. Pass them to `danube.schemas.get`. Absent if a
-   * broker dead-lettered the message.
+   * The ID and version of the schema that was used to encode the message. Pass them to `danube.schemas.get` to fetch
+   * the schema. This property is absent if the broker, rather than the client, dead-lettered the message.
    */
   readonly schema?: { readonly schemaId: bigint; readonly version: number } | undefined;
 }

@@ -12,7 +12,7 @@ export interface AcknowledgedMessage {
   attributes: Readonly<Record<string, string>>;
 }
 
-/** Called when an operation completes. `error` is set if the operation failed. */
+/** A callback that is called when an operation completes. If the operation failed, `error.reason` holds the cause. */
 export type OnEnd = (error?: { reason: unknown }) => void;
 
 /** Called before a message is acknowledged. The returned function is called when the Ack call completes. */

@@ -12,13 +12,13 @@ export interface NackOptions {
 }
 
 /**
- * A message received from a subscription. `T` is the return type of the schema's `decode`, or `Uint8Array` if the
- * subscription has no schema.
+ * A message received from a subscription. `T` is the type of the decoded payload. If the subscription has no schema,
+ * `T` is `Uint8Array`.
  */
 export interface Message<T = Uint8Array> {
   /**
-   * The decoded payload. If decoding failed, reading this property throws `SCHEMA_REJECTED`, and the property is not
-   * enumerable.
+   * The decoded payload. If decoding failed, reading this property throws a `SCHEMA_REJECTED` error. In that case, the
+   * property is not enumerable.
    */
   readonly payload: T;
   /** The raw payload bytes. */
@@ -40,8 +40,8 @@ export interface Message<T = Uint8Array> {
   /** The partition index, if the topic is partitioned. */
   readonly partition?: number | undefined;
   /**
-   * The offset of the message in its topic or partition. Only reliable topics have offsets, although the first message
-   * from a non-reliable topic may report offset 0. Offsets can restart from 0 if the topic's broker fails.
+   * The offset of the message in its topic or partition. Offsets can restart from 0 if the topic's broker fails. Only
+   * reliable topics have offsets. However, the first message from a non-reliable topic may report offset 0.
    */
   readonly offset?: number | undefined;
   /** The name of the producer that sent the message. */
@@ -53,17 +53,22 @@ export interface Message<T = Uint8Array> {
    * `deduplicationId`, that value is used as the ID.
    */
   readonly id: string;
-  /** The attempt number, starting at 1. Attempts by other consumers or before a restart are not counted. */
+  /**
+   * The number of the current processing attempt, starting at 1. The count excludes attempts made by other consumers or
+   * before this process restarted.
+   */
   readonly attempt: number;
-  /** The origin and failure reason, if this message is a dead letter. See {@link SubscribeOptions.deadLetter}. */
+  /** The origin and failure reason of a dead-lettered message. See {@link SubscribeOptions.deadLetter}. */
   readonly deadLetter?: DeadLetter | undefined;
-  /** The latest value that a previous attempt saved with `checkpoint()`, in this or another process. */
+  /** The last value saved with `checkpoint()` by an earlier attempt. That attempt may have run in another process. */
   readonly checkpoint?: Contents | undefined;
   /**
-   * Sends a reply to a request. If the request's deadline has passed, resolves without sending.
+   * Sends a reply to this request. If the request's deadline has passed, the call resolves without sending the reply.
    *
-   * Rejects with the same errors as `send`, with `TOPIC_NOT_FOUND` if the message has no reply topic or that topic does
-   * not exist, and with `CANCELED` if the handler's `signal` aborts.
+   * Rejects with the same errors as `send`, and with the following:
+   *
+   * - `TOPIC_NOT_FOUND` if the message has no reply topic, or the reply topic does not exist.
+   * - `CANCELED` if the handler's `signal` aborts.
    *
    * @example
    * ```ts
@@ -74,8 +79,8 @@ export interface Message<T = Uint8Array> {
    */
   readonly reply: <R>(payload: R, options?: ReplyOptions<R>) => Promise<void>;
   /**
-   * Acknowledges the message. Loops and `run` do this automatically unless the subscription uses `ack: "manual"`. Only
-   * the first call to `ack` or `nack` has an effect.
+   * Acknowledges the message. Only the first call to `ack` or `nack` has an effect. Unless the subscription uses
+   * `ack: "manual"`, `run` and `for await` loops acknowledge messages automatically.
    *
    * The acknowledgement is sent in the background. If it does not reach the broker, the message may be redelivered.
    *
@@ -89,8 +94,8 @@ export interface Message<T = Uint8Array> {
    */
   readonly ack: () => void;
   /**
-   * Negatively acknowledges the message, so that it is retried after a delay. The client holds the message until then
-   * and does not notify the broker. In `run`, a nack counts as a failed attempt.
+   * Negatively acknowledges the message, so that it is retried after a delay. The client keeps the message in memory
+   * during the delay and does not notify the broker. In `run`, a nack counts as a failed attempt.
    *
    * @example
    * ```ts
@@ -103,8 +108,8 @@ export interface Message<T = Uint8Array> {
 /** Options for {@link Message.reply}. */
 export interface ReplyOptions<R = unknown> extends Pick<SendOptions, "attributes"> {
   /**
-   * The schema used to encode the reply. It is not registered with the broker. By default, bytes and strings are sent
-   * unchanged and other values are encoded as JSON.
+   * The schema used to encode the reply. It is not registered with the broker. Without a schema, bytes and strings are
+   * sent unchanged, and other values are encoded as JSON.
    */
   schema?: Schema<R, unknown> | undefined;
 }

@@ -20,7 +20,10 @@ import type { PayloadDecoder } from "../schema/schema.ts";
 import { checkDecoder } from "./decoding/payload-decoder.ts";
 import type { Message } from "./message.ts";
 
-/** Selects a subset of a topic's partitions for this process. A partition is selected if `index % of === share`. */
+/**
+ * Divides a topic's partitions among several processes. This process consumes each partition whose index satisfies
+ * `index % of === share`.
+ */
 export interface PartitionShare {
   /** The index of this process, from 0 to `of - 1`. */
   readonly share: number;
@@ -33,69 +36,80 @@ export interface SubscribeOptions<T = Uint8Array> {
   /** The topic to subscribe to, in the form `"/namespace/topic"`. */
   topic: string;
   /**
-   * The subscription name. Each subscription receives the topic's messages independently, and consumers of the same
-   * subscription share them.
+   * The subscription name. Each subscription receives the topic's messages independently. Consumers that use the same
+   * subscription name share that subscription's messages.
    */
   subscription: string;
   /**
-   * The start position of a new subscription. An existing subscription keeps its cursor. Default: `"next"`. Other
-   * values require a reliable topic, Danube 0.17 or later and the `ManageTopic` permission.
+   * The position at which a new subscription starts. An existing subscription keeps its current position. Values other
+   * than `"next"` require a reliable topic, Danube 0.17 or later, and the `ManageTopic` permission. Default: `"next"`.
    */
   from?: Position | undefined;
   /**
-   * Whether `close()` deletes the subscription. A subscription that already existed is not deleted. Requires `admin`,
-   * or Danube 0.17 or later and the `ManageTopic` permission. If the subscription is not deleted, the client emits a
-   * `SUBSCRIPTION_LEFT` warning. Default: `false`.
+   * Whether `close()` deletes the subscription. A subscription that existed before the `subscribe` call is not deleted.
+   *
+   * Deletion requires the `admin` option. On Danube 0.17 or later, the `ManageTopic` permission is sufficient. If the
+   * subscription is not deleted, the client emits the `SUBSCRIPTION_LEFT` warning. Default: `false`.
    */
   temporary?: boolean | undefined;
   /**
-   * The subscription type. The first consumer sets the type for as long as the topic stays loaded. Default: `"shared"`.
+   * The subscription type. The first consumer to subscribe determines the type. The type then stays fixed until the
+   * broker unloads the topic. Default: `"shared"`.
    */
   type?: SubscriptionType | undefined;
   /**
-   * The consumer name. For `"exclusive"` and `"failover"` subscriptions, it defaults to the subscription name, so that
-   * another process can take over. For other types, it defaults to a unique name. Brokers never remove consumer names,
-   * so give each process a stable name if processes restart often.
+   * The consumer name. Brokers never remove consumer names, so give each process a stable name if it restarts often.
    *
-   * With `"key-shared"`, the client appends a random suffix, because Danube 0.17 and earlier deliver no messages to a
-   * consumer that rejoins under the same name.
+   * Exclusive and failover consumers use the subscription name by default, which allows another process to take over.
+   * Other consumers use a unique name by default.
+   *
+   * The client appends a random suffix to the name of a key-shared consumer. Without the suffix, Danube 0.17 and
+   * earlier would deliver no messages to a consumer that reconnects.
    */
   name?: string | undefined;
   /**
-   * Key filters for a `"key-shared"` subscription. In a pattern, `*` matches any sequence and `?` matches one UTF-8
-   * byte. A message without a key is matched by its producer name. Messages that match no consumer's filters are
-   * skipped. Default: all keys.
+   * The key patterns that this consumer accepts. Requires a `"key-shared"` subscription. In a pattern, `*` matches any
+   * sequence of characters and `?` matches one UTF-8 byte. If a message has no key, its producer name is matched
+   * instead. The broker skips messages that no consumer accepts. Default: all keys.
    */
   keys?: readonly string[] | undefined;
   /**
-   * The partitions to consume, as a list of indexes or a {@link PartitionShare}. Use this to preserve order across
-   * multiple processes. Default: all partitions, including those added later.
+   * The partitions to consume, as a list of indexes or a {@link PartitionShare}. To preserve message order, assign each
+   * partition to only one process. Default: all partitions, including those added later.
    */
   partitions?: readonly number[] | PartitionShare | undefined;
   /**
-   * The schema used to decode payloads. Pass the same schema as to `createProducer`, or any object with a `decode`
-   * function. The schema is not registered with the broker. By default, payloads are raw bytes.
+   * The schema used to decode payloads. Pass the producer's schema, or any object with a `decode` function. The schema
+   * is not registered with the broker. Without a schema, payloads are raw bytes.
    */
   schema?: PayloadDecoder<T> | undefined;
   /**
-   * The acknowledgement mode. With `"auto"`, a message is acknowledged when the loop requests the next one or the `run`
-   * handler resolves. With `"manual"`, the application must call `ack()`. Default: `"auto"`.
+   * The acknowledgement mode:
+   *
+   * - `"auto"`: a `for await` loop acknowledges each message when it requests the next one. `run` acknowledges each
+   *   message when the handler succeeds.
+   * - `"manual"`: the application must call `ack()` on each message.
+   *
+   * Default: `"auto"`.
    */
   ack?: "auto" | "manual" | undefined;
   /**
-   * The destination for messages that exhaust their retries in `run`, or that a loop nacks four times:
+   * The dead-letter destination. In `run`, a message is dead-lettered when its retries are exhausted. In a `for await`
+   * loop, a message is dead-lettered when it has been nacked four times. The original message is then acknowledged.
    *
-   * - A topic name: the client publishes the messages to that topic. It first creates the topic, if needed, and a
-   *   `"dead-letters"` subscription from which you can read the messages. See {@link Message.deadLetter}.
+   * - A topic name: the client publishes the message to that topic. The client first creates the topic, if needed, and
+   *   a subscription named `"dead-letters"`. Use that subscription to read the messages. See
+   *   {@link Message.deadLetter}.
    * - A function: the client calls it with the message and the last error.
    *
-   * The original message is then acknowledged. By default, `run` parks failed messages (see {@link Subscription.run})
-   * and loops keep retrying them.
+   * If this option is omitted, `run` leaves failed messages unacknowledged, and loops keep retrying them. See
+   * {@link Subscription.run}.
    */
   deadLetter?: string | ((message: Message<T>, error: unknown) => unknown) | undefined;
   /**
-   * Whether this subscription replies to requests. If `false`, `reply` sends nothing and handler failures are not
-   * reported to requesters. Use this for observers such as an audit log. Default: `true`.
+   * Whether this subscription replies to requests. If `false`, `reply` sends nothing, and handler failures are not
+   * reported to requesters. Set it to `false` for subscriptions that only observe requests, such as an audit log.
+   * Default: `true`.
    */
   replies?: boolean | undefined;
   /**
@@ -103,20 +117,22 @@ export interface SubscribeOptions<T = Uint8Array> {
    * 0.16 and earlier:
    *
    * - A new subscription gets an ack timeout that suits long-running handlers.
-   * - A subscription that stops receiving published messages is deleted and recreated, unless it is key-shared. This
-   *   emits a `"subscription-repaired"` event and may lose the subscription's backlog.
+   * - If a subscription stops receiving published messages, the client deletes and recreates it. The client then emits
+   *   a `"subscription-repaired"` event. The subscription's backlog may be lost. Key-shared subscriptions are never
+   *   recreated.
    *
-   * No repairs are made on Danube 0.17 or later.
+   * On Danube 0.17 or later, the client does not repair subscriptions.
    */
   admin?: Admin | undefined;
   /**
-   * Whether all brokers share topic storage (`storage.mode` is `shared_fs` or `object_store`). If `true`, the client
-   * recovers messages that a broker skipped by moving the topic to another broker. Requires `admin`. Default: `false`.
+   * Whether all brokers share topic storage. This is the case if their `storage.mode` is `shared_fs` or `object_store`.
+   * If `true`, the client moves the topic to another broker to recover skipped messages. Requires the `admin` option.
+   * Default: `false`.
    */
   sharedStorage?: boolean | undefined;
   /**
-   * Creates the topic with these settings if it does not exist. By default, `subscribe` waits up to `createTimeoutMs`
-   * for a missing topic, then rejects with `TOPIC_NOT_FOUND`.
+   * The settings used to create the topic if it does not exist. If this option is omitted, `subscribe` waits for the
+   * topic to be created. It rejects with `TOPIC_NOT_FOUND` if the topic is still missing after `createTimeoutMs`.
    */
   create?:
     | { dispatch?: Dispatch | undefined; intent?: Intent | undefined; partitions?: number | undefined }
@@ -124,8 +140,8 @@ export interface SubscribeOptions<T = Uint8Array> {
   /** The timeout for `subscribe`, in milliseconds. Default: the `createTimeoutMs` option of `connect`. */
   createTimeoutMs?: number | undefined;
   /**
-   * Cancels a pending `subscribe` call, which then rejects with `CANCELED`. Has no effect once `subscribe` has
-   * resolved.
+   * Cancels the `subscribe` call when aborted. The call then rejects with `CANCELED`. The signal has no effect after
+   * `subscribe` has resolved.
    */
   signal?: AbortSignal | undefined;
 }

@@ -4,13 +4,16 @@ import type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
 import type { Message } from "./message.ts";
 import type { SubscribeOptions } from "./options.ts";
 
-/** Conditions that end a loop or `run`. If none is set, consumption continues until `stop()` or `close()`. */
+/** Options that limit how long messages are consumed. Without them, consumption lasts until `stop()` or `close()`. */
 export interface ReadOptions {
   /** The maximum number of messages to consume. Default: unlimited. */
   limit?: number | undefined;
-  /** How long to consume, in milliseconds. Messages already being handled may finish. Default: unlimited. */
+  /**
+   * The maximum time to consume messages, in milliseconds. Messages that are already being handled are allowed to
+   * finish. Default: unlimited.
+   */
   forMs?: number | undefined;
-  /** Stops consuming when aborted. Messages already being handled may finish. */
+  /** Stops consuming when aborted. Messages that are already being handled are allowed to finish. */
   signal?: AbortSignal | undefined;
 }
 
@@ -18,7 +21,10 @@ export interface ReadOptions {
 export interface BatchOptions {
   /** The maximum number of messages per batch. Default: 100. */
   limit?: number | undefined;
-  /** The maximum time to wait for a batch to fill after its first message, in milliseconds. Default: 1,000. */
+  /**
+   * The maximum time to wait for a batch to fill, in milliseconds. The time is measured from the batch's first message.
+   * Default: 1,000.
+   */
   forMs?: number | undefined;
   /** Ends the iteration when aborted. */
   signal?: AbortSignal | undefined;
@@ -27,17 +33,24 @@ export interface BatchOptions {
 /** The context passed to a {@link Handler} as its second argument. */
 export interface HandlerContext {
   /**
-   * Aborts when `handlerTimeoutMs` or the `stop()` timeout expires, shortly before the `close()` timeout expires, when
-   * another consumer takes over the message, or when the message's task is cancelled.
+   * A signal that tells the handler to stop. It aborts in these cases:
+   *
+   * - `handlerTimeoutMs` expires.
+   * - The `stop()` timeout expires.
+   * - The `close()` timeout is about to expire.
+   * - Another consumer takes over the message.
+   * - The message's task is cancelled.
    */
   readonly signal: AbortSignal;
   /**
-   * Saves progress, which the next attempt receives as `message.checkpoint`. Accepts bytes, a string or a
-   * JSON-serializable value of up to 64 KiB. If the broker cannot persist the checkpoint, the client keeps it in memory
-   * and emits a `CHECKPOINT_NOT_KEPT` warning.
+   * Saves the handler's progress. The next attempt receives the value as `message.checkpoint`. The value can be bytes,
+   * a string or a JSON-serializable value. If the broker cannot persist the checkpoint, the client keeps it in memory
+   * and emits the `CHECKPOINT_NOT_KEPT` warning.
    *
-   * Rejects with `MESSAGE_TOO_LARGE` if the value exceeds the limit, and with `CANCELED` if `signal` aborts or this
-   * consumer no longer owns the message.
+   * Rejects with:
+   *
+   * - `MESSAGE_TOO_LARGE` if the encoded value exceeds 64 KiB.
+   * - `CANCELED` if `signal` aborts, or the message is no longer assigned to this consumer.
    *
    * @example
    * ```ts
@@ -63,28 +76,39 @@ export interface RunOptions extends ReadOptions {
   /** The maximum number of messages handled concurrently. Default: 1. */
   concurrency?: number | undefined;
   /**
-   * Determines which messages are handled sequentially. Default: `"key"`.
+   * Determines which messages are handled one at a time, in order:
    *
-   * - `"key"`: messages with the same key in the same partition. All messages without a key count as one key.
-   * - `"partition"`: messages in the same partition.
-   * - `"none"`: no ordering.
+   * - `"key"`: messages with the same key and partition. Messages without a key are treated as having the same key.
+   * - `"partition"`: all messages in the same partition.
+   * - `"none"`: messages may be handled in any order.
    *
-   * Messages queued behind a slow or failing one remain unacknowledged. A blocked key can therefore fill the broker's
-   * delivery window and delay other keys.
+   * Messages that wait for a slow or failing message remain unacknowledged. Brokers limit the number of unacknowledged
+   * messages, so one blocked key can delay other keys.
+   *
+   * Default: `"key"`.
    */
   order?: "key" | "partition" | "none" | undefined;
   /**
-   * The number of retries after a handler fails, with exponential backoff. Alternatively, a function that receives the
-   * error and the attempt number (starting at 1) and returns the delay in milliseconds, or `false` to stop retrying.
-   * `SCHEMA_REJECTED` errors are never retried. Default: 3.
+   * The retry policy for messages whose handler fails:
    *
-   * A message that is waiting for a retry occupies a `concurrency` slot and delays the messages ordered behind it.
+   * - A number sets the maximum number of retries. Retries use exponential backoff.
+   * - A function returns the delay before the next retry in milliseconds, or `false` to stop retrying. It receives the
+   *   error and the attempt number, which starts at 1.
+   *
+   * `SCHEMA_REJECTED` errors are never retried. A message that is waiting for a retry occupies a `concurrency` slot. It
+   * also delays later messages that must be handled in order.
+   *
+   * Default: 3.
    */
   retries?: number | ((error: unknown, attempt: number) => number | false) | undefined;
   /**
-   * The timeout for each attempt, in milliseconds. When it expires, the handler's `signal` aborts and the attempt fails
-   * with `TIMEOUT`, like any other handler failure. `run` does not wait for a handler that ignores the signal, so that
-   * handler may overlap with the retry and with later messages for the same key. Default: no timeout.
+   * The timeout for each handler call, in milliseconds. When it expires, the handler's `signal` aborts and the attempt
+   * fails with `TIMEOUT`. The `retries` option applies to this failure.
+   *
+   * `run` does not wait for a handler that ignores the signal. Such a handler may run concurrently with the retry and
+   * with later messages that have the same key.
+   *
+   * Default: no timeout.
    */
   handlerTimeoutMs?: number | undefined;
 }
@@ -93,18 +117,22 @@ export interface RunOptions extends ReadOptions {
 export interface RunResult {
   /** Number of messages handled successfully. */
   handled: number;
-  /** Number of messages that failed every attempt, including parked and dead-lettered messages. */
+  /** Number of messages that failed every attempt, whether or not they were dead-lettered. */
   failed: number;
   /**
-   * Why the run ended: `"limit"`, `"time"` or `"signal"` if the `limit`, `forMs` or `signal` option ended it, and
-   * `"stopped"` after a call to `stop()` or `close()`.
+   * The reason the run ended:
+   *
+   * - `"limit"`: the message `limit` was reached.
+   * - `"time"`: the `forMs` duration elapsed.
+   * - `"signal"`: `signal` was aborted.
+   * - `"stopped"`: `stop()` or `close()` was called.
    */
   reason: "limit" | "time" | "signal" | "stopped";
 }
 
 /** Options for {@link Subscription.stop}. */
 export interface StopSubscriptionOptions {
-  /** The time after which the `signal` of running handlers is aborted, in milliseconds. Default: no timeout. */
+  /** The time to wait before aborting the `signal` of each running handler, in milliseconds. Default: no timeout. */
   timeoutMs?: number | undefined;
 }
 
@@ -121,22 +149,24 @@ export interface SubscribedPartition {
   /**
    * The consumer state:
    *
-   * - `"attached"`: connected to the broker and able to receive messages.
-   * - `"standby"`: another consumer with the same name is active.
-   * - `"recovering"`: locating the broker and reconnecting.
+   * - `"attached"`: the consumer is connected to the broker and can receive messages.
+   * - `"standby"`: the consumer is idle because another consumer with the same name is active.
+   * - `"recovering"`: the consumer is locating the broker and reconnecting.
    */
   state: "attached" | "standby" | "recovering";
-  /** The broker URL, while the state is `"attached"`. */
+  /** The URL of the connected broker. Set only while `state` is `"attached"`. */
   url: string | undefined;
   /** Number of messages received but not yet acknowledged. */
   unacknowledged: number;
-  /** Time since the oldest unacknowledged message was last delivered, in milliseconds. Reliable topics only. */
+  /**
+   * The time since the oldest unacknowledged message was last delivered, in milliseconds. Set only for reliable topics.
+   */
   oldestMs: number | undefined;
-  /** The most recent error, while the consumer is reconnecting. */
+  /** The most recent error. Set only while the consumer is reconnecting. */
   error: DanubeError | undefined;
 }
 
-/** A snapshot of a subscription's state and counters, returned by {@link Subscription.status}. */
+/** A snapshot of a subscription's state and counters. Returned by {@link Subscription.status}. */
 export interface SubscriptionStatus {
   /** The topic name. */
   topic: string;
@@ -150,30 +180,30 @@ export interface SubscriptionStatus {
   ready: boolean;
   /** The status of each consumed partition. A non-partitioned topic has one entry. */
   partitions: SubscribedPartition[];
-  /** Number of messages received, excluding discarded duplicates and redeliveries. */
+  /** Number of messages received. Redeliveries and discarded duplicates are not counted. */
   received: number;
   /** Number of messages handled successfully. */
   handled: number;
   /** Number of dead-lettered messages. See {@link SubscribeOptions.deadLetter}. */
   deadLettered: number;
-  /** Number of times `run` parked a message that failed every attempt. */
+  /** Number of times `run` left a message unacknowledged because every attempt to handle it had failed. */
   setAside: number;
-  /** Number of messages from a non-reliable topic that were dropped because the receive buffer was full. */
+  /** Number of messages dropped because the receive buffer was full. Applies only to non-reliable topics. */
   dropped: number;
   /** Number of received messages that were skipped because their time to live had expired. */
   expired: number;
   /**
-   * Number of messages that the broker skipped, as reported by the `MESSAGES_MISSED` warning. Skipped messages are
-   * detected from offset gaps, so only exclusive and failover subscriptions count them.
+   * Number of messages that the broker skipped. The client detects them from gaps in the offsets and emits the
+   * `MESSAGES_MISSED` warning. Only exclusive and failover subscriptions can detect skipped messages.
    */
   missed: number;
   /** Number of duplicates discarded. See the `deduplicate` option of `createProducer`. */
   duplicates: number;
 }
 
-/** A diagnosis of why a subscription receives few or no messages, returned by {@link Subscription.explain}. */
+/** A diagnosis of why a subscription receives few or no messages. Returned by {@link Subscription.explain}. */
 export interface Explanation {
-  /** Human-readable causes, with suggested fixes. */
+  /** Human-readable descriptions of the possible causes and how to fix them. */
   reasons: string[];
   /**
    * The status of each partition, including the broker's diagnosis. The diagnosis requires Danube 0.17 or later and the
@@ -183,10 +213,10 @@ export interface Explanation {
 }
 
 /**
- * A subscription to a topic. Only one loop or `run` call can consume it at a time. Its methods do not use `this`, so
- * you can destructure them.
+ * A subscription to a topic. Consume its messages with a `for await` loop or with `run`. Only one loop or `run` call
+ * can be active at a time. The methods do not use `this`, so you can destructure them.
  *
- * Delivery from reliable topics is at least once, so message processing should be idempotent. Brokers do not store or
+ * Reliable topics provide at-least-once delivery, so message processing should be idempotent. Brokers do not store or
  * redeliver the messages of non-reliable topics.
  *
  * @example
@@ -215,9 +245,17 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    */
   readonly messages: (options?: ReadOptions) => AsyncIterableIterator<Message<T>>;
   /**
-   * Returns an async iterator over batches of messages, for bulk writes. Batches are acknowledged as in
-   * {@link Subscription.messages}. A batch is often smaller than `limit`, because it ends when no more messages arrive,
-   * and brokers limit the number of unacknowledged messages (10 by default).
+   * Returns an async iterator over batches of messages. With automatic acknowledgement, each batch is acknowledged when
+   * the loop requests the next one. See {@link Subscription.messages} for details.
+   *
+   * A batch is complete when any of these conditions is met:
+   *
+   * - The batch contains `limit` messages.
+   * - `forMs` milliseconds have passed since the batch's first message.
+   * - No new message has arrived for 25 ms.
+   * - The broker's limit on unacknowledged messages is reached.
+   *
+   * The broker's limit is 10 by default, so batches are often smaller than `limit`.
    *
    * @example
    * ```ts
@@ -228,9 +266,9 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    */
   readonly batches: (options?: BatchOptions) => AsyncIterableIterator<Message<T>[]>;
   /**
-   * Returns the messages as a web `ReadableStream`, for use with `pipeTo` or Node's `pipeline`. With automatic
-   * acknowledgement, each message is acknowledged after the destination has written it and requests the next one. A
-   * message whose write fails is redelivered.
+   * Returns the messages as a web `ReadableStream`. Use it with `pipeTo` or Node's `pipeline`. With automatic
+   * acknowledgement, a message is acknowledged when the destination has written it and requested the next one. If a
+   * write fails, the message is redelivered.
    *
    * @example
    * ```ts
@@ -240,12 +278,15 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   readonly readable: (options?: ReadOptions) => ReadableStream<Message<T>>;
   /**
    * Calls `handler` for each message. With automatic acknowledgement, the message is acknowledged when the handler
-   * resolves. A failed message is retried according to {@link RunOptions.retries}, then passed to {@link
-   * SubscribeOptions.deadLetter}. Without that option, the message is parked: it stays unacknowledged until the next
-   * `run` or a restart. A failed message that was sent with `request()` is acknowledged instead of parked.
+   * succeeds. A failed message is retried according to {@link RunOptions.retries}. If every attempt fails, the message
+   * is passed to {@link SubscribeOptions.deadLetter}.
    *
-   * Rejects with `HANDLER_FAILED` when parked messages fill half of a partition's delivery window. If the subscription
-   * fails permanently, rejects with the error that caused the failure.
+   * Without `deadLetter`, the failed message stays unacknowledged. It is retried by the next `run` call or after a
+   * restart. Messages sent with `request()` are an exception: they are acknowledged even if every attempt fails.
+   *
+   * Brokers limit the number of unacknowledged messages per partition. If failed messages reach half of that limit,
+   * `run` rejects with `HANDLER_FAILED`. If the subscription fails permanently, `run` rejects with the underlying
+   * error.
    *
    * @example
    * ```ts
@@ -254,9 +295,11 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
    */
   readonly run: (handler: Handler<T>, options?: RunOptions) => Promise<RunResult>;
   /**
-   * Stops consuming. The active loop or `run` receives no more messages and ends after it finishes its current
-   * messages. Starting another loop or `run` resumes consumption. If no loop or `run` was active, or it had already
-   * ended because of `forMs` or `signal`, the next loop or `run` ends immediately.
+   * Stops consuming messages. The active `for await` loop or `run` call finishes its current messages and then ends. To
+   * resume, start another loop or call `run` again.
+   *
+   * If no loop or `run` call is active, the next one ends immediately. The same applies if the current one was already
+   * ended by `forMs` or `signal`.
    *
    * A shared subscription releases its queued messages to other consumers. A key-shared subscription first delivers the
    * messages already assigned to this consumer, because no other consumer would receive them. A stopped key-shared
@@ -273,15 +316,16 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
     (): void;
     (options: StopSubscriptionOptions): void;
   };
-  /** Resolves when all acknowledgements sent so far have completed or failed. Never rejects. */
+  /** Waits until all pending acknowledgements have succeeded or failed. Never rejects. */
   readonly flush: () => Promise<void>;
   /**
-   * Stops consuming, waits for the messages being handled to be acknowledged, and disconnects the consumer. Messages
-   * still unacknowledged after the timeout are left for the broker to redeliver. Idempotent.
+   * Closes the subscription. It stops consuming, waits until the current messages are acknowledged, and disconnects the
+   * consumer. The broker redelivers messages that are still unacknowledged after the timeout. This method is
+   * idempotent.
    *
-   * When called from a handler or a loop, `close()` does not wait for the message that the caller is processing.
-   * Detecting the caller requires `AsyncLocalStorage`. In browsers, and in loops on Workers or Bun 1.3.14, `close()`
-   * waits until the timeout instead.
+   * If you call `close()` from a handler or a `for await` loop, it does not wait for the caller's current message. This
+   * behavior requires `AsyncLocalStorage`. It is not available in browsers, or in loops on Workers and Bun 1.3.14. In
+   * those cases, `close()` waits until the timeout expires.
    *
    * @example
    * ```ts
@@ -292,8 +336,8 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   /** Returns a snapshot of the subscription's state and counters. */
   readonly status: () => SubscriptionStatus;
   /**
-   * Diagnoses why no messages are arriving, using the client's state and the brokers' responses. Waits up to three
-   * seconds for the brokers. Never rejects.
+   * Diagnoses why no messages are arriving. The diagnosis is based on the client's state and on queries to the brokers.
+   * Waits up to three seconds for the brokers to respond. Never rejects.
    *
    * @example
    * ```ts
@@ -306,9 +350,9 @@ export interface Subscription<T = Uint8Array> extends AsyncIterable<Message<T>> 
   readonly topic: string;
   /** The subscription name. */
   readonly subscription: string;
-  /** The consumer name: the `name` option or its default. */
+  /** The consumer name. See {@link SubscribeOptions.name}. */
   readonly name: string;
-  /** Calls {@link Subscription.close}. Supports `await using`. */
+  /** Calls {@link Subscription.close} at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -10,7 +10,7 @@ export interface SentMessage {
   url: string;
   /** Payload size in bytes. */
   size: number;
-  /** A copy of the attributes passed to `send`, including symbol keys and any attributes that the client added. */
+  /** A copy of the attributes passed to `send`. It also includes symbol keys and attributes added by the client. */
   attributes: Readonly<Record<string, string>>;
 }
 

@@ -16,8 +16,8 @@ import {
 export type Payload = Uint8Array | string;
 
 /**
- * Unique ID of a sent message. The client generates it, because brokers do not return an offset. `JSON.stringify`
- * serializes `sequence` as a string.
+ * The unique ID of a sent message. The client generates this ID because brokers do not return an offset.
+ * `JSON.stringify` serializes the `sequence` field as a string.
  */
 export interface MessageId {
   /** Topic name, without the partition suffix. */
@@ -26,9 +26,9 @@ export interface MessageId {
   readonly partition?: number | undefined;
   /** Producer name. */
   readonly producer: string;
-  /** Random session ID, generated for each `createProducer` call. */
+  /** Random ID of the producer's session. Each `createProducer` call starts a new session. */
   readonly session: string;
-  /** Sequence number within the session, starting at 1. */
+  /** The message's sequence number within the producer's session. The first message has number 1. */
   readonly sequence: bigint;
 }
 

@@ -30,8 +30,8 @@ import type { Payload } from "./message.ts";
 import { defaultRoute, type Route } from "./routing.ts";
 
 /**
- * The ordering guarantee within a topic or partition. Brokers do not order concurrent calls, so ordered messages are
- * sent one at a time.
+ * The ordering guarantee within a topic or partition. The client sends ordered messages one at a time, because brokers
+ * do not preserve the order of concurrent calls.
  *
  * - `"partition"`: all messages are ordered.
  * - `"key"`: messages with the same key are ordered. Messages without a key are treated as having the same key.
@@ -42,49 +42,51 @@ export type Order = "partition" | "key" | "none";
 /** Whether to retry a message that the broker may already have accepted. See {@link ProducerOptions.resend}. */
 export type Resend = "always" | "never";
 
-/** A subscription that `createProducer` creates. */
+/** A subscription for `createProducer` to create. See {@link ProducerOptions.subscriptions}. */
 export interface ProducerSubscription {
-  /** Subscription name, as consumers pass it to `subscribe`. */
+  /** Subscription name. Consumers pass the same name to `subscribe`. */
   name: string;
-  /** Subscription type. Must match the `type` that consumers pass to `subscribe`. Default `"shared"`. */
+  /** Subscription type. Must match the `type` that consumers pass to `subscribe`. Default: `"shared"`. */
   type?: "shared" | "exclusive" | "failover" | "key-shared" | undefined;
 }
 
 /** Options for `createProducer`. Only `topic` is required. `T` is the payload type that `send` accepts. */
 export interface ProducerOptions<T = Payload> {
   /**
-   * Topic name, as `/namespace/topic`. Danube 0.17 or later also accepts names such as `/namespace/several.v2/parts`.
-   * The broker creates a missing topic, but not a missing namespace.
+   * Topic name, in the form `/namespace/topic`. Danube 0.17 or later also accepts dots and additional path segments, as
+   * in `/namespace/orders.v2/eu`. The broker creates the topic if it does not exist. The namespace must already exist.
    */
   topic: string;
   /**
-   * Producer name, included in every message. The broker treats all producers with the same name on a topic as one
-   * producer, and remembers the name until the topic is unloaded. Default `"danube-js"`, which all processes share.
+   * Producer name. It is included in every message. The broker treats producers with the same name and topic as a
+   * single producer. It remembers the name until the topic is unloaded. Default: `"danube-js"`.
    */
   name?: string | undefined;
   /**
    * The schema that defines the payload type and encoding, such as `text("subject")` or
-   * `json<Order>("orders", { schema })`. The client looks up the subject in the registry once, and by default registers
-   * the subject if it is missing. Every message carries the schema ID and version. The broker rejects the producer if
-   * the topic uses a different subject. By default, no schema is used, and bytes and strings are sent unchanged.
+   * `json<Order>("orders", { schema })`. Without a schema, bytes and strings are sent unchanged.
+   *
+   * The client looks up the schema's subject in the registry once. By default, it registers a missing subject. Every
+   * message carries the schema ID and version. The broker rejects the producer if the topic uses a different subject.
    */
   schema?: Schema<T, unknown> | undefined;
   /**
-   * Number of partitions. Each partition is a separate topic (`{topic}-part-0`, …) with its own broker and producer
-   * (`{name}-0`, …). A value of 1 creates a partitioned topic with one partition. If the topic exists with a different
+   * Number of partitions. Each partition is a separate topic, such as `{topic}-part-0`, with its own producer, such as
+   * `{name}-0`. A value of 1 creates a partitioned topic with one partition. If the topic exists with a different
    * partition count, `createProducer` rejects with `TOPIC_CONFLICT`.
    *
-   * By default, the producer uses the partition count of the existing topic, or creates a non-partitioned topic.
+   * If this option is omitted, an existing topic keeps its partition count, and a new topic is not partitioned.
    */
   partitions?: number | undefined;
   /**
-   * If `true`, adds partitions when the existing topic has fewer than the `partitions` option specifies. Adding
-   * partitions changes which partition each key is routed to. Default `false`.
+   * Whether to add partitions if the existing topic has fewer than the `partitions` option specifies. Adding partitions
+   * changes the mapping of keys to partitions. Default: `false`.
    */
   grow?: boolean | undefined;
   /**
-   * Custom partitioner. By default, messages with a key are routed by the FNV-1a hash of the key, as in the Rust, Go
-   * and Python clients. Messages without a key are distributed round-robin.
+   * A custom function that selects the partition for each message. If this option is omitted, messages with a key are
+   * routed by the key's FNV-1a hash, and messages without a key are distributed round-robin. The Rust, Go and Python
+   * clients use the same hash.
    */
   route?: Route | undefined;
   /**
@@ -96,70 +98,79 @@ export interface ProducerOptions<T = Payload> {
    * - `reliable({ … })`: `"reliable"` with retention settings for Danube 0.4 and earlier.
    *
    * The strategy is fixed when the topic is created. If the topic exists with a different strategy, `createProducer`
-   * rejects with `DISPATCH_MISMATCH`. By default, the producer uses the strategy of the existing topic, or creates a
-   * non-reliable topic.
+   * rejects with `DISPATCH_MISMATCH`. If this option is omitted, an existing topic keeps its strategy, and a new topic
+   * is non-reliable.
    */
   dispatch?: Dispatch | ReliableDispatch | undefined;
   /**
-   * Controls topic creation. `{ intent }` creates a missing topic with that intent, which requires Danube 0.17 or later
-   * and the `ManageTopic` permission. With `false`, the producer fails with `TOPIC_NOT_FOUND` if the topic is missing
-   * or is deleted later. Default: the broker creates a missing topic.
+   * Controls how a missing topic is created. If this option is omitted, the broker creates the topic automatically.
+   *
+   * - `{ intent }`: creates the topic with the given {@link Intent}. Requires Danube 0.17 or later and the
+   *   `ManageTopic` permission.
+   * - `false`: never creates the topic. The producer fails with `TOPIC_NOT_FOUND` if the topic is missing or is deleted
+   *   later.
    */
   create?: { intent: Intent } | false | undefined;
   /**
-   * Subscriptions to create before the first message is sent, so that consumers that start later miss no messages.
-   * Brokers retain messages only for subscriptions that already exist. Running consumers are not affected. A non-empty
-   * list implies reliable dispatch.
+   * Subscriptions to create before the first message is sent. Brokers retain messages only for existing subscriptions,
+   * so list the subscriptions whose consumers may start later. Pass an empty array if no consumer needs the messages
+   * sent before it subscribes. A non-empty list implies reliable dispatch. Running consumers are not affected.
    *
-   * On an existing topic, detecting missing subscriptions requires Danube 0.17 or later, or the `admin` option. If
-   * neither is available, the client emits the `SUBSCRIPTION_MISSING` warning. Pass an empty array if messages sent
-   * before the first consumer subscribes are not needed. This option is not available in the publish-only entry points.
+   * If the topic already exists, the client must check which subscriptions are missing. This check requires the `admin`
+   * option on Danube 0.16 and earlier. If the client cannot check, it emits the `SUBSCRIPTION_MISSING` warning.
+   *
+   * This option is not available in the publish-only entry points.
    */
   subscriptions?: readonly ProducerSubscription[] | undefined;
-  /** Admin client from `connectAdmin`, used to check which `subscriptions` already exist. */
+  /** An admin client from `connectAdmin`. The producer uses it to check which of the `subscriptions` already exist. */
   admin?: Admin | undefined;
   /**
-   * Access mode. Use `"exclusive"` to make this the topic's only producer. Brokers do not enforce exclusive access. The
-   * client enforces it only among its own producers, by rejecting a conflicting `createProducer` call with
-   * `EXCLUSIVE_PRODUCER`. Default `"shared"`.
+   * The producer's access mode. `"exclusive"` prevents this client from having any other producer on the topic. A
+   * conflicting `createProducer` call rejects with `EXCLUSIVE_PRODUCER`. Brokers do not enforce exclusive access, so
+   * other clients can still publish to the topic. Default: `"shared"`.
    */
   access?: Access | undefined;
   /**
-   * Determines which messages reach a partition in the order of the `send` calls, even across retries:
+   * Determines which messages reach a partition in the order they were sent. The order is preserved across retries.
    *
-   * - `"partition"` (default): all messages, with one message in flight at a time.
-   * - `"key"`: messages with the same key.
-   * - `"none"`: no ordering.
+   * - `"partition"`: all messages are ordered. Only one message per partition is in flight at a time.
+   * - `"key"`: messages with the same key are ordered.
+   * - `"none"`: messages are not ordered.
+   *
+   * Default: `"partition"`.
    */
   order?: Order | undefined;
   /**
-   * Whether to retry a message whose outcome is unknown because the connection failed before the response, a proxy
-   * responded instead of the broker, or the attempt timed out:
+   * Whether to retry a message that the broker may already have accepted. The outcome of an attempt is unknown after a
+   * timeout, a lost connection, or an error response from a proxy.
    *
-   * - `"always"` (default): retry until the message is acknowledged or times out. The message may be stored twice
+   * - `"always"`: retries until the message is acknowledged or times out. The message may be stored twice
    *   (at-least-once delivery).
-   * - `"never"`: reject with `outcome: "unknown"` (at-most-once delivery). For a transient failure, the error has the
-   *   code `UNAVAILABLE` and is `retryable`, although retrying may create a duplicate. For a permanent failure, the
-   *   error keeps its original code.
+   * - `"never"`: `send` rejects with `outcome: "unknown"` (at-most-once delivery). A transient failure is reported as a
+   *   `retryable` error with the code `UNAVAILABLE`. Sending the message again may create a duplicate. A permanent
+   *   failure keeps its original code.
    *
-   * In both modes, transient failures are retried if the broker definitely did not accept the message.
+   * In both modes, the client retries a transient failure if the broker definitely did not accept the message.
+   *
+   * Default: `"always"`.
    */
   resend?: Resend | undefined;
   /**
-   * Adds the `x-deduplication-id` attribute to each message, so that `subscribe` can discard duplicates caused by
-   * retries. Deduplication happens in the memory of the consuming process, not on the broker. Default `false`.
+   * Whether to add the `x-deduplication-id` attribute to each message. Consumers use this attribute to discard
+   * duplicates caused by retries. Each consumer process tracks the IDs in memory. The broker does not deduplicate
+   * messages. Default: `false`.
    */
   deduplicate?: boolean | undefined;
-  /** Maximum number of in-flight messages per partition. Applies if `order` is `"key"` or `"none"`. Default 256. */
+  /** Maximum number of in-flight messages per partition. Applies if `order` is `"key"` or `"none"`. Default: 256. */
   maxInFlight?: number | undefined;
   /**
    * Maximum number of queued and in-flight messages. When this limit is reached, `send` rejects with `QUEUE_FULL`.
-   * Default 65,536.
+   * Default: 65,536.
    */
   maxQueuedMessages?: number | undefined;
   /**
    * Maximum total encoded size of the queued and in-flight messages, in bytes. If a message would exceed this limit,
-   * `send` rejects with `QUEUE_FULL`. Default 67,108,864 (64 MiB).
+   * `send` rejects with `QUEUE_FULL`. Default: 67,108,864 (64 MiB).
    *
    * `ready()` waits until the queue can hold another message of `maxMessageBytes` bytes. To avoid unnecessary waiting,
    * set this limit to at least several times `maxMessageBytes`.
@@ -169,43 +180,50 @@ export interface ProducerOptions<T = Payload> {
   createTimeoutMs?: number | undefined;
   /** Timeout for `send`, in milliseconds. Default: the client's `sendTimeoutMs`. */
   sendTimeoutMs?: number | undefined;
-  /** Aborts `createProducer`, which then rejects with `CANCELED`. */
+  /** Cancels the `createProducer` call when aborted. The call then rejects with `CANCELED`. */
   signal?: AbortSignal | undefined;
 }
 
 /** Options for `send`. */
 export interface SendOptions {
-  /** String key-value pairs (headers) delivered to consumers with the payload. */
+  /** Message attributes (headers), as string key-value pairs. Consumers receive them with the payload. */
   attributes?: Readonly<Record<string, string>> | undefined;
   /**
-   * Determines how a deadline, reply address, correlation ID or task ID in `attributes` is handled. Use `"drop"` when
-   * copying the attributes of a received message to a new message, and `"keep"` when forwarding a request. By default,
-   * these attributes are kept, and the client emits the `ATTRIBUTES_FORWARDED` warning if they were copied from a
-   * received message.
+   * Whether to keep the control attributes in `attributes`. Control attributes hold a message's deadline, reply
+   * address, correlation ID and task ID.
+   *
+   * - `"keep"`: sends them unchanged. Use this to forward a request.
+   * - `"drop"`: removes them. Use this to copy the attributes of a received message to a new message.
+   *
+   * If this option is omitted, control attributes are kept. The client then emits the `ATTRIBUTES_FORWARDED` warning if
+   * they were copied from a received message.
    */
   controlAttributes?: "keep" | "drop" | undefined;
-  /** Routing key. Selects the partition, and groups messages for `order: "key"` and key-shared subscriptions. */
+  /**
+   * The routing key, which determines the message's partition. The key is also used for ordering by `order: "key"` and
+   * by key-shared subscriptions.
+   */
   key?: string | undefined;
   /**
-   * Aborts the `send` call, which then rejects with `CANCELED`. The error's `outcome` property indicates whether the
-   * message may still be delivered.
+   * Cancels the `send` call when aborted. The call then rejects with `CANCELED`. The error's `outcome` property
+   * indicates whether the message may still be delivered.
    */
   signal?: AbortSignal | undefined;
   /** Timeout for this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
   timeoutMs?: number | undefined;
   /**
    * Idempotency key, such as the ID of an outbox row. Must be 1 to 256 characters long and unique within the topic.
-   * Consumers receive the key as `message.id`. A consuming process remembers at least the last 50,000 IDs it has
-   * handled, and discards a message whose ID was already handled for the same subscription.
+   * Consumers receive the key as `message.id`. A consumer process discards the message if it has already handled that
+   * ID for the same subscription. Each process remembers at least the last 50,000 IDs.
    */
   deduplicationId?: string | undefined;
   /** Time to live in milliseconds, measured from this call. Consumers skip expired messages. Default: no expiry. */
   ttlMs?: number | undefined;
-  /** ID of the task that the message belongs to, for use with `danube.cancel`. Use a unique ID for each task. */
+  /** ID of the task that the message belongs to. Must be unique per task. Pass it to `cancel` to cancel the task. */
   task?: string | undefined;
   /**
-   * A received message whose task ID the new message inherits. If the parent message does not belong to a task, the
-   * parent's `id` is used as the task ID.
+   * The received message that caused this message to be sent. The new message inherits the parent's task ID. If the
+   * parent has no task ID, the parent's `id` is used instead.
    */
   parent?: { readonly id: string; readonly attributes: Readonly<Record<string, string>> } | undefined;
 }
@@ -403,8 +421,8 @@ export function checkSendOptions(options: SendOptions): void {
 /** Options for `close`. */
 export interface CloseOptions {
   /**
-   * Maximum time to wait, in milliseconds. Sends that are still pending after this time reject with `CLOSED`. By
-   * default, `close` waits until each message is acknowledged, fails or times out.
+   * Maximum time to wait for pending sends, in milliseconds. Sends that are still pending after this time reject with
+   * `CLOSED`. If this option is omitted, `close` waits until every pending send has succeeded or failed.
    */
   timeoutMs?: number | undefined;
 }

@@ -20,11 +20,11 @@ const patienceMs = 500;
 const longestValue = 2 ** 20;
 
 /**
- * A key-value store that outlives the process or Worker isolate, such as a Cloudflare `KVNamespace`. The `get` and
- * `put` methods may be synchronous or return a promise.
+ * A key-value store for {@link cacheIn}, such as a Cloudflare `KVNamespace`. Its data should outlive the process or
+ * Worker isolate. The `get` and `put` methods may be synchronous or return a promise.
  */
 export interface CacheStore {
-  /** Returns the value stored under the key, or `null` or `undefined` if there is none. */
+  /** Returns the value stored under the key. Returns `null` or `undefined` if the key does not exist. */
   get(key: string): string | null | undefined | Promise<string | null | undefined>;
   /** Stores a value. If this method returns a promise, the client does not wait for it. */
   put(key: string, value: string): unknown;
@@ -38,12 +38,12 @@ type KnownToClient = Pick<ClientState, "addressing" | "events">;
 type Part = [seed: string, connectUrl: string, proxy: boolean, brokerUrl: string, producerId: string, sure: boolean];
 
 /**
- * Creates a producer cache backed by a key-value store. For producers without a schema, it stores the topic's owner and
- * the producer ID, so that a later client can send without TopicLookup and CreateProducer calls. Messages and tokens
- * are never stored.
+ * Creates a producer cache that is backed by a key-value store. The cache holds each producer's ID and broker address.
+ * A later client can then send messages without first calling `TopicLookup` and `CreateProducer`. Producers with a
+ * schema are not cached. Messages and tokens are never stored.
  *
- * Stale or corrupt entries are replaced, at the latest when the first message is sent. If the store fails, the client
- * emits the `CACHE_FAILED` warning. An unresponsive store delays `createProducer` by 500 ms.
+ * The client replaces a stale or corrupt entry no later than the first send. If the store fails, the client emits the
+ * `CACHE_FAILED` warning. An unresponsive store delays `createProducer` by 500 ms.
  *
  * Keep the store private. Anyone with write access can redirect messages to any address that a broker could advertise.
  *

@@ -7,20 +7,26 @@ import type { WritableOptions } from "./writable.ts";
 /** Publishes values of type `T` to a topic. Its methods do not use `this`, so they can be destructured. */
 export interface Producer<T = Payload> {
   /**
-   * Publishes a message, and resolves with its ID when the broker has accepted it. At that point, a reliable topic has
-   * stored the message in its log, and writes it to disk within about 5 seconds. A non-reliable topic has passed the
-   * message to the connected consumers, if any. The payload is encoded synchronously, before `send` returns.
+   * Publishes a message. Resolves with the message ID when the broker has accepted the message. The payload is encoded
+   * synchronously, before `send` returns.
    *
-   * While the broker is unavailable, the message stays queued and is retried on the topic's new owner. Retrying an
-   * attempt with an unknown outcome may create a duplicate; see {@link ProducerOptions.resend}.
+   * On a reliable topic, an accepted message is in the topic's log and is written to disk within about 5 seconds. On a
+   * non-reliable topic, an accepted message has been passed to any connected consumers.
    *
-   * Rejects with a `TypeError` for invalid arguments, or with a {@link DanubeError} whose `outcome` shows whether the
-   * message may have arrived:
+   * If the topic's broker is unavailable, the message stays queued until a broker serves the topic again. Retries may
+   * create duplicates. See {@link ProducerOptions.resend}.
    *
-   * - `TIMEOUT` if the message is not acknowledged within `timeoutMs`.
-   * - `QUEUE_FULL` or `MESSAGE_TOO_LARGE` if a limit is exceeded. Client-side limits are checked immediately.
-   * - `SCHEMA_REJECTED` if the payload is invalid. A schema that validates payloads does so immediately.
-   * - `CANCELED`, `CLOSED`, or an error from the broker.
+   * Rejects with a `TypeError` if an argument is invalid. Other failures reject with a {@link DanubeError}. Its
+   * `outcome` property indicates whether the broker may have received the message. Common codes are:
+   *
+   * - `TIMEOUT`: the message was not acknowledged within `timeoutMs`.
+   * - `QUEUE_FULL`: the send queue is full.
+   * - `MESSAGE_TOO_LARGE`: the message exceeds the size limit.
+   * - `SCHEMA_REJECTED`: the payload does not match the schema.
+   * - `CANCELED`: `signal` was aborted.
+   * - `CLOSED`: the producer or client was closed.
+   *
+   * Client-side limits and schema validation are checked before the message is queued.
    *
    * @example
    * ```ts
@@ -29,8 +35,10 @@ export interface Producer<T = Payload> {
    */
   readonly send: (payload: T, options?: SendOptions) => Promise<MessageId>;
   /**
-   * Applies backpressure. Resolves when the queue has capacity and, at the current rate, the next message would be sent
-   * within a quarter of `sendTimeoutMs`. Await it before each `send` to publish as fast as the broker allows.
+   * Waits until the producer can accept another message. Await it before each `send` to apply backpressure.
+   *
+   * The producer is ready when its queue has capacity and the estimated queueing delay is at most a quarter of
+   * `sendTimeoutMs`. The estimate is based on the current send rate.
    *
    * @example
    * ```ts
@@ -43,8 +51,8 @@ export interface Producer<T = Payload> {
    */
   ready(): Promise<void>;
   /**
-   * Returns a stream that publishes each written value, with backpressure. Closing the stream flushes the queue and
-   * leaves the producer open. If a send fails, the stream enters the errored state.
+   * Returns a `WritableStream` that publishes each value written to it. The stream applies backpressure. Closing the
+   * stream flushes the queue but does not close the producer. If a send fails, the stream enters the errored state.
    *
    * @example
    * ```ts
@@ -55,10 +63,11 @@ export interface Producer<T = Payload> {
   /** Resolves when every message sent before this call has been acknowledged or has failed. Never rejects. */
   flush(): Promise<void>;
   /**
-   * Stops accepting messages, and waits until the queued ones are settled. If `timeoutMs` is set, sends that are still
-   * pending after that time reject with `CLOSED`. The broker is not notified, and keeps the producer's name.
+   * Closes the producer. It stops accepting messages and waits for pending sends to succeed or fail. If `timeoutMs` is
+   * set, sends that are still pending after that time reject with `CLOSED`. The broker is not notified, so the
+   * producer's name stays registered.
    *
-   * Idempotent. Rejects only with a `TypeError`, for invalid options.
+   * This method is idempotent. It rejects only if the options are invalid, with a `TypeError`.
    *
    * @example
    * ```ts
@@ -72,7 +81,7 @@ export interface Producer<T = Payload> {
   readonly name: string;
   /** Number of partitions, or 0 if the topic is not partitioned. */
   readonly partitions: number;
-  /** The topic's dispatch strategy, as requested or as detected from the existing topic. */
+  /** The topic's dispatch strategy. If none was requested, this is the strategy that the client detected. */
   readonly dispatch: Dispatch;
   /** Calls `close()` at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -93,12 +102,12 @@ export interface ProducerStatus {
   /** Number of messages that failed after being queued. */
   failed: bigint;
   /**
-   * The topic or partitions whose owner is currently unknown. The client keeps looking up the owner as long as messages
-   * are queued.
+   * The topics or partitions whose broker is currently unavailable. The client keeps looking for a broker as long as
+   * messages are queued.
    */
   recovering: {
     topic: string;
-    /** When the owner was lost, as Unix time in milliseconds. */
+    /** The time when the topic's broker became unavailable, as a Unix timestamp in milliseconds. */
     since: number;
     /** The most recent failure. */
     error: DanubeError;

@@ -8,7 +8,7 @@ export interface RoutedMessage {
   attributes: Readonly<Record<string, string>>;
 }
 
-/** A partitioner. Returns the partition index for a message, from 0 to `partitions - 1`. */
+/** A function that selects the partition for a message. It must return an index from 0 to `partitions - 1`. */
 export type Route = (message: RoutedMessage, partitions: number) => number;
 
 /**

@@ -54,11 +54,11 @@ interface ProducerRequest extends WantedProducer {
 
 /** The schema assigned to a topic. */
 export interface TopicSchema {
-  /** The registry subject. On Danube 0.5 and earlier, which have no registry, this is the schema name. */
+  /** The schema's subject in the registry. Danube 0.5 and earlier have no registry and report the schema name. */
   subject: string;
   /** The schema type, such as `"avro"` or `"json_schema"`. */
   type: SchemaType;
-  /** The schema definition, or `""` for types that have none. */
+  /** The schema definition. It is an empty string if the schema type does not use a definition. */
   definition: string;
 }
 

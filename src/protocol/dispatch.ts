@@ -1,19 +1,23 @@
 import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
 import { defaultRetention } from "./retention.ts";
 
-/** Whether the broker stores messages until they are acknowledged; see `ProducerOptions.dispatch`. */
+/** Whether the broker stores messages until they are acknowledged. See `ProducerOptions.dispatch`. */
 export type Dispatch = "reliable" | "non-reliable";
 
-/** Options for {@link reliable}: the retention of a reliable topic on Danube 0.4 and earlier. */
+/** Options for {@link reliable}. They configure the retention of a reliable topic on Danube 0.4 and earlier. */
 export interface ReliableOptions {
-  /** Size of a log segment, in MiB. Retention deletes whole segments. Default: 20. */
+  /** Size of a log segment, in MiB. The broker deletes old messages one segment at a time. Default: 20. */
   segmentSizeMb?: number | undefined;
   /**
-   * Determines when a segment can be deleted: once every subscription has acknowledged it, or once it is
-   * `retentionSeconds` old. Default: `"until-acknowledged"`, so that unread messages do not expire.
+   * Determines when the broker can delete a log segment:
+   *
+   * - `"until-acknowledged"`: after every subscription has acknowledged its messages. Unread messages do not expire.
+   * - `"until-expired"`: after `retentionSeconds` have passed.
+   *
+   * Default: `"until-acknowledged"`.
    */
   retention?: "until-acknowledged" | "until-expired" | undefined;
-  /** Retention period of a segment, in seconds. Default: 86,400. */
+  /** Retention period of a log segment, in seconds. Default: 86,400. */
   retentionSeconds?: number | undefined;
 }
 
@@ -27,16 +31,17 @@ export interface ReliableDispatch {
   readonly retention: "until-acknowledged" | "until-expired";
   /** See {@link ReliableOptions.retentionSeconds}. */
   readonly retentionSeconds: number;
-  /** Whether any option was set explicitly. */
+  /** Whether at least one option was passed to {@link reliable}. */
   readonly chosen: boolean;
 }
 
 const optionNames = ["segmentSizeMb", "retention", "retentionSeconds"] as const satisfies (keyof ReliableOptions)[];
 
 /**
- * Configures reliable dispatch with retention settings for Danube 0.4 and earlier. Later versions set retention in the
- * broker configuration (`storage.local_retention`). They ignore these options, and the client emits the warning
- * `RETENTION_IGNORED`; the topic is still reliable.
+ * Configures reliable dispatch with retention settings. The settings apply only to Danube 0.4 and earlier.
+ *
+ * Later versions ignore the settings and use `storage.local_retention` from the broker configuration. On those
+ * versions, the client emits the `RETENTION_IGNORED` warning. The topic is still reliable.
  *
  * @throws `TypeError` if an option is invalid.
  *
@@ -65,12 +70,14 @@ export function checkDispatch(dispatch: unknown): asserts dispatch is Dispatch {
 }
 
 /**
- * The purpose of a new topic, which Danube 0.17 or later uses to choose its settings:
+ * The purpose of a new topic. The broker chooses the topic's settings based on this value. Requires Danube 0.17 or
+ * later.
  *
- * - `"realtime"`: non-reliable.
- * - `"event_stream"`: reliable. Messages that keep failing move to `{topic}-dlq`.
- * - `"task_queue"`: like `"event_stream"`, but a publish is acknowledged only once the message is on disk.
- * - `"audit_log"`: reliable, and acknowledged once on disk. A message that keeps failing blocks the subscription.
+ * - `"realtime"`: a non-reliable topic.
+ * - `"event_stream"`: a reliable topic. Messages that fail repeatedly are moved to `{topic}-dlq`.
+ * - `"task_queue"`: like `"event_stream"`, but the broker writes each message to disk before acknowledging it.
+ * - `"audit_log"`: a reliable topic. The broker writes each message to disk before acknowledging it. A message that
+ *   fails repeatedly blocks the subscription.
  */
 export type Intent = "realtime" | "event_stream" | "task_queue" | "audit_log";
 

@@ -4,11 +4,12 @@ import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/d
  * How messages are distributed among the consumers of a subscription:
  *
  * - `"shared"`: each message goes to one consumer.
- * - `"exclusive"`: one consumer receives all messages. The last to subscribe takes over, and the others stand by.
+ * - `"exclusive"`: one consumer receives all messages. The newest consumer takes over, and the others wait on standby.
  * - `"failover"`: the same as `"exclusive"`.
- * - `"key-shared"`: messages with the same key go to the same consumer, in order. Requires Danube 0.12 or later. In
- *   0.18 and earlier, this type can lose messages from reliable topics. On those versions, use `"exclusive"` with
- *   `partitions: { share, of }` instead.
+ * - `"key-shared"`: messages with the same key go to the same consumer, in order. Requires Danube 0.12 or later.
+ *
+ * On Danube 0.18 and earlier, key-shared subscriptions can lose messages from reliable topics. On those versions, use
+ * `"exclusive"` with `partitions: { share, of }` instead.
  */
 export type SubscriptionType = "shared" | "exclusive" | "failover" | "key-shared";
 

@@ -48,19 +48,23 @@ export async function hasStoredCursor(ask: Ask, topic: string, subscription: str
 /** The broker's diagnosis of a subscription in one partition. */
 export interface BrokerDiagnosis {
   /**
-   * One of `"caught_up"`, `"no_active_consumers"`, `"backlogged_or_stalled"`, `"subscription_not_found"` or
-   * `"unknown"`. `"unknown"` means that the broker cannot look up a subscription name containing a slash; the counts
-   * are then meaningless.
+   * The subscription's status: `"caught_up"`, `"no_active_consumers"`, `"backlogged_or_stalled"`,
+   * `"subscription_not_found"` or `"unknown"`.
+   *
+   * The status is `"unknown"` if the broker cannot look up the subscription because its name contains a slash. In that
+   * case, ignore `consumers`, `backlog` and `open`.
    */
   status: string;
-  /** Number of consumers with an open stream. */
+  /** Number of consumers that have an open message stream to the broker. */
   consumers: number;
   /**
-   * Number of messages after the stored cursor, which the broker saves every 10 s. Danube 0.17 counts all messages
-   * until the first save, and its count stays stale while the topic is idle.
+   * Number of messages after the subscription's saved position. The broker saves the position every 10 seconds.
+   *
+   * Danube 0.17 counts all of the topic's messages until it first saves the position. It also does not update the count
+   * while the topic is idle.
    */
   backlog: number;
-  /** The broker's estimate of how many backlog messages are delivered but unacknowledged. */
+  /** Estimated number of backlog messages that the broker has delivered but that are not yet acknowledged. */
   open: number;
   /** Human-readable diagnosis from the broker. */
   diagnosis: string;

@@ -14,9 +14,9 @@ import { noteCancelled } from "../protocol/cancelled-tasks.ts";
 
 /** Options for `cancel`. */
 export interface CancelOptions {
-  /** All topics that contain messages of the task. Must not be empty. */
+  /** The topics in which to cancel the task. List every topic that contains the task's messages. Must not be empty. */
   topics: readonly string[];
-  /** The ID of the task to cancel. This is the `task` or `parent.id` option that was passed to `send`. */
+  /** The ID of the task to cancel. Use the value that was passed to `send` as `task` or `parent.id`. */
   task: string;
 }
 

@@ -7,11 +7,11 @@ export interface RequesterOptions<T = unknown, R = Uint8Array> {
   /** The topic to send requests to. If it does not exist, it is created as a reliable topic. */
   topic: string;
   /**
-   * The schema used to encode requests, as in `createProducer`. By default, bytes and strings are sent unchanged and
-   * other values are encoded as JSON.
+   * The schema used to encode requests. It works like the `schema` option of `createProducer`. Without a schema, bytes
+   * and strings are sent unchanged, and other values are encoded as JSON.
    */
   schema?: Schema<T, unknown> | undefined;
-  /** The schema used to decode replies. It is not registered with the broker. By default, payloads are raw bytes. */
+  /** The schema used to decode replies. It is not registered with the broker. Without it, payloads are raw bytes. */
   replySchema?: PayloadDecoder<R> | undefined;
   /**
    * The topic to receive replies on. Every client that uses this topic reads all replies on it, including those for
@@ -19,8 +19,8 @@ export interface RequesterOptions<T = unknown, R = Uint8Array> {
    */
   replyTopic?: string | undefined;
   /**
-   * The name of this client's subscription to the reply topic. No other process may use it at the same time. Default: a
-   * random name.
+   * The name of this client's subscription to the reply topic. No other process may use the same name concurrently.
+   * Default: a random name.
    */
   replySubscription?: string | undefined;
 }
@@ -30,13 +30,16 @@ export interface RequestOptions
   extends Pick<SendOptions, "key" | "attributes" | "controlAttributes" | "task" | "parent"> {
   /** How long to wait for the reply, in milliseconds. Consumers skip the request after this time. Default: 30,000. */
   timeoutMs?: number | undefined;
-  /** Stops waiting for the reply and rejects with `CANCELED`. A request that was already sent may still be handled. */
+  /**
+   * Stops waiting for the reply when aborted. The call then rejects with `CANCELED`. A request that was already sent
+   * may still be handled.
+   */
   signal?: AbortSignal | undefined;
 }
 
 /** The reply to a request. */
 export interface Reply<R = Uint8Array> extends Contents {
-  /** The payload decoded with `replySchema`, or the raw bytes if no reply schema is set. */
+  /** The reply's payload, decoded with `replySchema`. If `replySchema` is not set, this is the raw bytes. */
   readonly payload: R;
   /** The attributes sent with the reply. */
   readonly attributes: Readonly<Record<string, string>>;
@@ -47,7 +50,7 @@ export interface Requester<T = unknown, R = Uint8Array> {
   /**
    * Sends a request and resolves with the first reply. A request may be handled more than once.
    *
-   * Rejects with the same errors as `send`, and with:
+   * Rejects with the same errors as `send`, and with the following:
    *
    * - `TIMEOUT` if no reply arrives within `timeoutMs`.
    * - `HANDLER_FAILED` if the handler failed every attempt.
@@ -62,8 +65,8 @@ export interface Requester<T = unknown, R = Uint8Array> {
    * ```
    */
   readonly request: (payload: T, options?: RequestOptions) => Promise<Reply<R>>;
-  /** Closes the requester and rejects pending requests with `CLOSED`. Idempotent. */
+  /** Closes the requester. Pending requests reject with `CLOSED`. This method is idempotent. */
   readonly close: () => Promise<void>;
-  /** Calls {@link Requester.close}. Supports `await using`. */
+  /** Calls {@link Requester.close} at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void>;
 }
