@@ -52,6 +52,8 @@ export interface Inquiry {
 const maxRedirects = 4;
 /** How long to wait for a broker to load a topic whose name is ambiguous. */
 const settleMs = 3_000;
+/** Minimum number of polls in that wait. On a slow connection, `settleMs` alone would allow only one or two. */
+const minPolls = 10;
 const pollMs = 100;
 /** How long to wait for brokers that may be down. */
 const patienceMs = 1_000;
@@ -173,7 +175,7 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
     return (await anyConnect(inquiry, inquiry.brokers(), [redirect.asked, redirect.target])) ?? redirect;
   }
   const until = now() + settleMs;
-  for (let round = 0; now() < until && !signal.aborted; round++) {
+  for (let round = 0; (round < minPolls || now() < until) && !signal.aborted; round++) {
     const connect = await anyConnect(inquiry, inquiry.brokers());
     if (connect) {
       return connect;
@@ -182,6 +184,11 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
       await findBrokers(inquiry, redirect.asked, names ?? []);
     }
     await sleep(pollMs, signal);
+  }
+  // The polls ignored slow brokers, and the owner may be one of them.
+  const slowOwner = await firstConnect(inquiry, inquiry.brokers());
+  if (slowOwner) {
+    return slowOwner;
   }
   if (signal.aborted) {
     throw new CallFailure("aborted", "aborted");
@@ -223,7 +230,16 @@ async function anyConnect(
   const ended = new AbortController();
   // Calls that are still in flight after this delay are cancelled when the inquiry's signal aborts.
   const patience = sleep(patienceMs, ended.signal).then(() => undefined);
-  const connects = others.map(async (target) => {
+  try {
+    return await Promise.race([firstConnect(inquiry, others), patience]);
+  } finally {
+    ended.abort();
+  }
+}
+
+/** Resolves to the first Connect response, or to `undefined` once every broker has responded otherwise or failed. */
+function firstConnect(inquiry: Inquiry, brokers: readonly Target[]): Promise<Answer | undefined> {
+  const connects = brokers.map(async (target) => {
     const answer = await inquiry.ask(target);
     if (answer.type !== "connect") {
       // Exclude this broker from `Promise.any`. The error never reaches a caller.
@@ -231,14 +247,7 @@ async function anyConnect(
     }
     return answer;
   });
-  try {
-    return await Promise.race([Promise.any(connects), patience]);
-  } catch {
-    // No broker claimed the topic.
-    return undefined;
-  } finally {
-    ended.abort();
-  }
+  return Promise.any(connects).catch(() => undefined);
 }
 
 /**

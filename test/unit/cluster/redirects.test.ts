@@ -314,3 +314,34 @@ describe("topic names with a common prefix", () => {
     expect(warnings()).toEqual([]);
   });
 });
+
+describe("slow brokers and topic names with a common prefix", () => {
+  const d = "http://d:1";
+  const names = listing([topic, `${topic}-eu`, "/default/far"]);
+  const delayed = <T>(ms: number, value: T) => new Promise<T>((resolve) => setTimeout(() => resolve(value), ms));
+
+  test("queries a broker that is discovered after the usual wait has ended", async () => {
+    const { find } = lookupAmong(
+      {
+        [a]: { lookup: (name) => (name === "/default/far" ? delayed(4_000, redirectTo(d)) : redirectTo(c)), names },
+        [c]: says(redirectTo(c)),
+        [d]: says(connectTo(d)),
+      },
+      { seeds: [a] },
+    );
+    const result = watch(find());
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(result.value).toMatchObject({ target: { url: d }, certain: true });
+  });
+
+  test("waits for a slow topic owner instead of accepting an unconfirmed redirect", async () => {
+    const { find } = lookupAmong({
+      [a]: { lookup: () => redirectTo(c), names },
+      [b]: { lookup: () => delayed(2_000, connectTo(b)) },
+      [c]: says(redirectTo(c)),
+    });
+    const result = watch(find());
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(result.value).toMatchObject({ target: { url: b }, certain: true });
+  });
+});
