@@ -16,15 +16,16 @@ describe.each(before)("Danube %s", (generation) => {
     const danube = connect({ brokers: broker.urls });
     const plain = "/default/t";
     const refused = { code: "INVALID_TOPIC", message: expect.stringContaining("require Danube 0.17") };
-    for (const call of [
+    const calls: Promise<unknown>[] = [
       danube.createProducer({ topic }),
       danube.createProducer({ topic, partitions: 2 }),
       danube.subscribe({ topic, subscription: "s", create: {} }),
       // The dead-letter topic is validated on subscribe, not when the first message fails.
       danube.subscribe({ topic: plain, subscription: "s", deadLetter: topic, create: {} }),
       danube.schemas.ofTopic(topic),
-    ]) {
-      expect(await rejection(call)).toMatchObject(refused);
+    ];
+    for (const error of await Promise.all(calls.map((call) => rejection(call)))) {
+      expect(error).toMatchObject(refused);
     }
     await danube.close();
   });
