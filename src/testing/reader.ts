@@ -102,8 +102,7 @@ export async function openReaderOver(
     // Brokers ignore acknowledgements that arrive after the stream has ended.
     await waitFor(partition.flush(), closeMs);
     await waitFor(partition.close(), closeMs);
-    cluster.brokers.close();
-    cluster.sweeper.close();
+    cluster.close();
   }
 
   function close(): void {
