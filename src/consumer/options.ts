@@ -126,8 +126,8 @@ export interface SubscribeOptions<T = Uint8Array> {
   admin?: Admin | undefined;
   /**
    * Whether all brokers share topic storage. This is the case if their `storage.mode` is `shared_fs` or `object_store`.
-   * If `true`, the client moves the topic to another broker to recover skipped messages. Requires the `admin` option.
-   * Default: `false`.
+   * If `true`, the client recovers skipped messages by moving the affected topic to another broker. Setting `true`
+   * requires the `admin` option. Default: `false`.
    */
   sharedStorage?: boolean | undefined;
   /**
