@@ -1,5 +1,4 @@
-import type { Metadata } from "../transport/broker-transport.ts";
-import { maxTimeoutMs, prefixBytes } from "../transport/broker-transport.ts";
+import { type Metadata, maxTimeoutMs, prefixBytes } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { prefixed } from "../transport/grpc/messages.ts";
 import type { RpcMethod } from "../wire/rpc.ts";

@@ -1,8 +1,8 @@
 import { expireAfter } from "../lib/expiry.ts";
-import type { Metadata } from "../transport/broker-transport.ts";
 import {
   type BrokerTransport,
   type MessageStream,
+  type Metadata,
   prefixBytes,
   type StreamListener,
 } from "../transport/broker-transport.ts";

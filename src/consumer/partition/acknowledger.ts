@@ -6,8 +6,12 @@ import { type Target, targetKey } from "../../cluster/connection-pool.ts";
 import { endOfTurn } from "../../lib/end-of-turn.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
-import type { Metadata } from "../../transport/broker-transport.ts";
-import { type BrokerTransport, type Cancelable, maxTimeoutMs } from "../../transport/broker-transport.ts";
+import {
+  type BrokerTransport,
+  type Cancelable,
+  type Metadata,
+  maxTimeoutMs,
+} from "../../transport/broker-transport.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { Unavailable } from "../../wire/code.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
