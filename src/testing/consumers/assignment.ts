@@ -5,10 +5,10 @@ import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 
 /**
- * Selects the consumer for a message key. Returns `undefined` if the message must wait for a consumer, or `"nobody"` if
- * no consumer's filters match the key.
+ * Selects the consumer for a message key. Returns `undefined` if the message must wait for a consumer, or `"unmatched"`
+ * if no consumer's filters match the key.
  */
-export type Assign = (key: string, consumers: readonly Consumer[]) => Consumer | undefined | "nobody";
+export type Assign = (key: string, consumers: readonly Consumer[]) => Consumer | undefined | "unmatched";
 
 export function assignment(type: SubscriptionType, keepKeysMs: number, faults: ReadonlySet<BrokerFault>): Assign {
   switch (type) {
@@ -56,7 +56,7 @@ function byKey(keepKeysMs: number, namesExpire: boolean): Assign {
     );
     const willing = present.filter(({ keyFilters }) => keyFilters.length === 0 || keyFilters.some(matches(key)));
     if (willing.length === 0) {
-      return present.length > 0 ? "nobody" : undefined;
+      return present.length > 0 ? "unmatched" : undefined;
     }
     // Uses rendezvous hashing, so that only a consumer's own keys are reassigned when it joins or leaves.
     const weight = ({ id }: Consumer) => hashModulo(`${key} ${id}`, 2 ** 32);

@@ -22,7 +22,7 @@ export function nonReliableSubscription(
     consumers,
     publish(stored) {
       const consumer = assign(stored.message.routingKey ?? stored.message.producerName, consumers);
-      if (consumer !== undefined && consumer !== "nobody") {
+      if (consumer !== undefined && consumer !== "unmatched") {
         const capacity = capacities.get(consumer) ?? watchReading(consumer, timers);
         capacities.set(consumer, capacity);
         consumer.offer(stored, capacity());

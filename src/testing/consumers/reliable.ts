@@ -176,7 +176,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       return false;
     }
     const consumer = assign(message.key, consumers);
-    if (consumer === "nobody") {
+    if (consumer === "unmatched") {
       done(message.stored.offset);
       return true;
     }
