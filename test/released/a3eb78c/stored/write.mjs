@@ -1,0 +1,18 @@
+import { cacheIn, connect } from "@danube-messaging/client";
+import { startBroker } from "@danube-messaging/client/testing";
+import { save } from "../../record.mjs";
+
+const broker = await startBroker({ port: 11000 });
+const entries = {};
+const cache = cacheIn({ get: (key) => entries[key], put: (key, value) => (entries[key] = value) });
+const danube = connect({ brokers: broker.urls, cache, onEvent() {} });
+const producers = [
+  { topic: "/default/clicks" },
+  { topic: "/default/orders", name: "shop", partitions: 2, dispatch: "reliable" },
+];
+for (const options of producers) {
+  await danube.createProducer(options);
+}
+await danube.close();
+save("cache.json", { brokers: broker.urls, producers, entries });
+await broker.close();
