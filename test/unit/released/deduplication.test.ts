@@ -1,0 +1,50 @@
+import { expect, test } from "vitest";
+import { restore, type StoredMessage, stored, take } from "../support/released.ts";
+import { world } from "../support/world.ts";
+
+const create = { dispatch: "reliable" } as const;
+const given = stored<Record<"messages" | "partitioned", StoredMessage[]>>("b97d5b85", "deduplication-ids.json");
+
+test("discards a retry that 2cb5fb5 sent with deduplicate, and reports the same message IDs", async () => {
+  const { ids, messages } = stored<{ ids: string[]; messages: StoredMessage[] }>("2cb5fb5", "deduplicate.json");
+  const { broker, danube } = await world();
+  const payments = await danube.subscribe({ topic: "/default/payments", subscription: "billing", create });
+  await restore(broker, ...messages);
+  expect((await take(payments, 2)).map(({ id, text }) => [id, text()])).toEqual([
+    [ids[0], "retried"],
+    [ids[1], "sent once"],
+  ]);
+  expect(payments.status().duplicates).toBe(1);
+});
+
+test("reads the deduplicationId of b97d5b85, and discards duplicates from that commit and from this one", async () => {
+  const topic = "/default/outbox";
+  const { broker, danube } = await world();
+  const outbox = await danube.subscribe({ topic, subscription: "billing", create });
+  await restore(broker, ...given.messages);
+  const { send } = await danube.createProducer({ topic });
+  await send("second again", { deduplicationId: "row 2 ✓" });
+  await send("third", { deduplicationId: "row-4" });
+  expect((await take(outbox, 3)).map(({ id, text }) => [id, text()])).toEqual([
+    ["row-1", "first"],
+    ["row 2 ✓", "second"],
+    ["row-4", "third"],
+  ]);
+  expect(outbox.status().duplicates).toBe(2);
+});
+
+test("discards a duplicate that b97d5b85 sent to another partition", async () => {
+  const { broker, danube } = await world();
+  const rows = await danube.subscribe({
+    topic: "/default/rows",
+    subscription: "s",
+    create: { ...create, partitions: 2 },
+  });
+  await restore(broker, ...given.partitioned);
+  const ids: string[] = [];
+  const running = rows.run(({ id }) => ids.push(id));
+  await expect.poll(() => rows.status().duplicates).toBe(1);
+  rows.stop();
+  await running;
+  expect(ids).toEqual(["row-3"]);
+});

@@ -1,0 +1,76 @@
+import { expect, test } from "vitest";
+import { avro } from "../../../src/entries/avro.ts";
+import { json, type StandardSchema } from "../../../src/entries/main.ts";
+import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
+import { warningsOf, world } from "../support/world.ts";
+
+const create = { dispatch: "reliable" } as const;
+
+test('decodes every field of the "plain-json" Avro messages of b97d5b85', async () => {
+  const { schemas, messages } = stored<StoredTopic>("b97d5b85", "plain-json.json");
+  const { broker, danube } = await world();
+  await restoreSchemas(danube, schemas);
+  const schema = avro("payments", { schema: String(schemas[0]?.definition), encoding: "plain-json" });
+  const payments = await danube.subscribe({ topic: "/default/payments", subscription: "s", schema, create });
+  await restore(broker, ...messages);
+  expect((await take(payments, 2)).map(({ payload }) => payload)).toEqual([
+    {
+      id: 2n ** 60n + 1n,
+      referrer: "mail ✓",
+      payer: { name: "Ada" },
+      amount: Buffer.of(0x04, 0xce), // 1230 hundredths
+      day: Date.UTC(2026, 6, 1) / 86_400_000,
+      at: Date.parse("2026-07-01T10:00:00.123Z"),
+      status: "PAID",
+      data: Buffer.of(0, 251, 255),
+      hash: Buffer.of(1, 254),
+      rates: { eur: 1.5, usd: null },
+      tags: [1, "two"],
+      paid: true,
+    },
+    {
+      id: -1,
+      referrer: null,
+      payer: null,
+      amount: Buffer.of(0xfb), // -5 hundredths
+      day: 0,
+      at: 0,
+      status: "NEW",
+      data: Buffer.of(),
+      hash: Buffer.of(0, 0),
+      rates: {},
+      tags: [],
+      paid: false,
+    },
+  ]);
+});
+
+type Row = [schema: StandardSchema, input: unknown, output: unknown];
+const source = new URL("../../released/b97d5b85/stored/standard-schemas.mjs", import.meta.url);
+const { schemas }: { schemas: Record<string, Row> } = await import(source.href);
+const definitions = stored<Record<string, { definition: string; text: string }>>("b97d5b85", "definitions.json");
+
+/** These definitions reject values that their schema accepts. A later version may derive another one, and warn. */
+const tooStrict = ["zod-ignore-case", "zod-coerce", "zod-trim", "valibot-ignore-case", "valibot-trim"];
+
+test.each(Object.entries(definitions))(
+  "publishes and consumes with the definition that b97d5b85 registered for %s",
+  async (subject, { definition, text }) => {
+    const [standard, input, output] = schemas[subject] as Row;
+    const { broker, danube } = await world();
+    const topic = `/default/${subject}`;
+    const { schemaId } = await danube.schemas.register(subject, { type: "json_schema", definition });
+    const schema = json(subject, { schema: standard });
+    const { send } = await danube.createProducer({ topic, schema, ...create });
+    const subscription = await danube.subscribe({ topic, subscription: "s", schema });
+    await broker.publish(topic, text, { schemaId, schemaVersion: 1 });
+    await send({ field: input });
+
+    expect((await take(subscription, 2)).map(({ payload }) => payload)).toEqual([{ field: output }, { field: output }]);
+    expect(broker.messages(topic)[1]).toMatchObject({ schemaId, schemaVersion: 1 });
+    expect(await danube.schemas.versions(subject)).toHaveLength(1);
+    if (!tooStrict.includes(subject)) {
+      expect(warningsOf(danube)).not.toContain("SCHEMA_DIFFERS");
+    }
+  },
+);

@@ -1,0 +1,110 @@
+import { describe, expect, test } from "vitest";
+import {
+  answer,
+  restore,
+  type StoredExchange,
+  type StoredMessage,
+  setTime,
+  stored,
+  take,
+} from "../support/released.ts";
+import { failure, texts, world } from "../support/world.ts";
+
+const create = { dispatch: "reliable" } as const;
+
+test.each(["1631781", "b97d5b85"])("reads the JSON, text and binary checkpoints of %s", async (commit) => {
+  const { json, text, bytes } = stored<Record<"json" | "text" | "bytes", StoredMessage>>(commit, "checkpoints.json");
+  const { broker, danube } = await world();
+  async function checkpointOf(message: StoredMessage) {
+    const jobs = await danube.subscribe({ topic: message.topic, subscription: "render", create });
+    await restore(broker, message);
+    return (await take(jobs, 1))[0]?.checkpoint;
+  }
+  expect((await checkpointOf(json))?.json()).toEqual({ page: 70, title: "Über" });
+  expect((await checkpointOf(text))?.text()).toBe("page ✓");
+  expect([...((await checkpointOf(bytes))?.bytes ?? [])]).toEqual([0, 251, 255, 254]);
+});
+
+describe("task and deadline attributes of 1631781", () => {
+  type Stored = Record<"root" | "child" | "numeric" | "expiring", StoredMessage>;
+  const { root, child, numeric, expiring } = stored<Stored>("1631781", "tasks.json");
+  const { topic } = root;
+
+  test.each([
+    ["report", ["numeric", "expiring"]],
+    ["42", ["root", "child", "expiring"]],
+  ])("cancelling task %s drops only its messages", async (task, remaining) => {
+    const { broker, danube } = await world();
+    await danube.createProducer({ topic, subscriptions: [{ name: "s" }], ...create });
+    await restore(broker, root, child, numeric, expiring);
+    await danube.cancel({ topics: [topic], task });
+    const steps = await danube.subscribe({ topic, subscription: "s" });
+    expect(await texts(steps, remaining.length)).toEqual(remaining);
+  });
+
+  test("a new child message inherits the task of a stored message", async () => {
+    const { broker, danube } = await world();
+    const steps = await danube.subscribe({ topic, subscription: "s", create });
+    await restore(broker, child);
+    const [parent] = await take(steps, 1);
+    await (await danube.createProducer({ topic })).send("grandchild", { parent });
+    expect(broker.messages(topic)[1]?.attributes).toMatchObject({ "x-danube-root-msg-id": "report" });
+  });
+
+  // Danube 0.15 ignores deadlines, so only the client can skip the message.
+  test.each([
+    [59, "expiring", 0],
+    [63, "next", 1],
+  ])("%i s after a message with a time to live of 60 s, the consumer receives %j", async (seconds, text, expired) => {
+    const { broker, danube } = await world({ generation: "0.15" });
+    const steps = await danube.subscribe({ topic, subscription: "s", create });
+    await restore(broker, expiring);
+    setTime(Number(expiring.publishTime) + 1_000 * seconds);
+    await broker.publish(topic, "next");
+    expect(await texts(steps, 1)).toEqual([text]);
+    expect(steps.status().expired).toBe(expired);
+  });
+});
+
+describe("requests and replies of 1631781", () => {
+  const exchanges = stored<Record<"success" | "failure", StoredExchange>>("1631781", "requests.json");
+  const { topic } = exchanges.success.request;
+
+  test.each(["success", "failure"] as const)("a service reports %s in the stored reply format", async (outcome) => {
+    const { request, reply } = exchanges[outcome];
+    const { broker, danube } = await world();
+    await broker.createTopic(reply.topic);
+    const prices = await danube.subscribe({ topic, subscription: "service", create });
+    await restore(broker, request);
+    await prices.run(
+      async (message) => {
+        if (message.json<{ sku: number }>().sku !== 1) {
+          throw new Error("no such SKU");
+        }
+        await message.reply({ price: 3 }, { attributes: { currency: "EUR" } });
+      },
+      { retries: 0, limit: 1 },
+    );
+    expect(broker.messages(reply.topic)).toMatchObject([{ text: reply.text, attributes: reply.attributes }]);
+  });
+
+  async function ask(exchange: StoredExchange) {
+    const { broker, danube } = await world();
+    setTime(exchange.request.publishTime);
+    await broker.createTopic(topic);
+    const { request } = await danube.createRequester({ topic });
+    const [reply] = await Promise.all([request(JSON.parse(exchange.request.text)), answer(broker, exchange)]);
+    return { reply, sent: broker.messages(topic)[0] };
+  }
+
+  test("a requester sends the stored request format, and reads the stored reply from _replies", async () => {
+    const { reply, sent } = await ask(exchanges.success);
+    const { text, attributes } = exchanges.success.request;
+    expect(sent).toMatchObject({ text, attributes: { ...attributes, "x-danube-correlation-id": expect.any(String) } });
+    expect([reply.json(), reply.attributes["currency"]]).toEqual([{ price: 3 }, "EUR"]);
+  });
+
+  test("a requester reads the stored failure", async () => {
+    await expect(ask(exchanges.failure)).rejects.toMatchObject(failure("HANDLER_FAILED", /no such SKU/));
+  });
+});
