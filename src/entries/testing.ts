@@ -21,6 +21,7 @@ export type {
   NewTopicOptions,
   PublishOptions,
   Rpc,
+  SuspendableBroker,
   TopicRetention,
   TopicState,
   WebOptions,

@@ -27,6 +27,9 @@ export const faultRanges: Readonly<Record<BrokerFault, Range>> = {
   "new-subscription-waits-for-publish": { to: "0.17" },
   "replay-drops-key-and-schema": { from: "0.17" },
   "cold-reads-give-up": { from: "0.17" },
+  "key-shared-redelivers-late": {},
+  "blocked-subscription-locks-topic": { to: "0.15" },
+  "canceled-creation-orphans-topic": {},
 };
 
 /** Bugs that are part of the protocol, and are therefore enabled by the `generation` option. */
@@ -44,6 +47,9 @@ const byNameOnly: readonly BrokerFault[] = [
   "key-shared-name-expires",
   "key-shared-loses-messages",
   "cold-reads-give-up",
+  "key-shared-redelivers-late",
+  "blocked-subscription-locks-topic",
+  "canceled-creation-orphans-topic",
 ];
 
 const names = Object.keys(faultRanges) as readonly BrokerFault[];

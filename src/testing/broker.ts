@@ -22,11 +22,15 @@ export interface Broker {
   load(record: TopicRecord): Topic;
   unload(topic: string, how?: "killed"): void;
   createProducer(wanted: RequestedProducer): bigint;
+  /** Stores a topic's metadata without assigning the topic to a broker, unless the topic exists. */
+  createWithoutOwner(wanted: RequestedProducer): void;
   publish(message: StreamMessage): Promise<unknown> | undefined;
   knowsProducer(id: bigint): boolean;
   /** Adds a consumer to a loaded topic and returns its ID. Consumers never create topics. */
   join(topic: string, join: (topic: Topic) => Promise<bigint>): Promise<bigint>;
   findConsumer(id: bigint): KnownConsumer | undefined;
+  /** Returns the lock of a consumer's topic. */
+  lockOf(consumerId: bigint): Topic["lock"] | undefined;
 }
 
 export function createBroker(index: number, shared: Shared): Broker {
@@ -165,6 +169,12 @@ export function createBroker(index: number, shared: Shared): Broker {
       }
       return attachProducer(topic, wanted);
     },
+    createWithoutOwner(wanted) {
+      const name = topicNames(wanted.topic);
+      if (autoCreateTopics && !metadata.topics.has(name)) {
+        metadata.topics.set(name, newTopic(shared, { ...wanted, topic: name }));
+      }
+    },
     publish(message) {
       const { producerId, topicName } = message.msgId ?? panic("Message ID cannot be None");
       const producerOf = producers.get(producerId);
@@ -208,6 +218,7 @@ export function createBroker(index: number, shared: Shared): Broker {
       return id;
     },
     findConsumer: (id) => consumers.get(id)?.findConsumer(id),
+    lockOf: (id) => consumers.get(id)?.lock,
   };
 }
 

@@ -6,11 +6,11 @@ import { has, type Version } from "../protocol/features.ts";
 import { receiveMessages } from "../wire/delivered-message.ts";
 import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
-import { messageFinder } from "./consumers/acknowledged-message.ts";
+import { messageFinder, queueCommand } from "./consumers/acknowledged-message.ts";
 import { deliveries } from "./consumers/deliveries.ts";
 import { answer, ofGrpc, refuse } from "./grpc-answer.ts";
 import { messageOf } from "./grpc-request.ts";
-import type { RequestHandler } from "./http2/exchange.ts";
+import type { Exchange, RequestHandler } from "./http2/exchange.ts";
 import type { Shared } from "./shared.ts";
 import type { Rpc } from "./types.ts";
 
@@ -32,12 +32,12 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
   function unary<T extends { requestId: bigint }>(
     rpc: Rpc,
     decode: (bytes: Uint8Array) => T,
-    work: (request: T) => Promise<unknown> | undefined,
+    work: (request: T, exchange: Exchange) => Promise<unknown> | undefined,
   ): RequestHandler {
     return ofGrpc((exchange) => {
       around(rpc, exchange, async () => {
         const request = messageOf(exchange, decode);
-        await work(request);
+        await work(request, exchange);
         return request.requestId;
       }).then(
         (requestId) => answer(exchange, sendMessage.output.encode({ requestId })),
@@ -57,9 +57,10 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
     ],
     [
       ack.path,
-      unary("Ack", ack.input.decode, (request) => {
-        const { subscription, offset } = findMessage(request, "acknowledging message");
-        return subscription.ack(offset);
+      unary("Ack", ack.input.decode, (request, exchange) => {
+        const found = findMessage(request, "acknowledging message");
+        const canceled = () => new Promise<void>((resolve) => (exchange.onGone = resolve));
+        return queueCommand(found, shared, () => found.subscription.ack(found.offset), canceled);
       }),
     ],
     [receiveMessages.path, ofGrpc(deliveries(broker, shared.version, around))],

@@ -12,7 +12,12 @@ export interface Server {
   /** Returns the port that the server listens on. It stays the same across restarts. */
   port(): number;
   listening(): boolean;
+  /** Whether the server is listening and not suspended. */
+  isRunning(): boolean;
   start(): Promise<void>;
+  /** Stops reading and writing. Connections stay open, and new ones are still accepted, as after SIGSTOP. */
+  suspend(): void;
+  resume(): void;
   /** Drops all connections and stops listening. */
   stop(): Promise<void>;
 }
@@ -35,6 +40,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
   let listensOn = port;
   let hadPort = false;
   let wanted = false;
+  let isSuspended = false;
   const sockets = new Set<Socket>();
 
   function serve(socket: Socket): void {
@@ -66,6 +72,9 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
     });
     // An abrupt client disconnect is not worth reporting.
     socket.on("error", () => {});
+    if (isSuspended) {
+      socket.pause().cork();
+    }
   }
 
   function make(): NetServer {
@@ -99,6 +108,19 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
   return {
     port: () => listensOn,
     listening: () => server !== undefined,
+    isRunning: () => server !== undefined && !isSuspended,
+    suspend() {
+      isSuspended = true;
+      for (const socket of sockets) {
+        socket.pause().cork();
+      }
+    },
+    resume() {
+      isSuspended = false;
+      for (const socket of sockets) {
+        socket.resume().uncork();
+      }
+    },
     async start() {
       wanted = true;
       const made = await startListening();
@@ -116,6 +138,7 @@ export function createHttp2Server({ host, port, tls, handler }: ServerOptions): 
       server?.close();
       server = undefined;
       wanted = false;
+      isSuspended = false;
       const closed = [...sockets].map((socket) => new Promise((resolve) => socket.once("close", resolve).destroy()));
       await Promise.all(closed);
     },

@@ -9,11 +9,15 @@ import {
   TopicLookupResponse_LookupType as LookupType,
   ProducerService,
 } from "../../gen/danube/danube_api_pb.ts";
+import { sleep } from "../lib/sleep.ts";
 import { has } from "../protocol/features.ts";
 import type { Around } from "./around.ts";
 import type { Broker } from "./broker.ts";
 import { producerRequestReader } from "./producer-request.ts";
 import type { Shared } from "./shared.ts";
+
+/** How long a real broker takes to write the metadata of a new topic. */
+const creationMs = 10;
 
 /** The addresses that a broker advertises to clients. */
 export interface Advertised {
@@ -75,8 +79,18 @@ export function registerServices(
   // An `Empty` message preserves the raw bytes as unknown fields, so that each emulated version can use its own
   // decoder.
   router.rpc({ ...createProducer, input: EmptySchema }, (request, context) =>
-    around("CreateProducer", context, () => {
+    around("CreateProducer", context, async () => {
       const wanted = readProducerRequest(toBinary(EmptySchema, request));
+      if (
+        shared.dispatch.faults.has("canceled-creation-orphans-topic") &&
+        !metadata.topics.has(topicNames(wanted.topic))
+      ) {
+        await sleep(creationMs, context.signal);
+        if (context.signal.aborted) {
+          broker.createWithoutOwner(wanted);
+          context.signal.throwIfAborted();
+        }
+      }
       const producerId = broker.createProducer(wanted);
       return { requestId: wanted.requestId, producerId, producerName: wanted.name };
     }),
@@ -84,10 +98,11 @@ export function registerServices(
 
   router.service(HealthCheck, {
     healthCheck: ({ client, id }, context) =>
-      around("HealthCheck", context, () => {
+      around("HealthCheck", context, async () => {
         if (client !== ClientType.Producer && client !== ClientType.Consumer) {
           throw failures.of("Invalid client type", Code.InvalidArgument);
         }
+        await broker.lockOf(id)?.exclusiveReleased();
         const consumer = broker.findConsumer(id)?.consumer;
         const known =
           client === ClientType.Producer

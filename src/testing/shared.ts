@@ -1,4 +1,5 @@
 import type { Version } from "../protocol/features.ts";
+import type { Loss } from "./bug-reports.ts";
 import type { Dispatch } from "./consumers/subscription.ts";
 import type { AcceptedCredentials } from "./credentials.ts";
 import type { Failures } from "./failures.ts";
@@ -19,6 +20,7 @@ export interface Shared {
   readonly dispatch: Dispatch;
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
   serve(record: TopicRecord): void;
+  readonly onLoss: ((loss: Loss) => void) | undefined;
   /** Publishes a message without a producer. Resolves when the message is accepted. */
   publish(topic: string, payload: Uint8Array, options: PublishOptions): Promise<void>;
 }

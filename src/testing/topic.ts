@@ -2,6 +2,7 @@ import type {
   StreamMessage,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../gen/danube/danube_api_pb.ts";
+import type { BugStall, Loss } from "./bug-reports.ts";
 import { nonReliableSubscription } from "./consumers/non-reliable.ts";
 import { reliableSubscription } from "./consumers/reliable.ts";
 import { createSkipped } from "./consumers/skipped.ts";
@@ -11,6 +12,7 @@ import { usualPolicy } from "./dead-letters.ts";
 import type { Log, TopicRecord } from "./metadata.ts";
 import { createTopicSchema, type StoredTopicSchema } from "./schema/topic-schema.ts";
 import type { Shared } from "./shared.ts";
+import { SubscriptionsLock } from "./subscriptions-lock.ts";
 
 /** A registered producer. It stays registered until the topic is unloaded. */
 export interface KnownProducer {
@@ -24,6 +26,7 @@ export interface Topic {
   readonly record: TopicRecord;
   readonly producers: Map<bigint, KnownProducer>;
   readonly subscriptions: Map<string, Subscription>;
+  readonly lock: SubscriptionsLock;
   readonly schema: StoredTopicSchema;
   /** Whether the topic is about to be unloaded and rejects messages. */
   draining: boolean;
@@ -40,17 +43,12 @@ export interface Topic {
   readonly log: readonly Stored[];
   /** Sets a subscription's cursor and removes its consumers. */
   seek(name: string, offset: bigint): void;
-  /**
-   * Blocks Subscribe RPCs until `call` has settled. This emulates the real broker's lock on a topic's subscriptions.
-   */
-  holdSubscriptions<T>(call: Promise<T>): Promise<T>;
-  /** Resolves when all calls currently held by `holdSubscriptions()` have settled. */
-  subscriptionsReleased(): Promise<unknown>;
   /** Cancels a task in all subscriptions. Returns the number of in-flight messages that were evicted. */
   cancelTask(id: string): Promise<number>;
   /** Returns a subscription's unacknowledged messages, even if no consumer has joined it since the topic was loaded. */
   missing(subscription: string): Stored[] | undefined;
   findConsumer(id: bigint): KnownConsumer | undefined;
+  stalls(): BugStall[];
   /** Closes the subscriptions and saves the log in the topic's record. A killed broker does not persist its cursors. */
   unload(how?: "killed"): void;
 }
@@ -64,11 +62,9 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
   // If two brokers load the same topic (see ClusterMetadata.findBroker), the second broker starts with an empty log.
   const log: Log = record.log ?? { messages: [], cursors: new Map(), checkpoints: new Map() };
   record.log = undefined;
-  if (dispatch.faults.has("cursor-is-stored-late")) {
-    log.cursors = new Map(record.storedCursors);
-  }
+  const cursorsOf = () => (dispatch.faults.has("cursor-is-stored-late") ? record.storedCursors : log.cursors);
   const subscriptions = new Map<string, Subscription>();
-  const holding = new Set<Promise<unknown>>();
+  const lock = new SubscriptionsLock();
   const skipped = dispatch.hasTasks ? createSkipped() : undefined;
 
   function checkpointsOf(subscription: string): Map<bigint, string> {
@@ -77,10 +73,24 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
     return known;
   }
 
+  function missing(name: string): Stored[] | undefined {
+    const cursor = cursorsOf().get(name);
+    return (
+      subscriptions.get(name)?.missing() ?? (cursor === undefined ? undefined : log.messages.slice(Number(cursor)))
+    );
+  }
+
+  function reportLoss(cause: Loss["cause"], subscription: string, from: number, to: number): void {
+    if (from < to) {
+      shared.onLoss?.({ cause, topic: record.name, subscription, messages: () => log.messages.slice(from, to) });
+    }
+  }
+
   return {
     record,
     producers: new Map(),
     subscriptions,
+    lock,
     schema: createTopicSchema(record.name, metadata.schemas),
     draining: false,
     publish(message, broker) {
@@ -90,10 +100,15 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       }
       note(record, message, broker);
       const noticed = [...subscriptions.values()].map((subscription) => subscription.publish(stored));
-      return noticed.length > 0 ? Promise.all(noticed) : undefined;
+      return noticed.length > 0 ? Promise.all([...noticed, lock.exclusiveReleased()]) : undefined;
     },
     subscribe(name, type) {
-      const stored = log.cursors.get(name);
+      const stored = cursorsOf().get(name);
+      // A new subscription starts at the next message. An existing one resumes at its cursor.
+      const start = stored ?? BigInt(log.messages.length);
+      if (record.consumed.has(name)) {
+        reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), Number(start));
+      }
       const known = record.policies.get(name) ?? usualPolicy(shared, record, name);
       record.policies.set(name, known);
       record.consumed.add(name);
@@ -102,20 +117,29 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
             name,
             type,
             log: log.messages,
-            // A new subscription starts at the next message. An existing one resumes at its cursor.
-            start: stored ?? BigInt(log.messages.length),
+            start,
             isResumed: stored !== undefined,
             ...dispatch,
             redelivery: known.redelivery,
             checkpoints: checkpointsOf(name),
             skipped,
             storeCursor: (cursor) => record.storedCursors.set(name, cursor),
+            onLoss: (bug, from, to) => reportLoss(bug, name, from, to),
           })
         : nonReliableSubscription(name, type, dispatch);
       subscriptions.set(name, subscription);
       return subscription;
     },
     unsubscribe(name) {
+      const backlog = missing(name) ?? [];
+      const stalledBy = subscriptions.get(name)?.stalledBy();
+      shared.onLoss?.({
+        cause: "deletion",
+        stalledBy,
+        topic: record.name,
+        subscription: name,
+        messages: () => backlog,
+      });
       subscriptions.get(name)?.close();
       subscriptions.delete(name);
       log.cursors.delete(name);
@@ -133,11 +157,6 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       log.checkpoints.delete(name);
       record.consumed.add(name);
     },
-    holdSubscriptions(call) {
-      holding.add(call);
-      return call.finally(() => holding.delete(call));
-    },
-    subscriptionsReleased: () => Promise.allSettled(holding),
     async cancelTask(id) {
       skipped?.cancel(id);
       // Subscriptions are processed sequentially, so a subscription that is stalled until the next publish delays the
@@ -148,11 +167,19 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
       }
       return count;
     },
-    missing(name) {
-      const cursor = log.cursors.get(name);
-      return (
-        subscriptions.get(name)?.missing() ?? (cursor === undefined ? undefined : log.messages.slice(Number(cursor)))
-      );
+    missing,
+    stalls() {
+      const stalls: BugStall[] = [];
+      for (const subscription of subscriptions.values()) {
+        const bug = subscription.stalledBy();
+        if (bug) {
+          stalls.push({ bug, topic: record.name, subscription: subscription.name });
+        }
+        if (bug && subscription.isFull() && dispatch.faults.has("unread-stream-blocks-topic")) {
+          stalls.push({ bug, topic: record.name, subscription: undefined });
+        }
+      }
+      return stalls;
     },
     findConsumer(id) {
       for (const subscription of subscriptions.values()) {
@@ -174,7 +201,17 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
         }
         close();
       }
-      record.log ??= log;
+      if (how === "killed") {
+        // Real brokers persist checkpoints only on a clean unload.
+        log.checkpoints.clear();
+      }
+      if (how === "killed" && dispatch.faults.has("killed-broker-loses-log")) {
+        for (const name of record.consumed) {
+          reportLoss("killed-broker-loses-log", name, Number(log.cursors.get(name) ?? 0), log.messages.length);
+        }
+      } else {
+        record.log ??= log;
+      }
     },
   };
 }

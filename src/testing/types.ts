@@ -180,6 +180,12 @@ export interface WebOptions {
  * - `"cold-reads-give-up"` (0.17 or later): the first admin API read at an offset returns nothing, unless that offset
  *   is the newest. This emulates slow object storage. As a result, a peek returns no messages, a time range is
  *   incomplete, and a seek by time moves to the end of the topic.
+ * - `"key-shared-redelivers-late"`: a key-shared consumer that reopens its stream receives its unacknowledged messages
+ *   only after the acknowledgement timeout.
+ * - `"blocked-subscription-locks-topic"` (0.15 and earlier): an Ack, Nack or Subscribe call that waits for a blocked
+ *   subscription delays the calls of the topic's producers and other subscriptions, until its client cancels it.
+ * - `"canceled-creation-orphans-topic"`: if the CreateProducer call that creates a topic is canceled within 10 ms, the
+ *   topic exists, but no broker serves it.
  */
 export type BrokerFault =
   | "unread-stream-blocks-topic"
@@ -200,7 +206,10 @@ export type BrokerFault =
   | "cursor-is-stored-late"
   | "new-subscription-waits-for-publish"
   | "replay-drops-key-and-schema"
-  | "cold-reads-give-up";
+  | "cold-reads-give-up"
+  | "key-shared-redelivers-late"
+  | "blocked-subscription-locks-topic"
+  | "canceled-creation-orphans-topic";
 
 /**
  * Name of a broker RPC. In Danube 0.6 or later, `"GetSchema"` is the schema registry RPC. In earlier versions, it is
@@ -457,4 +466,17 @@ export interface EmbeddedBroker {
   close(): Promise<void>;
   /** Calls `close()`. This method supports the `await using` syntax. */
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** The embedded broker or cluster that `startBroker` returns. */
+export interface SuspendableBroker extends EmbeddedBroker {
+  /**
+   * Makes the broker with index `i` hang, like SIGSTOP. Its connections stay open, but it does not respond. In a
+   * cluster, its topics are reassigned after `failoverMs`. The `proxy` and `web` endpoints are not affected.
+   *
+   * @throws `RangeError` if `i` is out of range.
+   */
+  suspend(i: number): void;
+  /** Lets the suspended broker with index `i` continue, like SIGCONT. */
+  resume(i: number): void;
 }

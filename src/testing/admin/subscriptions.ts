@@ -59,7 +59,9 @@ export function registerSubscriptions(router: ConnectRouter, { broker, shared, a
     around("ListSubscriptions", context, () => ({ subscriptions: listed(name) })),
   );
   router.rpc(method.unsubscribe, ({ topic: name, subscription }, context) =>
-    around("Unsubscribe", context, () => {
+    around("Unsubscribe", context, async () => {
+      await broker.loaded.get(name)?.lock.exclusiveReleased();
+      context.signal.throwIfAborted();
       const topic = broker.loaded.get(name);
       const known = topic?.subscriptions.get(subscription);
       if (!topic || !known || known.consumers.some((consumer) => consumer.isActive())) {

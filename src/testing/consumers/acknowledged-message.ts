@@ -18,6 +18,30 @@ export type FindMessage = (
   doing: string,
 ) => { topic: Topic; subscription: Subscription; offset: bigint };
 
+/**
+ * Passes an Ack or a Nack to its subscription. While the command waits for a full queue, Danube 0.15 and earlier hold
+ * the topic's lock. `canceled` returns a promise that resolves if the client cancels the call.
+ */
+export function queueCommand(
+  { topic: { lock }, subscription }: ReturnType<FindMessage>,
+  { dispatch }: Shared,
+  command: () => Promise<void>,
+  canceled: () => Promise<unknown>,
+): Promise<void> {
+  if (
+    !dispatch.faults.has("blocked-subscription-locks-topic") ||
+    !(lock.isHeldExclusively() || subscription.isFull())
+  ) {
+    return command();
+  }
+  const gone = canceled();
+  let isGone = false;
+  void gone.then(() => (isGone = true));
+  return Promise.resolve(lock.exclusiveReleased()).then(() =>
+    isGone ? undefined : lock.holdExclusive(command(), gone),
+  );
+}
+
 export function messageFinder(broker: Broker, { version, topicNames }: Shared): FindMessage {
   const missingIdRefused = has(version, "missingIdRefused");
   const nameOf = has(version, "topicPaths") ? topicNames : (name: string) => name;

@@ -48,7 +48,11 @@ function findConsumer(broker: Broker, exchange: Exchange): KnownConsumer {
   return found;
 }
 
-function openStream(broker: Broker, exchange: Exchange): Attachment {
+function openStream(broker: Broker, exchange: Exchange): Attachment | Promise<Attachment> {
+  const unlocked = broker.lockOf(messageOf(exchange, receiveMessages.input.decode).consumerId)?.exclusiveReleased();
+  if (unlocked) {
+    return unlocked.then(() => openStream(broker, exchange));
+  }
   if (exchange.isOver()) {
     // Discard the request, as Subscribe does. The client would not read this stream, and attaching it would end any
     // newer stream of the consumer.

@@ -3,6 +3,7 @@ import {
   type ConsumerRequest,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../../gen/danube/danube_api_pb.ts";
+import { untilAborted } from "../../lib/on-abort.ts";
 import { has, type Version } from "../../protocol/features.ts";
 import { randomId } from "../random-id.ts";
 import type { Topic } from "../topic.ts";
@@ -16,12 +17,17 @@ export async function joinTopic(
   options: BrokerOptions,
   version: Version,
   faults: ReadonlySet<BrokerFault>,
+  canceled: AbortSignal,
 ): Promise<bigint> {
   const presentByStream = !faults.has("subscribe-counts-as-connected");
   const { consumerName, subscription: name, subscriptionType: type, keyFilters } = request;
   const { subscriptions } = topic;
   if (faults.has("new-subscription-waits-for-publish")) {
-    await topic.subscriptionsReleased();
+    await topic.lock.sharedReleased();
+  }
+  if (topic.lock.isHeldExclusively()) {
+    await topic.lock.exclusiveReleased();
+    canceled.throwIfAborted();
   }
   const known = subscriptions.get(name);
   const same = known?.consumers.find((consumer) => consumer.name === consumerName);
@@ -48,6 +54,10 @@ export async function joinTopic(
   if (subscription.type === SubscriptionType.Exclusive && consumers.length > 0) {
     const why = "the Exclusive subscription can't be shared with other consumers";
     throw refusal(topic, `Not allowed to add the Consumer: ${consumerName}, ${why}`);
+  }
+  if (subscription.isFull() && faults.has("blocked-subscription-locks-topic")) {
+    await topic.lock.holdExclusive(subscription.join(), untilAborted(canceled));
+    canceled.throwIfAborted();
   }
   const consumer = createConsumer(randomId(), consumerName, keyFilters, presentByStream);
   consumers.push(consumer);

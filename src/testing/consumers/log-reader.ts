@@ -5,6 +5,8 @@ export interface LogReader {
   /** Returns the next message and advances the position. */
   next(): Stored | undefined;
   isAtEnd(): boolean;
+  /** Whether the reader has stopped for good because it lagged. */
+  hasStopped(): boolean;
 }
 
 /** Number of messages that real brokers buffer for a lagging subscription. */
@@ -15,12 +17,14 @@ export interface LogReaderOptions {
   lag: "kept" | "lost" | "stops";
   /** Whether the topic was moved, so that its earlier messages are read from shared storage. */
   isResumed: boolean;
+  /** Called with the range of offsets that a lagging reader skips. */
+  onSkip(from: number, to: number): void;
 }
 
 export function createLogReader(
   log: readonly Stored[],
   start: bigint,
-  { lag, isResumed }: LogReaderOptions,
+  { lag, isResumed, onSkip }: LogReaderOptions,
 ): LogReader {
   let position = Number(start);
   let end = Number.POSITIVE_INFINITY;
@@ -29,6 +33,7 @@ export function createLogReader(
     next() {
       if (position >= stored && log.length - position > realBacklog) {
         if (lag === "lost") {
+          onSkip(position, log.length - realBacklog);
           position = log.length - realBacklog;
         } else if (lag === "stops") {
           end = Math.min(end, position + realBacklog);
@@ -41,5 +46,6 @@ export function createLogReader(
       return message;
     },
     isAtEnd: () => position >= log.length,
+    hasStopped: () => position >= end,
   };
 }

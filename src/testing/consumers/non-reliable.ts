@@ -38,6 +38,9 @@ export function nonReliableSubscription(
     skip: async () => 0,
     cursor: () => 0n,
     missing: () => [],
+    isFull: () => false,
+    join: nothing,
+    stalledBy: () => undefined,
     close() {
       for (const consumer of consumers) {
         consumer.remove(!faults.has("moved-stream-stays-open"));

@@ -2,6 +2,7 @@ import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../g
 import { toBase64 } from "../../lib/base64.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import type { BrokerFault } from "../types.ts";
 import { assignment } from "./assignment.ts";
 import type { Consumer } from "./consumer.ts";
 import { createLogReader } from "./log-reader.ts";
@@ -42,12 +43,14 @@ export interface ReliableOptions extends Dispatch {
   /** The messages to skip instead of delivering. */
   readonly skipped: Skipped | undefined;
   storeCursor(cursor: bigint): void;
+  /** Called with the range of offsets that a bug skips. */
+  onLoss(bug: BrokerFault, from: number, to: number): void;
 }
 
 /** Creates a subscription that delivers each message of a reliable topic until it is acknowledged. */
 export function reliableSubscription(options: ReliableOptions): Subscription {
   const { name, type, log, start, isResumed, maxUnacked, redelivery, faults } = options;
-  const { checkpoints, skipped, timers, storeCursor } = options;
+  const { checkpoints, skipped, timers, storeCursor, onLoss } = options;
   const keyShared = type === SubscriptionType.KeyShared;
   // If several consumers can receive messages, only the messages of the consumer that connects or disconnects are
   // redelivered.
@@ -56,6 +59,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     type === SubscriptionType.Shared ||
     (type === SubscriptionType.Failover && !faults.has("standby-never-takes-over"));
   const losesOpen = keyShared && faults.has("key-shared-loses-messages");
+  const waitsForTimeout = keyShared && faults.has("key-shared-redelivers-late");
   const unreadBlocksTopic = faults.has("unread-stream-blocks-topic");
   const unreadBlocks = unreadBlocksTopic || faults.has("unread-stream-blocks-subscription");
   const consumers: Consumer[] = [];
@@ -72,7 +76,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     unreadBlocks || mayWait ? (keyShared ? maxWaitingKeyShared : maxWaiting) : Number.POSITIVE_INFINITY,
   );
   const lag = faults.has("lag-stops-subscription") ? "stops" : faults.has("lag-is-lost") ? "lost" : "kept";
-  const reader = createLogReader(log, start, { lag, isResumed });
+  const reader = createLogReader(log, start, { lag, isResumed, onSkip: (from, to) => onLoss("lag-is-lost", from, to) });
   const mayStop = isResumed && faults.has("resumed-subscription-stops");
   let publishing = 0;
   let isWoken = false;
@@ -80,6 +84,8 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   let cursor = start;
   let storedAt = now();
   let hasRead = false;
+  /** The bug that keeps the current work item from completing. */
+  let blockedBy: BrokerFault | undefined;
   let onPublish = () => {};
   let stopTimer: (() => void) | undefined;
 
@@ -102,27 +108,34 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       settle(redelivery.isSettled);
     }
     await sendDue();
-    if (waitsForPublish()) {
+    blockedBy = waitsForPublish();
+    if (blockedBy) {
       do {
         await new Promise<void>((resolve) => (onPublish = resolve));
       } while (log.length <= start);
+      blockedBy = undefined;
       return check();
     }
     checkLater();
   }
 
   /**
-   * Checks whether dispatch must stall until the next publish. This emulates real brokers, which can wrongly conclude
-   * that the subscription is behind and wait for a message that is not in the log yet.
+   * Returns the bug that stalls dispatch until the next publish, if any. Real brokers can wrongly conclude that the
+   * subscription is behind, and wait for a message that is not in the log yet.
    */
-  function waitsForPublish(): boolean {
+  function waitsForPublish(): BrokerFault | undefined {
     if (hasRead) {
-      return faults.has("redelivery-waits-for-publish") && !keyShared && isTakenForBehind();
+      const bug = "redelivery-waits-for-publish";
+      return faults.has(bug) && !keyShared && isTakenForBehind() ? bug : undefined;
     }
-    const isBeyondLog = start > log.length;
-    const hasConsumer = consumers.some((consumer) => consumer.isActive());
-    const startsAtEnd = faults.has("new-subscription-waits-for-publish") && reader.isAtEnd();
-    return log.length > 0 && hasConsumer && (isBeyondLog || startsAtEnd);
+    if (log.length === 0 || !consumers.some((consumer) => consumer.isActive())) {
+      return undefined;
+    }
+    if (start > log.length) {
+      return "cursor-is-stored-late";
+    }
+    const bug = "new-subscription-waits-for-publish";
+    return faults.has(bug) && reader.isAtEnd() ? bug : undefined;
   }
 
   async function sendDue(): Promise<void> {
@@ -168,6 +181,9 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
   /** Tries to deliver a message. Returns whether it was handled: sent, skipped, or filtered out by every consumer. */
   async function send(message: OpenMessage): Promise<boolean> {
     const isLost = losesOpen && (message.consumer?.awayMs() ?? 0) >= redelivery.keepKeysMs;
+    if (isLost) {
+      onLoss("key-shared-loses-messages", Number(message.stored.offset), Number(message.stored.offset) + 1);
+    }
     if (isLost || (message.deliveries === 0 && skipped?.includes(message.stored))) {
       done(message.stored.offset);
       return true;
@@ -186,7 +202,9 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
         open.sent(message, consumer);
         return true;
       }
+      blockedBy = unreadBlocksTopic ? "unread-stream-blocks-topic" : "unread-stream-blocks-subscription";
       await consumer.changed();
+      blockedBy = undefined;
     }
     return false;
   }
@@ -222,6 +240,11 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
         open.failed(message, 0, "ack timeout");
       }
     }
+    if (waitsForTimeout) {
+      for (const evicted of consumers.filter((consumer) => consumer.awayMs() >= redelivery.keepKeysMs)) {
+        release(evicted);
+      }
+    }
     return dispatch();
   }
 
@@ -236,12 +259,31 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     }
   }
 
+  function release(consumer: Consumer): void {
+    consumer.keep(0);
+    open.release(several ? consumer : undefined);
+  }
+
   const redeliver = (consumer: Consumer) =>
     work.add(() => {
-      consumer.keep(0);
-      open.release(several ? consumer : undefined);
+      if (!waitsForTimeout) {
+        release(consumer);
+      }
       return dispatch();
     });
+
+  function stalledBy(): BrokerFault | undefined {
+    if (start > log.length) {
+      return "cursor-is-stored-late";
+    }
+    if (hasStopped) {
+      return "resumed-subscription-stops";
+    }
+    if (open.hasDead() && !redelivery.isSettled) {
+      return "sixth-delivery-stops-subscription";
+    }
+    return reader.hasStopped() ? "lag-stops-subscription" : blockedBy;
+  }
 
   return {
     name,
@@ -303,6 +345,9 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
         void work.add(dispatch);
         return gone.length;
       }),
+    isFull: work.isFull,
+    join: () => work.add(() => {}),
+    stalledBy,
     cursor: () => cursor,
     missing: () => log.slice(Number(cursor)).filter(({ offset }) => !acknowledged.has(offset)),
     close() {

@@ -2,12 +2,13 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type Empty, EmptySchema } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { type ConsumerRequest, ConsumerRequestSchema, ConsumerService } from "../../../gen/danube/danube_api_pb.ts";
+import { untilAborted } from "../../lib/on-abort.ts";
 import { has, type Version } from "../../protocol/features.ts";
 import type { Around } from "../around.ts";
 import type { Broker } from "../broker.ts";
 import { decode } from "../prost.ts";
 import type { Shared } from "../shared.ts";
-import { messageFinder } from "./acknowledged-message.ts";
+import { messageFinder, queueCommand } from "./acknowledged-message.ts";
 import { joinTopic } from "./join.ts";
 
 const maxCheckpointBytes = 65_536;
@@ -35,7 +36,7 @@ export function registerConsumerService(
       return {
         requestId: request.requestId,
         consumerId: await broker.join(request.topicName, (topic) =>
-          joinTopic(topic, request, options, version, shared.dispatch.faults),
+          joinTopic(topic, request, options, version, shared.dispatch.faults, context.signal),
         ),
         consumerName: request.consumerName,
       };
@@ -43,8 +44,9 @@ export function registerConsumerService(
   );
   router.rpc(nack, (request, context) =>
     around("Nack", context, async () => {
-      const { subscription, offset } = findMessage(request, "negatively acknowledging message");
-      await subscription.nack(offset, Number(request.delayMs ?? 0n), request.reason);
+      const found = findMessage(request, "negatively acknowledging message");
+      const command = () => found.subscription.nack(found.offset, Number(request.delayMs ?? 0n), request.reason);
+      await queueCommand(found, shared, command, () => untilAborted(context.signal));
       return { requestId: request.requestId };
     }),
   );
@@ -53,7 +55,7 @@ export function registerConsumerService(
       const { requestId, extensionMs } = request;
       const { topic, subscription, offset } = findMessage(request, "extending visibility");
       const extending = subscription.extend(offset, Number(extensionMs));
-      const success = await topic.holdSubscriptions(extending).catch(failed("extending visibility"));
+      const success = await topic.lock.holdShared(extending).catch(failed("extending visibility"));
       // The message's actual deadline may be later than the reported one.
       return { requestId, success, newDeadlineMs: success ? BigInt(Date.now()) + extensionMs : 0n };
     }),
@@ -66,7 +68,7 @@ export function registerConsumerService(
       }
       const { topic, subscription, offset } = findMessage(request, "reporting progress");
       const reporting = subscription.report(offset, checkpoint);
-      const accepted = await topic.holdSubscriptions(reporting).catch(failed("reporting progress"));
+      const accepted = await topic.lock.holdShared(reporting).catch(failed("reporting progress"));
       if (extensionMs > 0n) {
         await subscription.extend(offset, Number(extensionMs)).catch(failed("reporting progress"));
       }
@@ -80,7 +82,7 @@ export function registerConsumerService(
       if (!topic) {
         throw new ConnectError(`Error cancelling task tree: Topic ${name} not found in registry`, Code.Internal);
       }
-      const evictedInFlight = await topic.holdSubscriptions(topic.cancelTask(rootMsgId));
+      const evictedInFlight = await topic.lock.holdShared(topic.cancelTask(rootMsgId));
       return { requestId, cancelled: true, evictedInFlight };
     }),
   );

@@ -48,6 +48,12 @@ export interface Subscription {
   cursor(): bigint;
   /** Returns the unacknowledged messages published since the subscription was created. */
   missing(): Stored[];
+  /** Whether the queue of commands, such as acknowledgements, is full. Further commands wait for capacity. */
+  isFull(): boolean;
+  /** Resolves when the queue of commands has accepted the command that adds a consumer. */
+  join(): Promise<void>;
+  /** Returns the bug that currently prevents deliveries, if any. */
+  stalledBy(): BrokerFault | undefined;
   /** Stops dispatching and disconnects the consumers, for example when the topic is unloaded. */
   close(): void;
 }

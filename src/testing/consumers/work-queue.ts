@@ -8,6 +8,7 @@ export interface WorkQueue {
   /** Queues work and resolves to its result. Rejects if the queue ends first. */
   ask<T>(work: () => T): Promise<T>;
   isIdle(): boolean;
+  isFull(): boolean;
   /** Stops processing the queue. Pending and later `add()` calls resolve immediately. */
   end(): void;
 }
@@ -49,6 +50,7 @@ export function createWorkQueue(limit: number): WorkQueue {
         });
       }),
     isIdle: () => !busy,
+    isFull: () => queued.length >= limit && !ended,
     end() {
       ended = true;
       for (const accept of waiting.splice(0)) {

@@ -1,0 +1,25 @@
+// What the emulated bugs have done. The simulation uses this to tell the brokers' losses and stalls from the client's.
+import type { Stored } from "./consumers/stored.ts";
+import type { BrokerFault } from "./types.ts";
+
+/** Messages that the brokers will not deliver to a subscription. */
+export interface Loss {
+  /** The bug, or `"deletion"` if a client deleted the subscription. */
+  readonly cause: BrokerFault | "deletion";
+  /** For a deletion, the bug that was stalling the subscription, if any. */
+  readonly stalledBy?: BrokerFault | undefined;
+  /** The topic or partition. */
+  readonly topic: string;
+  readonly subscription: string;
+  /** Returns the messages. A cursor that is past the end of the log also skips messages that are published later. */
+  messages(): readonly Stored[];
+}
+
+/** A subscription or topic that a bug is stalling at the moment. */
+export interface BugStall {
+  readonly bug: BrokerFault;
+  /** The topic or partition. */
+  readonly topic: string;
+  /** `undefined` if the whole topic is blocked, including its producers. */
+  readonly subscription: string | undefined;
+}

@@ -1,0 +1,187 @@
+import { sleep } from "../lib/sleep.ts";
+import { has } from "../protocol/features.ts";
+import type { Broker } from "./broker.ts";
+import type { ServedTopic } from "./cluster-topics.ts";
+import type { RequestHandler } from "./http2/exchange.ts";
+import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
+import type { ClusterOptions } from "./options.ts";
+import type { Server } from "./server.ts";
+
+/** How long a topic rejects messages before it is unloaded. */
+const drainMs = 20;
+
+/** A broker together with its servers and lifecycle state. */
+export interface Node {
+  readonly broker: Broker;
+  readonly server: Server;
+  /** The admin server, if the admin API has a separate port. */
+  readonly admin: Server | undefined;
+  readonly handler: RequestHandler;
+  deaths: number;
+  /** Aborted when the broker is killed, and then replaced. */
+  lifetime: AbortController;
+  cancelFailover: (() => void) | undefined;
+}
+
+/** The brokers of a cluster: their failures, and the assignment of topics to them. */
+export class Nodes {
+  readonly all: Node[] = [];
+  /** Indexes of the drained brokers, which are not assigned any topics. */
+  readonly drained: Set<number> = new Set();
+  readonly #metadata: ClusterMetadata;
+  readonly #options: ClusterOptions;
+
+  constructor(metadata: ClusterMetadata, options: ClusterOptions) {
+    this.#metadata = metadata;
+    this.#options = options;
+  }
+
+  at(index: number): Node {
+    const node = this.all[index];
+    if (!node) {
+      throw new RangeError(`broker index ${index} is out of range: expected 0 to ${this.all.length - 1}`);
+    }
+    return node;
+  }
+
+  /** The brokers that are neither killed nor suspended. */
+  running(): Node[] {
+    return this.all.filter(({ server }) => server.isRunning());
+  }
+
+  /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
+  serve(record: TopicRecord): void {
+    if (this.#options.standalone) {
+      this.at(0).broker.load(record);
+    } else {
+      this.#assign(record, this.#leastLoaded());
+    }
+  }
+
+  /** Finds a running broker that has the topic loaded. If several brokers have it loaded, prefers the topic's owner. */
+  servedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
+    const holders = this.running().filter(({ broker }) => broker.loaded.has(name));
+    const { broker } = holders.find((node) => node.broker.index === owner) ?? holders[0] ?? {};
+    const topic = broker?.loaded.get(name);
+    return broker && topic && !topic.draining ? { topic, broker: broker.index } : undefined;
+  }
+
+  async move(record: TopicRecord, next: number | undefined): Promise<void> {
+    for (const topic of this.all.flatMap(({ broker }) => broker.loaded.get(record.name) ?? [])) {
+      topic.draining = true;
+    }
+    await sleep(drainMs);
+    // Also unload the topic from brokers that started while it was draining. Otherwise, the next owner would not
+    // receive the log.
+    for (const { broker } of this.all) {
+      broker.unload(record.name);
+    }
+    this.#assign(record, next);
+  }
+
+  /** Moves a reliable topic to another broker. A non-reliable topic is left without an owner. */
+  unload(record: TopicRecord): Promise<void> {
+    return this.move(record, record.reliable ? (this.#leastLoaded(record.owner) ?? record.owner) : undefined);
+  }
+
+  /** Unloads a topic from every broker that serves it, without assigning another owner. */
+  remove(record: TopicRecord): void {
+    record.owner = undefined;
+    for (const { broker } of this.all) {
+      if (broker.loaded.get(record.name)?.record === record) {
+        broker.unload(record.name);
+      }
+    }
+  }
+
+  async kill(index: number): Promise<void> {
+    const node = this.at(index);
+    node.deaths++;
+    node.lifetime.abort();
+    node.lifetime = new AbortController();
+    await Promise.all([node.server.stop(), node.admin?.stop()]);
+    unloadAbruptly(node.broker);
+    this.#scheduleFailover(node);
+  }
+
+  async restart(index: number): Promise<void> {
+    const node = this.at(index);
+    if (node.server.listening()) {
+      await this.kill(index);
+    }
+    node.cancelFailover?.();
+    await Promise.all([node.server.start(), node.admin?.start()]);
+    const { standalone, version } = this.#options;
+    for (const record of this.#metadata.topics.values()) {
+      if (record.owner === index || (standalone && has(version, "restartsServe"))) {
+        node.broker.load(record);
+      }
+    }
+  }
+
+  suspend(index: number): void {
+    const node = this.at(index);
+    if (node.server.isRunning()) {
+      node.server.suspend();
+      node.admin?.suspend();
+      this.#scheduleFailover(node);
+    }
+  }
+
+  resume(index: number): void {
+    const node = this.at(index);
+    if (node.server.listening()) {
+      node.cancelFailover?.();
+      node.server.resume();
+      node.admin?.resume();
+      for (const record of this.#metadata.topics.values()) {
+        if (record.owner === index) {
+          node.broker.load(record);
+        }
+      }
+    }
+  }
+
+  #scheduleFailover(node: Node): void {
+    const { standalone, failoverMs, dispatch } = this.#options;
+    const { index } = node.broker;
+    if (standalone) {
+      return;
+    }
+    node.cancelFailover?.();
+    node.cancelFailover = dispatch.timers.after(failoverMs, () => {
+      // A suspended broker still has its topics loaded.
+      unloadAbruptly(node.broker);
+      for (const record of this.#metadata.topics.values()) {
+        if (record.owner === index) {
+          this.#assign(record, this.#leastLoaded(index) ?? index);
+        }
+      }
+    });
+  }
+
+  /** Returns the index of the running broker with the fewest topics. */
+  #leastLoaded(except?: number): number | undefined {
+    const records = [...this.#metadata.topics.values()];
+    return this.running()
+      .map(({ broker: { index } }) => ({ index, topics: records.filter(({ owner }) => owner === index).length }))
+      .filter(({ index }) => index !== except && !this.drained.has(index))
+      .sort((a, b) => a.topics - b.topics)[0]?.index;
+  }
+
+  #assign(record: TopicRecord, index: number | undefined): void {
+    record.owner = index;
+    this.#options.dispatch.timers.after(this.#options.loadMs, () => {
+      const node = record.owner === undefined ? undefined : this.all[record.owner];
+      if (node?.server.isRunning()) {
+        node.broker.load(record);
+      }
+    });
+  }
+}
+
+function unloadAbruptly(broker: Broker): void {
+  for (const name of [...broker.loaded.keys()]) {
+    broker.unload(name, "killed");
+  }
+}
