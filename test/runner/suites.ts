@@ -118,6 +118,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
     runs: [{ run: {}, tier: "quick" }],
   },
+  simulation: { stage: 0, test: { include: ["test/simulation/**/*.test.ts"] }, runs: [{ run: {}, tier: "quick" }] },
   load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: once },
   shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: once },
   package: { stage: 1, test: { include: ["test/package/*.test.ts"], testTimeout: 600_000 }, runs: once },

@@ -1,0 +1,71 @@
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+import { compileFunction } from "node:vm";
+import { build, type Plugin } from "esbuild";
+import type * as admin from "../../../src/entries/admin.ts";
+import type * as avro from "../../../src/entries/avro.ts";
+import type * as main from "../../../src/entries/main.ts";
+import type * as testing from "../../../src/entries/testing.ts";
+import type * as start from "../../../src/testing/start.ts";
+import { type Globals, globalNames } from "./globals.ts";
+
+/** The exports of the package, as one process has loaded them. */
+export type ClientModules = typeof main & typeof admin & typeof avro & Pick<typeof testing, "openReader">;
+export type BrokerModules = typeof start;
+
+/** Evaluates a bundle with its own module state. `net` replaces `node:net`. */
+export type Program<T> = (globals: Globals, net: object) => T;
+
+export interface Programs {
+  readonly client: Program<ClientModules>;
+  readonly broker: Program<BrokerModules>;
+}
+
+let current: Promise<Programs> | undefined;
+
+/** Bundles the unmodified sources, once per test file. */
+export function currentPrograms(): Promise<Programs> {
+  current ??= buildPrograms();
+  return current;
+}
+
+/** Bundles the sources. `plugins` can modify the client. */
+export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
+  const client = `
+    export * from "./entries/main.ts";
+    export * from "./entries/admin.ts";
+    export * from "./entries/avro.ts";
+    export { openReader } from "./testing/open-reader.ts";`;
+  return {
+    client: await compile("client", client, plugins),
+    broker: await compile("broker", 'export * from "./testing/start.ts";', []),
+  };
+}
+
+const requireReal = createRequire(import.meta.url);
+
+async function compile<T>(name: string, contents: string, plugins: Plugin[]): Promise<Program<T>> {
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: fileURLToPath(new URL("../../../src", import.meta.url)) },
+    bundle: true,
+    write: false,
+    platform: "node",
+    format: "cjs",
+    // Loading a module from disk would take real time.
+    supported: { "dynamic-import": false },
+    define: { "Math.random": "seededRandom" },
+    logLevel: "error",
+    // These packages use neither timers nor randomness, so all processes can share them.
+    external: ["@bufbuild/protobuf", "@cfworker/json-schema", "@connectrpc/connect-node", "avsc", "protobufjs"],
+    plugins,
+  });
+  const evaluate = compileFunction(outputFiles[0]?.text ?? "", ["module", "require", ...globalNames], {
+    filename: `simulated-${name}.js`,
+  });
+  return (globals, net) => {
+    const module = { exports: {} };
+    const replaced: Record<string, unknown> = { "node:net": net, "node:process": globals.process };
+    evaluate(module, (id: string) => replaced[id] ?? requireReal(id), ...globalNames.map((key) => globals[key]));
+    return module.exports as T;
+  };
+}
