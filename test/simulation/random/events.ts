@@ -1,0 +1,113 @@
+import { topic } from "./messages.ts";
+import { Publisher, plainPublisher } from "./publisher.ts";
+import type { ScenarioEvent } from "./scenario.ts";
+import type { Service } from "./service.ts";
+import type { Actor, Stage } from "./stage.ts";
+
+/** The pause between the repetitions of an event. */
+const repeatAfterMs = { deploy: 3_000, restart: 12_000, reset: 700 };
+
+/** Carries out an event, and resolves when it is over. */
+export async function applyEvent(stage: Stage, services: readonly Service[], event: ScenarioEvent): Promise<void> {
+  const { sim, cluster } = stage;
+  const forMs = "forS" in event ? 1_000 * event.forS : 0;
+  const during = (end: (() => void) | undefined) => sim.sleep(forMs).then(end);
+  const repeat = async (times: number, pauseMs: number, action: () => unknown) => {
+    for (let i = 0; i < times; i++) {
+      await action();
+      await sim.sleep(pauseMs);
+    }
+  };
+
+  switch (event.kind) {
+    case "deploy": {
+      const service = pick(services, event.service);
+      return repeat(event.times, repeatAfterMs.deploy, () =>
+        service.deploy(event.overlapMs, 1_000 * event.stopTimeoutS),
+      );
+    }
+    case "grow":
+      return grow(stage);
+    case "move":
+      return move(stage, pick(stage.partitions(), event.partition));
+    case "kill-broker":
+      return repeat(event.times, repeatAfterMs.restart, () =>
+        failOwner(stage, event.partition, forMs, cluster.kill, cluster.restart),
+      );
+    case "suspend-broker":
+      return failOwner(stage, event.partition, forMs, cluster.suspend, cluster.resume);
+    case "block-sends":
+      return during(cluster.fault({ rpc: "SendMessage", delayMs: 1_000_000_000, times: Number.POSITIVE_INFINITY }));
+    case "crash-replica":
+      return pick(services, event.service).crash(forMs);
+    case "pause-process":
+      return during(pause(stage, pick([...stage.actors], event.process), forMs));
+    case "hang-link":
+      return during(pick([...stage.actors], event.process).application.link.hang());
+    case "reset-link": {
+      const { link } = pick([...stage.actors], event.process).application;
+      return repeat(event.times, repeatAfterMs.reset, () => link.reset());
+    }
+    case "drop-link":
+      return pick([...stage.actors], event.process).application.link.drop();
+    case "token-outage":
+      return during(stage.tokens?.fail(event.outage));
+  }
+}
+
+function pick<T>(choices: readonly T[], index: number): T {
+  return choices[index % choices.length] as T;
+}
+
+async function grow(stage: Stage): Promise<void> {
+  const { sim, history, scenario } = stage;
+  if (scenario.topic.partitions === 0 || history.growths.length > 0) {
+    return;
+  }
+  const added = scenario.topic.partitions;
+  const growth = { partition: `${topic}-part-${added}`, from: sim.now(), to: Number.POSITIVE_INFINITY };
+  history.growths.push(growth);
+  const spec = { ...plainPublisher, listsSubscriptions: true, messages: 8, intervalMs: 200 };
+  const publisher = new Publisher(stage, "grower", spec, { partitions: added + 1, grow: true });
+  await publisher.start();
+  growth.to = sim.now();
+  await publisher.publishAll();
+}
+
+async function move({ cluster, unreachable }: Stage, partition: string): Promise<void> {
+  const owner = cluster.topics().find((state) => state.topic === partition)?.owner ?? 0;
+  const next = (owner + 1) % cluster.urls.length;
+  // An administrator moves topics only in a healthy cluster.
+  if (unreachable.size === 0 && next !== owner) {
+    await cluster.moveTopic(partition, next);
+  }
+}
+
+/** Takes down the owner of a topic, which can also be the request, reply or dead-letter topic. */
+async function failOwner(
+  { sim, cluster, unreachable }: Stage,
+  topicIndex: number,
+  forMs: number,
+  fail: (broker: number) => unknown,
+  recover: (broker: number) => unknown,
+): Promise<void> {
+  const owner = pick(cluster.topics(), topicIndex).owner ?? 0;
+  const url = cluster.urls[owner] as string;
+  // A real cluster needs a majority of its brokers.
+  if (unreachable.size === 0) {
+    unreachable.add(url);
+    await fail(owner);
+    await sim.sleep(forMs);
+    await recover(owner);
+    unreachable.delete(url);
+  }
+}
+
+function pause({ sim }: Stage, { application, record }: Actor, forMs: number): (() => void) | undefined {
+  if (application.state !== "running") {
+    return undefined;
+  }
+  record.pauses.push({ from: sim.now(), to: sim.now() + forMs });
+  application.pause();
+  return () => application.resume();
+}

@@ -1,0 +1,33 @@
+/**
+ * The cases in which an invariant does not hold, each with the place where the manual says so. An exception is either a
+ * broker bug, which applies only if the embedded broker reports that the bug affected this very message or
+ * subscription, or a documented limit. The report counts the exceptions that were used.
+ */
+export const exceptions = {
+  "killed-broker-loses-log": "known-issues.md#message-loss",
+  "cursor-is-stored-late": "known-issues.md#failover",
+  "lag-is-lost": "known-issues.md#message-loss",
+  "lag-stops-subscription": "known-issues.md#message-loss",
+  "resumed-subscription-stops": "known-issues.md#message-loss",
+  "key-shared-loses-messages": "known-issues.md#key-shared-subscriptions",
+  "sixth-delivery-stops-subscription": "known-issues.md#stalled-subscriptions",
+  "redelivery-waits-for-publish": "known-issues.md#stalled-subscriptions",
+  "unread-stream-blocks-topic": "known-issues.md#stalled-subscriptions",
+  "repair deletes the backlog of a stalled subscription": "known-issues.md#automatic-repair",
+  "non-reliable topics deliver only to connected consumers": "reliability.md#delivery-guarantees",
+  "a new partition has no subscriptions at first, before 0.17": "known-issues.md#danube-016-and-earlier",
+  "slow handlers need an exclusive subscription, before 0.17": "known-issues.md#danube-016-and-earlier",
+  "both replicas handle a window of messages during a takeover": "consuming.md#scaling-out",
+  "deduplication state is not shared between processes": "consuming.md#duplicates-and-idempotency",
+  "key-shared subscriptions always warn": "known-issues.md#key-shared-subscriptions",
+  "expired messages are reported": "errors.md#warnings",
+  "failed messages are reported": "errors.md#warnings",
+  "slow work fills the window": "reliability.md#stall-detection",
+  "new partitions may lack subscriptions": "publishing.md#add-partitions",
+} as const;
+
+export type ExceptionName = keyof typeof exceptions;
+
+export function isException(name: string): name is ExceptionName {
+  return Object.hasOwn(exceptions, name);
+}

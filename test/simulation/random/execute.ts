@@ -1,0 +1,123 @@
+import type { Programs } from "../harness/programs.ts";
+import { type Simulation, simulate } from "../harness/simulation.ts";
+import { applyEvent } from "./events.ts";
+import type { History } from "./history.ts";
+import { deadLetterTopic, idIn } from "./messages.ts";
+import { monitor } from "./monitor.ts";
+import { Publisher, plainPublisher } from "./publisher.ts";
+import { RequestReply } from "./requests.ts";
+import type { Scenario } from "./scenario.ts";
+import { Service } from "./service.ts";
+import { Stage } from "./stage.ts";
+
+export interface Execution {
+  readonly history: History;
+  /** A checksum of all network traffic. */
+  readonly trace: number;
+}
+
+/** How long the services must be idle to count as done. Covers a redelivery, and the discovery of a new partition. */
+const idleMs = 75_000;
+/** How long the final messages are published, if the services do not receive them. */
+const resumeLimitMs = 90_000;
+/** How long the services may stay busy after the last fault and the last message. */
+const drainLimitMs = 3_600_000;
+
+export function execute(scenario: Scenario, programs?: Programs): Promise<Execution> {
+  const options = { seed: scenario.seed, limitMs: 4 * drainLimitMs, ...(programs && { programs }) };
+  return simulate(async (sim) => ({ history: await play(sim, scenario), trace: sim.trace() }), options);
+}
+
+async function play(sim: Simulation, scenario: Scenario): Promise<History> {
+  const stage = await Stage.start(sim, scenario);
+  const { history } = stage;
+  void monitor(stage);
+
+  const services = scenario.services.map((_, index) => new Service(stage, index));
+  const publishers = scenario.publishers.map((spec, index) => new Publisher(stage, `publisher-${index}`, spec));
+  const requestReply = scenario.requester && new RequestReply(stage, scenario.requester);
+  for (const application of [...services, ...publishers, requestReply]) {
+    await application?.start();
+  }
+
+  history.startedAt = sim.now();
+  await Promise.all([
+    ...publishers.map((publisher) => publisher.publishAll()),
+    requestReply?.requestAll(),
+    ...scenario.events.map((event) => sim.sleep(1_000 * event.atS).then(() => applyEvent(stage, services, event))),
+  ]);
+  await untilIdle(stage, idleMs);
+  history.quietAt = sim.now();
+
+  await Promise.all([
+    publishUntilReceived(stage),
+    ...publishers.map((publisher, index) => publisher.publish(scenario.publishers[index]?.messages ?? 0)),
+    requestReply?.request("final"),
+  ]);
+  await untilIdle(stage, isEverythingHandled(stage) ? 2_000 : idleMs);
+  history.endedAt = sim.now();
+
+  await Promise.all(services.map((service) => service.stop()));
+  await Promise.all([...stage.actors].map((actor) => stage.exit(actor)));
+  recordBrokerState(stage);
+  return history;
+}
+
+/** Waits until no handler has run for `quietMs`, or until nothing is left to handle. */
+async function untilIdle(stage: Stage, quietMs: number): Promise<void> {
+  const { sim, history } = stage;
+  const startedAt = sim.now();
+  for (let busyAt = startedAt; sim.now() < startedAt + drainLimitMs; await sim.sleep(1_000)) {
+    for (const { endedAt, process } of history.attempts) {
+      busyAt = Math.max(busyAt, endedAt ?? process.stoppedAt ?? sim.now());
+    }
+    // Stall reports and late duplicates need time to appear, even if every message has been handled.
+    if (sim.now() - busyAt >= Math.min(quietMs, isEverythingHandled(stage) ? 35_000 : quietMs)) {
+      return;
+    }
+  }
+  throw new Error(`the services are still busy ${drainLimitMs} ms after the last message`);
+}
+
+function isEverythingHandled({ history: { sends, attempts }, scenario }: Stage): boolean {
+  const succeeded = attempts.filter(({ result }) => result === "succeeded");
+  return (
+    new Set(succeeded.map(({ id, subscription }) => id + subscription)).size >= sends.length * scenario.services.length
+  );
+}
+
+/** Publishes to every partition once a second, until every service has received such a message from each partition. */
+async function publishUntilReceived(stage: Stage): Promise<void> {
+  const { sim, history, scenario } = stage;
+  const partitions = stage.partitions().length;
+  const publisher = new Publisher(stage, "final", plainPublisher);
+  await publisher.start();
+  const pending: Promise<void>[] = [];
+  const received = () =>
+    new Set(
+      history.attempts
+        .filter(({ id }) => id.startsWith("final/"))
+        .map(({ id, subscription }) => `${subscription} ${Number(id.split("/")[1]) % partitions}`),
+    );
+  const deadline = sim.now() + resumeLimitMs;
+  while (received().size < partitions * scenario.services.length && sim.now() < deadline) {
+    for (let i = 0; i < partitions; i++) {
+      pending.push(publisher.publish(pending.length));
+    }
+    await sim.sleep(1_000);
+  }
+  await Promise.all(pending);
+}
+
+function recordBrokerState(stage: Stage): void {
+  const { cluster, history } = stage;
+  for (const topic of stage.partitions()) {
+    history.stored.push(...cluster.messages(topic).map(({ payload }) => ({ id: idIn(payload), topic })));
+  }
+  for (const { payload, attributes } of cluster.messages(deadLetterTopic)) {
+    history.deadLetters.push({ id: idIn(payload), subscription: attributes["x-original-subscription"] ?? "" });
+  }
+  for (const { messages, ...loss } of cluster.losses) {
+    history.losses.push({ ...loss, ids: new Set(messages().map(({ message }) => idIn(message.payload))) });
+  }
+}

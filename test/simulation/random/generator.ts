@@ -1,0 +1,136 @@
+// Values shrink towards the first choice, which is therefore the simplest one.
+import * as fc from "fast-check";
+import type {
+  ClusterSpec,
+  PublisherSpec,
+  RequesterSpec,
+  Scenario,
+  ScenarioEvent,
+  ServiceSpec,
+  TopicSpec,
+} from "./scenario.ts";
+
+/** Repeat a choice to make it more likely. */
+const oneOf = fc.constantFrom;
+const rarely = oneOf(false, false, false, true);
+const often = oneOf(false, true);
+const link = oneOf("lan", "lan", "lan", "wan", "dsl", "mobile");
+const index = fc.nat(5);
+const outageS = oneOf(1, 3, 8, 15, 25, 45, 90);
+
+const cluster: fc.Arbitrary<ClusterSpec> = fc.record({
+  generation: oneOf("0.19", "0.17", "0.15", "0.15"),
+  brokers: oneOf(1, 3, 3),
+  bugs: often,
+  tokenLifetimeS: oneOf(null, null, 10, 60),
+});
+
+const topic: fc.Arbitrary<TopicSpec> = fc.record({
+  dispatch: oneOf(...Array<"reliable">(9).fill("reliable"), "non-reliable"),
+  partitions: oneOf(0, 0, 2, 3),
+  hasSchema: rarely,
+});
+
+const publisher: fc.Arbitrary<PublisherSpec> = fc.record({
+  link,
+  lifetime: oneOf("long", "long", "long", "per-message"),
+  order: oneOf("partition", "key", "none"),
+  resend: oneOf("always", "always", "always", "never"),
+  deduplicate: often,
+  listsSubscriptions: rarely,
+  timeoutS: oneOf(60, 60, 60, 5),
+  messages: oneOf(1, 5, 15, 40, 80, 80, 150, 400),
+  intervalMs: oneOf(0, 20, 100, 300, 1_000, 3_000, 15_000),
+  bytes: oneOf(0, 0, 0, 0, 2_000, 32_768, 524_288),
+  keys: oneOf(0, 1, 3, 50),
+  ttlS: oneOf(null, null, null, 1, 20),
+  resendAfterS: oneOf(null, null, null, 0, 10),
+});
+
+const service: fc.Arbitrary<ServiceSpec> = fc.record({
+  link,
+  type: oneOf("shared", "shared", "shared", "exclusive", "exclusive", "failover", "key-shared"),
+  replicas: oneOf(1, 1, 2, 3),
+  admin: often,
+  deadLetter: often,
+  reader: oneOf("run", "run", "run", "loop"),
+  concurrency: oneOf(1, 4, 10),
+  order: oneOf("key", "partition", "none"),
+  slowJobMs: oneOf(50, 500, 4_000, 12_000, 25_000, 40_000, 60_000),
+  slowJobs: oneOf(0, 0, 1, 4, 12, 30),
+  spread: often,
+  failures: oneOf("none", "none", "transient", "persistent"),
+});
+
+const requester: fc.Arbitrary<RequesterSpec> = fc.record({
+  link,
+  requests: oneOf(1, 10, 60),
+  intervalMs: oneOf(0, 500, 2_000),
+  timeoutS: oneOf(30, 10),
+  replyMs: oneOf(0, 2_000),
+});
+
+const atS = fc.oneof(fc.nat(10), fc.nat(40), fc.nat(120));
+const eventOf = <const Kind, Fields>(kind: Kind, fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }) =>
+  fc.tuple(atS, fc.record<Fields>(fields)).map(([atS, values]) => ({ atS, kind, ...values }));
+
+const deploy = eventOf("deploy", {
+  service: index,
+  overlapMs: fc.nat(80).map((tenths) => 100 * tenths),
+  stopTimeoutS: oneOf(0, 5, 20),
+  times: oneOf(1, 1, 3),
+});
+const operation: fc.Arbitrary<ScenarioEvent> = fc.oneof({ arbitrary: deploy, weight: 4 }, eventOf("grow", {}));
+
+const fault: fc.Arbitrary<ScenarioEvent> = fc.oneof(
+  eventOf("reset-link", { process: index, times: oneOf(1, 1, 8) }),
+  eventOf("drop-link", { process: index }),
+  eventOf("hang-link", { process: index, forS: outageS }),
+  eventOf("pause-process", { process: index, forS: outageS }),
+  eventOf("crash-replica", { service: index, forS: outageS }),
+  eventOf("move", { partition: index }),
+  { arbitrary: eventOf("kill-broker", { partition: index, forS: outageS, times: oneOf(1, 1, 3) }), weight: 2 },
+  eventOf("suspend-broker", { partition: index, forS: outageS }),
+  eventOf("block-sends", { forS: outageS }),
+  eventOf("token-outage", { outage: oneOf("error", "no-token", "hang"), forS: outageS }),
+);
+
+/** Half of the scenarios have no fault, because the strictest invariants apply to those. */
+const events = fc
+  .tuple(fc.array(operation, { maxLength: 2 }), often, fc.array(fault, { minLength: 1, maxLength: 4 }))
+  .map(([operations, hasFaults, faults]) => [...operations, ...(hasFaults ? faults : [])]);
+
+export const scenarios: fc.Arbitrary<Scenario> = fc
+  .record({
+    seed: fc.noShrink(fc.nat(9_999)),
+    cluster,
+    topic,
+    publishers: fc.array(publisher, { minLength: 1, maxLength: 2 }),
+    services: fc.array(service, { minLength: 1, maxLength: 2 }),
+    requester: fc.tuple(rarely, requester).map(([isPresent, spec]) => (isPresent ? spec : null)),
+    events,
+  })
+  .map(feasible);
+
+const maxBytesPerPublisher = 6_000_000;
+const maxPublishingMs = 300_000;
+const maxSlowWorkMs = 400_000;
+
+/** Removes the combinations that no client could handle, and bounds the cost of a scenario. */
+function feasible(scenario: Scenario): Scenario {
+  // On this link, a window of large messages would take longer than the broker's acknowledgement timeout.
+  const hasSlowDownlink = scenario.services.some(({ link }) => link === "mobile");
+  const publishers = scenario.publishers.map((spec) => {
+    // Without `ready()` or with a short timeout, only small messages are sure to get through in time.
+    const isImpatient = spec.lifetime === "per-message" || spec.timeoutS < 60;
+    const bytes = Math.min(spec.bytes, isImpatient ? 2_000 : hasSlowDownlink ? 8_192 : spec.bytes);
+    const intervalMs = isImpatient && spec.link !== "lan" ? Math.max(spec.intervalMs, 1_000) : spec.intervalMs;
+    const limit = Math.min(maxBytesPerPublisher / bytes, maxPublishingMs / intervalMs);
+    return { ...spec, bytes, intervalMs, messages: Math.min(spec.messages, Math.floor(limit)) };
+  });
+  const services = scenario.services.map((spec) => ({
+    ...spec,
+    slowJobs: Math.min(spec.slowJobs, Math.floor(maxSlowWorkMs / spec.slowJobMs)),
+  }));
+  return { ...scenario, publishers, services };
+}

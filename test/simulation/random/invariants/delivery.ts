@@ -1,0 +1,152 @@
+import { type ExceptionName, isException } from "../exceptions.ts";
+import { isAcknowledged, type LossRecord, type Send, type StallRecord } from "../history.ts";
+import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
+
+/** Consumers tolerate this much clock skew before they skip an expired message. */
+const skewMs = 2_000;
+
+/** Every acknowledged message reaches a successful handler or a dead letter, or expires. */
+export function* messagesAreDelivered(analysis: Analysis): Iterable<Violation> {
+  const { quietAt, sends } = analysis.history;
+  for (const service of analysis.services) {
+    const { subscription } = service;
+    for (const send of sends.filter(isAcknowledged)) {
+      const at = completedAt(analysis, service, send);
+      if (at === undefined && !mayHaveExpired(analysis, service, send)) {
+        const message = `${subscription} never handled ${send.id}, acknowledged at ${seconds(send.settledAt)}`;
+        yield { kind: "message lost", subscription, send, message, exception: excuseLoss(analysis, service, send) };
+      } else if (at !== undefined && at > quietAt && send.startedAt < quietAt) {
+        const message = `${subscription} handled ${send.id} only after a later publish, at ${seconds(at)}`;
+        const exception = excuseStall(analysis, service, send, quietAt);
+        yield { kind: "message stalled", subscription, send, message, exception };
+      }
+    }
+  }
+}
+
+/** When the service had finished with the message, or with another one that has the same `deduplicationId`. */
+export function completedAt(analysis: Analysis, service: ServiceHistory, { id }: Send): number | undefined {
+  const times = analysis
+    .equivalentIds(id)
+    .flatMap((equivalent) => service.attemptsById.get(equivalent) ?? [])
+    .filter(
+      ({ result, id: attempted }) => result === "succeeded" || (attempted === id && service.deadLetterIds.has(id)),
+    )
+    .map(({ endedAt }) => endedAt ?? Number.POSITIVE_INFINITY);
+  return times.length > 0 ? Math.min(...times) : undefined;
+}
+
+/** Without faults, a message has not expired if its consumer had nothing else to do while it was still valid. */
+function mayHaveExpired({ isHealthy, scenario }: Analysis, service: ServiceHistory, send: Send): boolean {
+  const { expiresAt, settledAt = 0 } = send;
+  if (expiresAt === undefined) {
+    return false;
+  }
+  const { slowJobs, failures, link } = service.spec;
+  const isPrompt = isHealthy && scenario.events.length === 0 && slowJobs === 0 && failures === "none" && link === "lan";
+  return !isPrompt || expiresAt - settledAt < 500;
+}
+
+function excuseLoss(analysis: Analysis, service: ServiceHistory, send: Send): ExceptionName | undefined {
+  const { scenario, history, storedById, hasFaults } = analysis;
+  if (scenario.topic.dispatch === "non-reliable") {
+    const isConnected = !hasFaults && scenario.events.length === 0 && service.spec.link === "lan";
+    const isParked = service.attemptsById.has(send.id);
+    return isConnected && !isParked ? undefined : "non-reliable topics deliver only to connected consumers";
+  }
+  const isEarly = history.growths.some(
+    ({ partition, to }) => storedById.get(send.id)?.[0]?.topic === partition && send.startedAt < to,
+  );
+  if (isEarly && scenario.cluster.generation === "0.15") {
+    return "a new partition has no subscriptions at first, before 0.17";
+  }
+  const excuses = history.losses
+    .filter(({ subscription, ids }) => subscription === service.subscription && ids.has(send.id))
+    .map((loss) => excuseFor(loss));
+  return excuses.find(Boolean) ?? excuseStall(analysis, service, send, history.endedAt);
+}
+
+function excuseFor(loss: LossRecord): ExceptionName | undefined {
+  if (loss.cause === "deletion") {
+    return isDead(loss) ? "repair deletes the backlog of a stalled subscription" : undefined;
+  }
+  return isException(loss.cause) ? loss.cause : undefined;
+}
+
+/** Whether a deleted subscription would not have resumed by itself. */
+function isDead({ stalledBy }: LossRecord): boolean {
+  return ["resumed-subscription-stops", "cursor-is-stored-late", "sixth-delivery-stops-subscription"].includes(
+    stalledBy ?? "",
+  );
+}
+
+function excuseStall(analysis: Analysis, service: ServiceHistory, send: Send, at: number): ExceptionName | undefined {
+  const partitions = analysis.storedById.get(send.id)?.map(({ topic }) => topic) ?? [];
+  const stall = partitions
+    .flatMap((topic) => analysis.stallsAt(at, topic, service.subscription))
+    .find((one) => isUnavoidable(analysis, service, one));
+  if (stall) {
+    return stall.subscription === undefined ? "unread-stream-blocks-topic" : (stall.bug as ExceptionName);
+  }
+  return undefined;
+}
+
+/** Whether the manual says that the client cannot work around the stall. */
+function isUnavoidable(analysis: Analysis, service: ServiceHistory, { bug, subscription, to }: StallRecord): boolean {
+  const { scenario, history, hasFaults } = analysis;
+  const { admin, type } = service.spec;
+  const repairs = admin && scenario.cluster.generation === "0.15" && type !== "key-shared";
+  if (subscription === undefined) {
+    // The topic is blocked by a subscription, whose own stall is checked.
+    return true;
+  }
+  switch (bug) {
+    case "cursor-is-stored-late":
+    case "resumed-subscription-stops":
+      // A repair begins only when a new message shows that the subscription is stalled.
+      return !repairs || to + 1_000 < history.endedAt;
+    case "sixth-delivery-stops-subscription":
+      return !repairs && (hasFaults || analysis.lacksLeases(service));
+    case "redelivery-waits-for-publish":
+      // A lone consumer avoids the bug by acknowledging the newest message last.
+      return hasFaults || service.processes.length > 1;
+    case "lag-stops-subscription":
+      return true;
+    default:
+      return false;
+  }
+}
+
+/** The client deletes a service's subscription only if a broker bug has stalled it for good. */
+export function* onlyDeadSubscriptionsAreDeleted({ history, services }: Analysis): Iterable<Violation> {
+  for (const loss of history.losses) {
+    const { cause, subscription, topic, at, ids } = loss;
+    if (cause === "deletion" && !isDead(loss) && services.some((service) => service.subscription === subscription)) {
+      const message = `${subscription} on ${topic} was deleted at ${seconds(at)}, with a backlog of ${ids.size}`;
+      yield { kind: "working subscription deleted", subscription, message };
+    }
+  }
+}
+
+/** Handlers receive what was sent, and not after it has expired. Only a failed message becomes a dead letter. */
+export function* deliveriesAreValid({ services, sendsById }: Analysis): Iterable<Violation> {
+  for (const { subscription, attempts, attemptsById, deadLetterIds } of services) {
+    for (const { id, isIntact, number, startedAt } of attempts) {
+      const send = sendsById.get(id) as Send;
+      if (!isIntact) {
+        yield { kind: "payload changed", subscription, send, message: `${subscription} received a damaged ${id}` };
+      }
+      if (number === 1 && startedAt > (send.expiresAt ?? startedAt) + skewMs + 1) {
+        const message = `${subscription} started ${id} at ${seconds(startedAt)}, expired at ${seconds(send.expiresAt)}`;
+        yield { kind: "expired message handled", subscription, send, message };
+      }
+    }
+    for (const id of deadLetterIds) {
+      const failures = attemptsById.get(id)?.filter(({ result }) => result !== "succeeded").length ?? 0;
+      if (failures < 4) {
+        const message = `${subscription} dead-lettered ${id} after ${failures} failed attempt(s)`;
+        yield { kind: "early dead letter", subscription, message };
+      }
+    }
+  }
+}

@@ -1,0 +1,133 @@
+import type { ExceptionName } from "../exceptions.ts";
+import { type Attempt, isAcknowledged, type Send } from "../history.ts";
+import { isExclusive } from "../scenario.ts";
+import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
+
+/** The number of unacknowledged messages that brokers allow per partition. */
+const windowSize = 10;
+
+/** Without a fault, no message is handled twice. With a deduplication ID, not even with a fault, in one process. */
+export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation> {
+  const { sendsById, isHealthy, storedById } = analysis;
+  for (const service of analysis.services) {
+    const { subscription } = service;
+    const successes = service.attempts.filter(({ result }) => result === "succeeded");
+    const overlaps = new Map<string, number>();
+    for (const [first, ...repeats] of Map.groupBy(successes, ({ id }) => sendsById.get(id)?.eventId).values()) {
+      for (const [index, repeat] of repeats.entries()) {
+        const send = sendsById.get(repeat.id) as Send;
+        const earlier = [first as Attempt, ...repeats.slice(0, index)];
+        const hasId = send.spec.deduplicate || send.spec.resendAfterS !== null;
+        const message = `${repeat.process.name} handled ${repeat.id} again at ${seconds(repeat.startedAt)}`;
+        if (hasId && earlier.some(({ process }) => process === repeat.process)) {
+          yield { kind: "duplicate not discarded", subscription, send, message };
+        } else if (isHealthy) {
+          const takeover = `${repeat.process.name} ${storedById.get(repeat.id)?.[0]?.topic}`;
+          const isResend = earlier.every(({ id }) => id !== repeat.id);
+          overlaps.set(takeover, (overlaps.get(takeover) ?? 0) + (isResend ? 0 : 1));
+          const exception = isResend
+            ? "deduplication state is not shared between processes"
+            : excuseDuplicate(analysis, service, repeat, earlier, overlaps.get(takeover) ?? 0);
+          yield { kind: "duplicate without a fault", subscription, send, message, exception };
+        }
+      }
+    }
+  }
+}
+
+function excuseDuplicate(
+  analysis: Analysis,
+  service: ServiceHistory,
+  repeat: Attempt,
+  earlier: readonly Attempt[],
+  countInTakeover: number,
+): ExceptionName | undefined {
+  if (earlier.some(({ process }) => process === repeat.process)) {
+    return undefined;
+  }
+  if (analysis.lacksLeases(service)) {
+    return "slow handlers need an exclusive subscription, before 0.17";
+  }
+  const isDeployed = service.processes.length > service.spec.replicas;
+  return isExclusive(service.spec) && isDeployed && countInTakeover <= windowSize
+    ? "both replicas handle a window of messages during a takeover"
+    : undefined;
+}
+
+/** A message is not started before the previous message of its partition or key has had its last attempt. */
+export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
+  const { history, sendsById, storedById } = analysis;
+  for (const service of analysis.services) {
+    const { subscription, attemptsById } = service;
+    const previousOf = new Map<string, Attempt>();
+    for (const stored of history.stored) {
+      const send = sendsById.get(stored.id) as Send;
+      const scope = orderScope(analysis, service, send);
+      const [first] = attemptsById.get(send.id) ?? [];
+      // A message that timed out, was stored twice or was resent may take the place of either copy.
+      const isUnique = storedById.get(send.id)?.length === 1 && analysis.equivalentIds(send.id).length === 1;
+      if (scope === undefined || !first || !isUnique || !isAcknowledged(send) || isLostByBug(analysis, send)) {
+        continue;
+      }
+      const previous = previousOf.get(`${stored.topic} ${scope}`);
+      previousOf.set(`${stored.topic} ${scope}`, first);
+      if (previous && overtakes(service, first, previous)) {
+        const message = `${first.process.name} started ${send.id} at ${seconds(first.startedAt)}, ahead of ${previous.id}`;
+        const exception = analysis.lacksLeases(service) && !isExclusive(service.spec) && service.processes.length > 1;
+        yield {
+          kind: "handling order",
+          subscription,
+          send,
+          message,
+          exception: exception ? "slow handlers need an exclusive subscription, before 0.17" : undefined,
+        };
+      }
+    }
+  }
+}
+
+/** Returns the group within a partition in which the manual promises order, if it does. */
+function orderScope({ scenario }: Analysis, { spec, processes }: ServiceHistory, { key }: Send): string | undefined {
+  const isLoop = spec.reader === "loop";
+  if ((spec.type === "shared" && processes.length > 1) || (!isLoop && spec.order === "none")) {
+    return undefined;
+  }
+  if (spec.type === "key-shared") {
+    return scenario.topic.dispatch === "reliable" ? key : undefined;
+  }
+  return isLoop || spec.order === "partition" ? "" : (key ?? "");
+}
+
+function overtakes({ spec, attempts, attemptsById }: ServiceHistory, first: Attempt, previous: Attempt): boolean {
+  if (attempts.indexOf(first) < attempts.indexOf(previous)) {
+    return true;
+  }
+  // In a loop, later messages overtake a nacked one. In `run`, they overtake a parked one, which failed four times.
+  const own = attemptsById.get(previous.id)?.filter(({ process }) => process === first.process) ?? [];
+  const running = own.find(({ startedAt, endedAt = Number.POSITIVE_INFINITY }) => {
+    return startedAt < first.startedAt && first.startedAt < endedAt;
+  });
+  const retry = own.find((one) => attempts.indexOf(one) > attempts.indexOf(first) && one.number > 1 && one.number <= 4);
+  return running !== undefined || (spec.reader === "run" && retry !== undefined);
+}
+
+function isLostByBug({ history }: Analysis, { id }: Send): boolean {
+  return history.losses.some(({ ids }) => ids.has(id));
+}
+
+/** A process runs no more handlers at a time than `concurrency` allows. */
+export function* concurrencyIsLimited({ services }: Analysis): Iterable<Violation> {
+  for (const { spec, subscription, attempts } of services) {
+    const limit = spec.reader === "loop" ? 1 : spec.concurrency;
+    for (const [process, own] of Map.groupBy(attempts, (attempt) => attempt.process)) {
+      let running: Attempt[] = [];
+      for (const attempt of own) {
+        running = [...running.filter(({ endedAt }) => endedAt === undefined || endedAt > attempt.startedAt), attempt];
+        if (running.length > limit) {
+          const message = `${process.name} ran ${running.length} handlers at ${seconds(attempt.startedAt)}`;
+          yield { kind: "too many handlers", subscription, message };
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,92 @@
+import type { Warning } from "../../harness/process.ts";
+import type { ExceptionName } from "../exceptions.ts";
+import type { ProcessRecord } from "../history.ts";
+import { type Analysis, seconds, type Violation } from "./analysis.ts";
+
+export function warningsOf({ events }: ProcessRecord): Warning[] {
+  return events.filter((event) => event.type === "warning");
+}
+
+export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Violation> {
+  for (const process of analysis.isHealthy ? analysis.history.processes : []) {
+    for (const warning of warningsOf(process)) {
+      yield {
+        kind: `healthy application warned ${warning.code}`,
+        process,
+        subscription: process.subscription,
+        message: `${process.name} at ${seconds(warning.at)}: ${warning.message}`,
+        exception: excuseWarning(analysis, process, warning),
+      };
+    }
+  }
+}
+
+function excuseWarning(analysis: Analysis, process: ProcessRecord, { code }: Warning): ExceptionName | undefined {
+  const { scenario, history, services } = analysis;
+  const service = services.find(({ subscription }) => subscription === process.subscription);
+  const hasFailures = service?.attempts.some(({ result }) => result === "failed");
+  const hasExpired = history.sends.some(
+    ({ id, expiresAt }) =>
+      expiresAt !== undefined && !service?.attemptsById.get(id)?.some(({ endedAt = expiresAt }) => endedAt < expiresAt),
+  );
+  switch (code) {
+    case "WINDOW_BLOCKED":
+      return service?.spec.slowJobs ? "slow work fills the window" : undefined;
+    case "KEY_SHARED_UNRELIABLE":
+      return service?.spec.type === "key-shared" ? "key-shared subscriptions always warn" : undefined;
+    case "DEAD_LETTERED":
+    case "MESSAGE_SET_ASIDE":
+      return hasFailures ? "failed messages are reported" : undefined;
+    case "MESSAGES_EXPIRED":
+    case "MESSAGES_MISSED":
+    case "JOB_EXPIRED":
+      return service && hasExpired ? "expired messages are reported" : undefined;
+    case "SUBSCRIPTION_MISSING": {
+      const cannotCopy = scenario.cluster.generation === "0.15" || scenario.topic.dispatch === "non-reliable";
+      return history.growths.length > 0 && cannotCopy ? "new partitions may lack subscriptions" : undefined;
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** A healthy application is always ready. Any other is live throughout, and ready once the faults have ended. */
+export function* applicationsAreReady({ history, isHealthy }: Analysis): Iterable<Violation> {
+  const isStalled = history.bugStalls.some(({ subscription, to }) => !subscription && to + 15_000 > history.endedAt);
+  for (const process of history.processes) {
+    const { name, subscription, samples } = process;
+    const report = (kind: string, { at, reasons }: (typeof samples)[number]): Violation => {
+      return { kind, process, subscription, message: `${name} at ${seconds(at)}: ${reasons.join("; ")}` };
+    };
+    const dead = samples.find(({ live }) => !live);
+    const unready = samples.find(({ ready }) => !ready);
+    const last = samples.at(-1);
+    if (dead) {
+      yield report("not live", dead);
+    } else if (unready && isHealthy) {
+      yield report("healthy application not ready", unready);
+    } else if (last && !last.ready && last.at + 1_000 >= history.endedAt) {
+      yield {
+        ...report("readiness did not return", last),
+        exception: isStalled ? "unread-stream-blocks-topic" : undefined,
+      };
+    }
+  }
+}
+
+/** Subscriptions outlast every fault. Without a fault, every other call succeeds too. */
+export function* callsDoNotFail({ history, isHealthy }: Analysis): Iterable<Violation> {
+  for (const { process, call, error, at } of history.errors) {
+    if (call === "consume" || isHealthy) {
+      const message = `${process.name} at ${seconds(at)}: ${error.message}`;
+      yield { kind: `${call} failed with ${error.code ?? error.name}`, process, message };
+    }
+  }
+}
+
+export function* closeReleasesEverything({ history }: Analysis): Iterable<Violation> {
+  for (const process of history.processes.filter(({ leakedHandles }) => leakedHandles > 0)) {
+    const message = `${process.leakedHandles} handle(s) keep ${process.name} alive after close()`;
+    yield { kind: "handle left open", process, message };
+  }
+}

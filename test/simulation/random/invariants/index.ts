@@ -1,0 +1,38 @@
+import type { History } from "../history.ts";
+import { Analysis, type Invariant, type Violation } from "./analysis.ts";
+import * as delivery from "./delivery.ts";
+import * as handling from "./handling.ts";
+import * as health from "./health.ts";
+import * as reports from "./reports.ts";
+import * as requests from "./requests.ts";
+import * as sends from "./sends.ts";
+
+/** The guarantees of the manual. */
+const invariants: readonly Invariant[] = [
+  sends.sendsSettleInTime,
+  sends.outcomesAreTrue,
+  sends.sendsSucceed,
+  sends.sendsAreRetried,
+  sends.publishOrderHolds,
+  sends.keysKeepTheirPartition,
+  delivery.onlyDeadSubscriptionsAreDeleted,
+  delivery.messagesAreDelivered,
+  delivery.deliveriesAreValid,
+  handling.messagesAreHandledOnce,
+  handling.handlingOrderHolds,
+  handling.concurrencyIsLimited,
+  requests.requestsAreAnswered,
+  health.callsDoNotFail,
+  health.healthyApplicationsAreSilent,
+  health.applicationsAreReady,
+  health.closeReleasesEverything,
+  reports.sendStallsAreReported,
+  reports.consumerStallsAreReported,
+  reports.bugStallsAreReported,
+  reports.lossesAreReported,
+];
+
+export function checkInvariants(history: History): { analysis: Analysis; violations: Violation[] } {
+  const analysis = new Analysis(history);
+  return { analysis, violations: invariants.flatMap((invariant) => [...invariant(analysis)]) };
+}

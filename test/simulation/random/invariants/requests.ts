@@ -1,0 +1,27 @@
+import type { ExceptionName } from "../exceptions.ts";
+import { requestTopic } from "../messages.ts";
+import { replyTo } from "../requests.ts";
+import { type Analysis, pausedMs, seconds, type Violation } from "./analysis.ts";
+
+/** Requests settle in time with their own reply. They succeed without a fault, and again once the faults have ended. */
+export function* requestsAreAnswered({ history, scenario, isHealthy }: Analysis): Iterable<Violation> {
+  const timeoutMs = 1_000 * (scenario.requester?.timeoutS ?? 0);
+  for (const { text, process, startedAt, settledAt = Number.POSITIVE_INFINITY, reply, error } of history.requests) {
+    const paused = pausedMs(process, startedAt, settledAt);
+    if (settledAt - startedAt > timeoutMs + 50 + (paused > 0 ? paused + 5_000 : 0)) {
+      yield { kind: "request settled late", message: `${text} settled after ${seconds(settledAt - startedAt)}` };
+    }
+    if (!error && reply !== replyTo(text)) {
+      yield { kind: "wrong reply", message: `${text} received the reply "${reply}"` };
+    }
+    if (error && (isHealthy || startedAt >= history.quietAt)) {
+      // The service has no `admin`, so nothing repairs its subscription.
+      const stall = history.bugStalls.find(({ topic, to }) => topic === requestTopic && to >= startedAt);
+      yield {
+        kind: isHealthy ? "healthy request failed" : "requests did not resume",
+        message: `${text} failed at ${seconds(settledAt)}: ${error.message}`,
+        exception: stall?.bug === "new-subscription-waits-for-publish" ? undefined : (stall?.bug as ExceptionName),
+      };
+    }
+  }
+}

@@ -1,0 +1,120 @@
+// A random scenario is plain data, so that it can be shrunk, stored and replayed.
+import type { LinkShape } from "../harness/link.ts";
+import type { OutageKind } from "../harness/token-service.ts";
+
+export interface Scenario {
+  /** Seeds the randomness inside the processes, such as backoff jitter. */
+  seed: number;
+  cluster: ClusterSpec;
+  topic: TopicSpec;
+  publishers: PublisherSpec[];
+  /** Each service has its own subscription to the topic. */
+  services: ServiceSpec[];
+  requester: RequesterSpec | null;
+  events: ScenarioEvent[];
+}
+
+export interface ClusterSpec {
+  generation: "0.19" | "0.17" | "0.15";
+  brokers: number;
+  /** Whether the brokers have all known bugs of their version. */
+  bugs: boolean;
+  /** `null` if the brokers require no token. */
+  tokenLifetimeS: number | null;
+}
+
+export interface TopicSpec {
+  dispatch: "reliable" | "non-reliable";
+  /** 0 if the topic is not partitioned. */
+  partitions: number;
+  hasSchema: boolean;
+}
+
+export interface PublisherSpec {
+  link: LinkName;
+  /** A `"per-message"` publisher creates and closes a producer for each message, like a serverless function. */
+  lifetime: "long" | "per-message";
+  order: "partition" | "key" | "none";
+  resend: "always" | "never";
+  deduplicate: boolean;
+  /** Whether the producer lists the services in its `subscriptions` option. */
+  listsSubscriptions: boolean;
+  timeoutS: number;
+  messages: number;
+  intervalMs: number;
+  bytes: number;
+  /** Number of distinct keys. With 0, messages have no key. */
+  keys: number;
+  /** The time to live of every third message. */
+  ttlS: number | null;
+  /** If set, messages have a `deduplicationId`, and every other one is sent again after this time, as by an outbox. */
+  resendAfterS: number | null;
+}
+
+export interface ServiceSpec {
+  link: LinkName;
+  type: "shared" | "exclusive" | "failover" | "key-shared";
+  replicas: number;
+  admin: boolean;
+  deadLetter: boolean;
+  reader: "run" | "loop";
+  concurrency: number;
+  order: "key" | "partition" | "none";
+  /** The duration of a slow job. Other jobs take no time. */
+  slowJobMs: number;
+  /** Number of slow jobs. They are the first messages of each publisher, or every tenth if `spread` is set. */
+  slowJobs: number;
+  spread: boolean;
+  /** What happens to every seventh message: one failed attempt, or enough to exhaust the retries. */
+  failures: "none" | "transient" | "persistent";
+}
+
+export interface RequesterSpec {
+  link: LinkName;
+  requests: number;
+  intervalMs: number;
+  timeoutS: number;
+  /** The time that the service needs to reply. */
+  replyMs: number;
+}
+
+/** Indexes such as `service` wrap around, so that an event stays valid while its scenario shrinks. */
+export type ScenarioEvent = { atS: number } & (Operation | Fault);
+
+/** Routine operations. An application that sees only these counts as healthy. */
+export type Operation =
+  /** Replaces each replica in turn. The old replica begins to stop `overlapMs` after the new one has started. */
+  | { kind: "deploy"; service: number; overlapMs: number; stopTimeoutS: number; times: number }
+  /** Adds a partition, and publishes to it. */
+  | { kind: "grow" };
+
+export type Fault =
+  | { kind: "move"; partition: number }
+  | { kind: "kill-broker"; partition: number; forS: number; times: number }
+  | { kind: "suspend-broker"; partition: number; forS: number }
+  /** The brokers respond to every call except SendMessage, as with a hung disk. */
+  | { kind: "block-sends"; forS: number }
+  | { kind: "crash-replica"; service: number; forS: number }
+  | { kind: "pause-process"; process: number; forS: number }
+  | { kind: "hang-link"; process: number; forS: number }
+  | { kind: "reset-link"; process: number; times: number }
+  | { kind: "drop-link"; process: number }
+  | { kind: "token-outage"; outage: OutageKind; forS: number };
+
+export type LinkName = "lan" | "wan" | "dsl" | "mobile";
+
+export const links: Readonly<Record<LinkName, LinkShape>> = {
+  lan: {},
+  wan: { rttMs: 150, upMbit: 100, downMbit: 100 },
+  dsl: { rttMs: 40, upMbit: 1, downMbit: 8 },
+  mobile: { rttMs: 300, upMbit: 1, downMbit: 1 },
+};
+
+export function isFault({ kind }: ScenarioEvent): boolean {
+  return kind !== "deploy" && kind !== "grow";
+}
+
+/** Whether one consumer at a time receives all messages of a partition. */
+export function isExclusive({ type }: ServiceSpec): boolean {
+  return type === "exclusive" || type === "failover";
+}
