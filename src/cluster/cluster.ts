@@ -31,6 +31,8 @@ export interface Cluster {
   readonly sweeper: Sweeper;
   readonly backoff: Backoff;
   readonly attemptTimeoutMs: number;
+  /** Aborted by `close`. Ends the work that deliberately outlasts its caller. */
+  readonly closed: AbortSignal;
   /** Closes all connections and stops the cluster's timers. Idempotent. */
   close(): void;
 }
@@ -88,6 +90,7 @@ export function createCluster(
   const ownership = createOwnership(createLookup({ ...options, seeds, addressing, brokers, events }), events, sweeper);
   const shape = createShapeLookup({ ...options, seeds, brokers });
   const stalls = createStallMonitor(events);
+  const closed = new AbortController();
   return {
     seeds,
     outages,
@@ -100,7 +103,9 @@ export function createCluster(
     sweeper,
     backoff,
     attemptTimeoutMs,
+    closed: closed.signal,
     close() {
+      closed.abort();
       brokers.close();
       sweeper.close();
       stalls.close();

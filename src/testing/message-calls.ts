@@ -1,7 +1,14 @@
 import { fromBinary } from "@bufbuild/protobuf";
+import { Code } from "@connectrpc/connect";
 import type { StreamMessage } from "../../gen/danube/danube_api_pb.ts";
 import { StreamMessageSchema } from "../../gen/danube/danube_api_pb.ts";
-import { ack, sendMessage } from "../../gen/danube/danube_api_wire.ts";
+import {
+  ack,
+  HealthCheckResponse_ClientStatus as ClientStatus,
+  HealthCheckRequest_ClientType as ClientType,
+  healthCheck,
+  sendMessage,
+} from "../../gen/danube/danube_api_wire.ts";
 import { has, type Version } from "../protocol/features.ts";
 import { receiveMessages } from "../wire/delivered-message.ts";
 import type { Around } from "./around.ts";
@@ -21,48 +28,54 @@ export interface MessageCallsOptions {
 }
 
 /**
- * Creates the handlers for the per-message RPCs, keyed by path. These handlers bypass Connect, whose overhead would
- * dominate the cost of processing a message.
+ * Creates the handlers for the most frequent RPCs, keyed by path. These handlers bypass Connect, whose overhead would
+ * dominate the cost of a message, and of an idle consumer.
  */
 export function messageCalls({ broker, shared, around }: MessageCallsOptions): ReadonlyMap<string, RequestHandler> {
   const readMessage = messageReader(shared.version);
   const findMessage = messageFinder(broker, shared);
+  const healthOfKnown = !shared.dispatch.faults.has("subscribe-counts-as-connected");
 
-  /** Handles a unary RPC whose response contains only the request ID. */
-  function unary<T extends { requestId: bigint }>(
-    rpc: Rpc,
-    decode: (bytes: Uint8Array) => T,
-    work: (request: T, exchange: Exchange) => Promise<unknown> | undefined,
-  ): RequestHandler {
+  /** `handle` resolves with the encoded response. */
+  function unary(rpc: Rpc, handle: (exchange: Exchange) => Promise<Uint8Array>): RequestHandler {
     return ofGrpc((exchange) => {
-      around(rpc, exchange, async () => {
-        const request = messageOf(exchange, decode);
-        await work(request, exchange);
-        return request.requestId;
-      }).then(
-        (requestId) => answer(exchange, sendMessage.output.encode({ requestId })),
+      around(rpc, exchange, () => handle(exchange)).then(
+        (response) => answer(exchange, response),
         (reason) => refuse(exchange, reason),
       );
     });
   }
 
+  async function handleSend(exchange: Exchange): Promise<Uint8Array> {
+    const message = messageOf(exchange, (bytes) => readMessage(fromBinary(StreamMessageSchema, bytes)));
+    await broker.publish(message);
+    return sendMessage.output.encode({ requestId: message.requestId });
+  }
+
+  async function handleAck(exchange: Exchange): Promise<Uint8Array> {
+    const request = messageOf(exchange, ack.input.decode);
+    const found = findMessage(request, "acknowledging message");
+    const canceled = () => new Promise<void>((resolve) => (exchange.onGone = resolve));
+    await queueCommand(found, shared, () => found.subscription.ack(found.offset), canceled);
+    return ack.output.encode({ requestId: request.requestId });
+  }
+
+  async function handleHealthCheck(exchange: Exchange): Promise<Uint8Array> {
+    const { client, id } = messageOf(exchange, healthCheck.input.decode);
+    if (client !== ClientType.Producer && client !== ClientType.Consumer) {
+      throw shared.failures.of("Invalid client type", Code.InvalidArgument);
+    }
+    await broker.lockOf(id)?.exclusiveReleased();
+    const consumer = broker.findConsumer(id)?.consumer;
+    const isKnown =
+      client === ClientType.Producer ? broker.knowsProducer(id) : consumer && (healthOfKnown || consumer.isActive());
+    return healthCheck.output.encode({ status: isKnown ? ClientStatus.OK : ClientStatus.CLOSE });
+  }
+
   return new Map([
-    [
-      sendMessage.path,
-      unary(
-        "SendMessage",
-        (bytes) => readMessage(fromBinary(StreamMessageSchema, bytes)),
-        (message) => broker.publish(message),
-      ),
-    ],
-    [
-      ack.path,
-      unary("Ack", ack.input.decode, (request, exchange) => {
-        const found = findMessage(request, "acknowledging message");
-        const canceled = () => new Promise<void>((resolve) => (exchange.onGone = resolve));
-        return queueCommand(found, shared, () => found.subscription.ack(found.offset), canceled);
-      }),
-    ],
+    [sendMessage.path, unary("SendMessage", handleSend)],
+    [ack.path, unary("Ack", handleAck)],
+    [healthCheck.path, unary("HealthCheck", handleHealthCheck)],
     [receiveMessages.path, ofGrpc(deliveries(broker, shared.version, around))],
   ]);
 }

@@ -1,11 +1,8 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { EmptySchema } from "@bufbuild/protobuf/wkt";
-import { Code, type ConnectRouter } from "@connectrpc/connect";
+import type { ConnectRouter } from "@connectrpc/connect";
 import {
-  HealthCheckResponse_ClientStatus as ClientStatus,
-  HealthCheckRequest_ClientType as ClientType,
   Discovery,
-  HealthCheck,
   TopicLookupResponse_LookupType as LookupType,
   ProducerService,
 } from "../../gen/danube/danube_api_pb.ts";
@@ -35,14 +32,13 @@ export interface ServicesOptions {
   around: Around;
 }
 
-/** Registers a broker's discovery, CreateProducer and health check RPCs. */
+/** Registers a broker's discovery and CreateProducer RPCs. */
 export function registerServices(
   router: ConnectRouter,
   { broker, shared, advertised, proxy, around }: ServicesOptions,
 ): void {
   const { metadata, version, failures, topicNames } = shared;
   const readProducerRequest = producerRequestReader(version);
-  const healthOfKnown = !shared.dispatch.faults.has("subscribe-counts-as-connected");
 
   function address(index: number, here: boolean): { connectUrl: string; brokerUrl?: string; proxy?: boolean } {
     const { connectUrl, brokerUrl, listening } = advertised(index);
@@ -95,20 +91,4 @@ export function registerServices(
       return { requestId: wanted.requestId, producerId, producerName: wanted.name };
     }),
   );
-
-  router.service(HealthCheck, {
-    healthCheck: ({ client, id }, context) =>
-      around("HealthCheck", context, async () => {
-        if (client !== ClientType.Producer && client !== ClientType.Consumer) {
-          throw failures.of("Invalid client type", Code.InvalidArgument);
-        }
-        await broker.lockOf(id)?.exclusiveReleased();
-        const consumer = broker.findConsumer(id)?.consumer;
-        const known =
-          client === ClientType.Producer
-            ? broker.knowsProducer(id)
-            : consumer && (healthOfKnown || consumer.isActive());
-        return { status: known ? ClientStatus.OK : ClientStatus.CLOSE };
-      }),
-  });
 }

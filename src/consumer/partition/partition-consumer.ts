@@ -37,6 +37,7 @@ export function createPartitionConsumer(cluster: Cluster, options: PartitionOpti
 class BrokerDriver implements Driver {
   readonly session: Session;
   readonly events: Driver["events"];
+  readonly disconnected: AbortSignal;
   readonly #cluster: Cluster;
   readonly #stopNeeding: () => void;
   #acknowledger: Acknowledger | undefined;
@@ -45,6 +46,7 @@ class BrokerDriver implements Driver {
 
   constructor(cluster: Cluster, options: PartitionOptions) {
     this.events = cluster.events;
+    this.disconnected = cluster.closed;
     this.#cluster = cluster;
     this.#stopNeeding = cluster.ownership.need(options.topicName);
     this.session = new Session(options, this, rulesFor(options.type, options.isDisposable));

@@ -90,6 +90,8 @@ export interface JoinCalls {
 /** Performs all I/O for a session. Queries reject if no broker responds. */
 export interface Driver extends JoinCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
+  /** Aborted when the client has closed its connections. */
+  readonly disconnected?: AbortSignal;
   /**
    * Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry` before
    * each retry.

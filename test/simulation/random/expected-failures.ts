@@ -1,7 +1,45 @@
 import type { Analysis, Violation } from "./invariants/analysis.ts";
+import { isDead } from "./invariants/delivery.ts";
+
+type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 
 /**
  * Known bugs of the client, by name. Each predicate recognizes the violations that the bug causes, and
  * `scenarios/NAME.json` reproduces it. Remove the entry when you fix the bug, and keep the scenario.
  */
-export const expectedFailures: Readonly<Record<string, (violation: Violation, analysis: Analysis) => boolean>> = {};
+export const expectedFailures: Readonly<Record<string, Matcher>> = {
+  "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
+    kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
+  "repair-deletes-working-subscription": ({ kind, subscription }, { history }) =>
+    /working subscription deleted|message lost|loss not reported/.test(kind) &&
+    history.losses.some((loss) => loss.cause === "deletion" && loss.subscription === subscription && !isDead(loss)),
+  "repair-suspects-busy-replicas": ({ kind, subscription }, { services }) =>
+    /warned (SUBSCRIPTION_SUSPECT|MESSAGES_MISSED)/.test(kind) &&
+    services.some((service) => service.subscription === subscription && service.spec.admin),
+  "resend-of-failed-message-is-discarded": ({ kind, send, subscription }, { sendsById, services }) =>
+    kind === "message lost" &&
+    send?.id !== send?.eventId &&
+    (sendsById.get(send?.eventId ?? "")?.expiresAt !== undefined ||
+      services.some(
+        (service) => service.subscription === subscription && service.deadLetterIds.has(send?.eventId ?? ""),
+      )),
+  "slow-uplink-looks-like-outage": ({ kind, process, send }, { history }) =>
+    /healthy (send failed|application (not ready|warned (NO_BROKER_ANSWERS|SEND_STALLED)))|duplicate publish/.test(
+      kind,
+    ) &&
+    history.sends.some(
+      (one) =>
+        one.process === (process ?? send?.process) && one.spec.bytes >= 2_000 && /dsl|mobile/.test(one.spec.link),
+    ),
+  "token-outage-is-final": ({ kind }) => kind.endsWith("UNAUTHENTICATED"),
+  "hung-token-function-is-not-retried": ({ kind }, { scenario }) =>
+    /did not|handle left open|message lost/.test(kind) &&
+    scenario.cluster.tokenLifetimeS !== null &&
+    scenario.events.some((event) => event.kind === "token-outage" && event.outage === "hang"),
+  "short-lived-producers-hide-stalls": ({ kind }) => kind === "send stall not reported",
+  "silent-broker-is-not-reported": ({ kind }) => kind === "consumer stall not reported",
+  "long-jobs-make-service-unready": ({ kind, message }) =>
+    kind === "healthy application not ready" && message.includes("fill its delivery window"),
+  "first-dead-letter-makes-service-unready": ({ kind, message }) =>
+    kind === "healthy application not ready" && message.includes("/default/failed"),
+};

@@ -30,6 +30,11 @@ checkInteger("--from", from, 0);
 checkInteger("--count", count, 1);
 checkInteger("--minutes", minutes, 1);
 
+if (!values.replay) {
+  // Stack traces take a tenth of the time. A replay shows them.
+  Error.stackTraceLimit = 0;
+}
+
 /** Yields scenario numbers until the count or the CPU time is used up. */
 function* numbers(): Iterable<number> {
   const deadline = cpuMs() + 60_000 * minutes;

@@ -139,7 +139,8 @@ export class Stage {
     record.stoppedAt ??= this.sim.now();
     await danube.close({ timeoutMs: 5_000 });
     await admin?.close();
-    await this.sim.sleep(0);
+    // The application's own request for a token may still be in flight.
+    await this.sim.sleep(this.tokens ? 1_000 : 0);
     record.leakedHandles = application.handles().referenced;
     this.kill(actor);
   }

@@ -27,7 +27,7 @@ export class UnreadStreamBlocksTopic implements Rule {
     const attached = attach(calls, signal);
     this.#released = attached.catch(async () => {
       if (signal.aborted && calls.mayBlock()) {
-        const limit = timeLimit(releaseMs);
+        const limit = timeLimit(releaseMs, session.driver.disconnected);
         (await attach(calls, limit.signal).catch(() => {}))?.end({ why: "ended" });
         limit.end();
       }

@@ -1,0 +1,75 @@
+// Bugs that the embedded broker emulates only if they are listed by name.
+import { expect, test } from "vitest";
+import { DispatchStrategy, ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
+import { brokerMs, connection, failure, newTopicName, publisher, sleep, subscriber, useBroker } from "./world.ts";
+
+useBroker({
+  times: 10,
+  faults: [
+    "new-subscription-waits-for-publish",
+    "blocked-subscription-locks-topic",
+    "key-shared-redelivers-late",
+    "canceled-creation-orphans-topic",
+  ],
+});
+
+test("blocked-subscription-locks-topic: a waiting Nack delays other subscriptions until it is canceled", async () => {
+  const { topic, send } = await publisher();
+  const neighbor = await subscriber({ topic, subscription: "neighbor" });
+  const stream = neighbor.receive();
+  await send("earlier");
+  await neighbor.ack(...(await stream.count(1)));
+  await (await subscriber({ topic, subscription: "blocked" })).receive().accepted;
+  await sleep(brokerMs(1_000));
+
+  const { consumers } = connection();
+  const nack = (timeoutMs: number) =>
+    failure(
+      consumers.nack({ subscriptionName: "blocked", msgId: { topicName: topic, topicOffset: 99n } }, { timeoutMs }),
+    );
+  while ((await nack(500)) === "no failure") {}
+  const waiting = nack(1_500);
+  await sleep(200);
+  const health = neighbor.health();
+
+  expect(await Promise.race([health, sleep(700).then(() => "delayed")])).toBe("delayed");
+  expect(await waiting).not.toBe("no failure");
+  expect(await health).toBe("OK");
+});
+
+test("key-shared-redelivers-late: a new stream receives an unacknowledged message only after its timeout", async () => {
+  const { topic, sendOne } = await publisher();
+  const join = async () => (await subscriber({ topic, type: Type.KeyShared })).receive();
+  const first = await join();
+  await sendOne("open", { key: "a" });
+  await first.count(1);
+  const second = await join();
+
+  // Keep publishing, because Danube 0.15.1 also delays redeliveries while the topic is idle.
+  const publishAfter = async (ms: number) => {
+    await sleep(brokerMs(ms));
+    await sendOne("other", { key: `after ${ms}` });
+    await sleep(brokerMs(2_000));
+  };
+  await publishAfter(8_000);
+  expect(second.texts()).toEqual(["other"]);
+  await publishAfter(22_000);
+  await publishAfter(1_000);
+  expect(second.texts()).toContain("open");
+});
+
+test("canceled-creation-orphans-topic: no broker serves the topic", async () => {
+  const { producers } = connection();
+  const request = () => ({ producerName: "p", topicName: newTopicName(), dispatchStrategy: DispatchStrategy.Reliable });
+  await producers.createProducer(request());
+
+  // The cancellation must arrive while the broker is writing the metadata.
+  const retries: string[] = [];
+  for (let attempt = 0; attempt < 60 && !retries.some((result) => result !== "no failure"); attempt++) {
+    const topic = request();
+    await failure(producers.createProducer(topic, { signal: AbortSignal.timeout(1 + (attempt % 6)) }));
+    await sleep(50);
+    retries.push(await failure(producers.createProducer(topic)));
+  }
+  expect(retries.at(-1)).toContain("served by another broker");
+});
