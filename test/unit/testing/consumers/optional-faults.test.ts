@@ -39,23 +39,21 @@ test("blocked-subscription-locks-topic: a waiting Nack delays other subscription
 
 test("key-shared-redelivers-late: a new stream receives an unacknowledged message only after its timeout", async () => {
   const { topic, sendOne } = await publisher();
-  const join = async () => (await subscriber({ topic, type: Type.KeyShared })).receive();
-  const first = await join();
+  const first = (await subscriber({ topic, type: Type.KeyShared })).receive();
   await sendOne("open", { key: "a" });
   await first.count(1);
-  const second = await join();
+  const deliveredAt = performance.now();
+  const consumer = await subscriber({ topic, type: Type.KeyShared });
+  const second = consumer.receive();
 
   // Keep publishing, because Danube 0.15.1 also delays redeliveries while the topic is idle.
-  const publishAfter = async (ms: number) => {
-    await sleep(brokerMs(ms));
-    await sendOne("other", { key: `after ${ms}` });
-    await sleep(brokerMs(2_000));
-  };
-  await publishAfter(8_000);
-  expect(second.texts()).toEqual(["other"]);
-  await publishAfter(22_000);
-  await publishAfter(1_000);
+  for (let i = 0; !second.texts().includes("open") && i < 60; i++) {
+    await consumer.ack(...second.messages.splice(0));
+    await sendOne("other", { key: "b" });
+    await sleep(brokerMs(1_000));
+  }
   expect(second.texts()).toContain("open");
+  expect(performance.now() - deliveredAt).toBeGreaterThan(brokerMs(29_000));
 });
 
 test("canceled-creation-orphans-topic: no broker serves the topic", async () => {
