@@ -1,11 +1,27 @@
 import { test } from "vitest";
 import { type Simulation, type SimulationOptions, simulate } from "./simulation.ts";
 
-/** Defines a test that runs in its own simulation. */
-export function scenario(
+type Define<Values extends readonly unknown[] = []> = (
   title: string,
-  script: (simulation: Simulation) => Promise<void>,
+  script: (simulation: Simulation, ...values: Values) => Promise<void>,
   options?: SimulationOptions,
-): void {
-  test(title, () => simulate(script, options));
+) => void;
+
+interface Scenario extends Define {
+  /** Like `test.each`. The script receives the simulation, followed by the case. A case that is an array is spread. */
+  each<const Case>(cases: readonly Case[]): Define<[Case] extends [readonly unknown[]] ? [...Case] : [Case]>;
+  /** Like `test.fails`, for a scenario that a known bug breaks. The test fails once the bug is fixed. */
+  fails: Define;
 }
+
+const define: Define = (title, script, options) => test(title, () => simulate(script, options));
+
+const each: Scenario["each"] = (cases) => (title, script, options) => {
+  const rows = cases.map((one): unknown[] => (Array.isArray(one) ? one : [one]));
+  test.each(rows)(title, (...values) => simulate((sim) => script(sim, ...(values as never)), options));
+};
+
+const fails: Define = (title, script, options) => test.fails(title, () => simulate(script, options));
+
+/** Defines a test that runs in its own simulation. */
+export const scenario: Scenario = Object.assign(define, { each, fails });
