@@ -14,6 +14,8 @@ export class EventLoop {
   readonly clock: Clock;
   readonly handles: Set<Handle> = new Set();
   state: "running" | "paused" | "killed" = "running";
+  /** Called after each timer and I/O callback, before microtasks run. */
+  afterCallback: (() => void) | undefined;
   #overdue = { timers: [] as (() => void)[], io: [] as (() => void)[] };
 
   constructor(clock: Clock) {
@@ -24,6 +26,7 @@ export class EventLoop {
   dispatch(phase: "timers" | "io", callback: () => void): void {
     if (this.state === "running") {
       callback();
+      this.afterCallback?.();
     } else if (this.state === "paused") {
       this.#overdue[phase].push(callback);
     }

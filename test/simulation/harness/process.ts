@@ -55,6 +55,13 @@ export class Process<Modules> {
     });
   }
 
+  /** Like `AbortSignal.timeout`, which would wait in real time. */
+  timeoutSignal(ms: number): AbortSignal {
+    const controller = new AbortController();
+    new Timer(this.loop, () => controller.abort(new DOMException("timed out", "TimeoutError")), ms).unref();
+    return controller.signal;
+  }
+
   /** Like `kill -9`. The promises of the process never settle, so do not await them. */
   kill(): void {
     this.loop.kill();
@@ -69,10 +76,19 @@ export class Process<Modules> {
     this.loop.resume();
   }
 
+  /** Calls `listener` after each timer and I/O callback, before microtasks run. Replaces the previous listener. */
+  afterEachCallback(listener: (() => void) | undefined): void {
+    this.loop.afterCallback = listener;
+  }
+
   /** Number of open timers and sockets. `referenced` counts those that keep the process alive. */
-  handles(): { open: number; referenced: number } {
+  handles(): { open: number; referenced: number; timers: number } {
     const open = [...this.loop.handles];
-    return { open: open.length, referenced: open.filter((handle) => handle.hasRef()).length };
+    return {
+      open: open.length,
+      referenced: open.filter((handle) => handle.hasRef()).length,
+      timers: open.filter((handle) => handle instanceof Timer).length,
+    };
   }
 }
 

@@ -1,4 +1,5 @@
 import { createRequire } from "node:module";
+import type * as net from "node:net";
 import { fileURLToPath } from "node:url";
 import { compileFunction } from "node:vm";
 import { build, type Plugin } from "esbuild";
@@ -7,10 +8,19 @@ import type * as avro from "../../../src/entries/avro.ts";
 import type * as main from "../../../src/entries/main.ts";
 import type * as testing from "../../../src/entries/testing.ts";
 import type * as start from "../../../src/testing/start.ts";
+import type { ConnectTransport } from "../../../src/transport/connect/over-connect.ts";
 import { type Globals, globalNames } from "./globals.ts";
 
 /** The exports of the package, as one process has loaded them. */
-export type ClientModules = typeof main & typeof admin & typeof avro & Pick<typeof testing, "openReader">;
+export type ClientModules = typeof main &
+  typeof admin &
+  typeof avro &
+  Pick<typeof testing, "openReader"> & {
+    /** The in-memory network, for proxies. */
+    net: Pick<typeof net, "connect" | "createServer">;
+    /** Creates a Connect transport on the process's link, for plain gRPC calls and custom transports. */
+    createTransport(url: string): ConnectTransport;
+  };
 export type BrokerModules = typeof start;
 
 /** Evaluates a bundle with its own module state. `net` replaces `node:net`. */
@@ -35,7 +45,11 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
     export * from "./entries/main.ts";
     export * from "./entries/admin.ts";
     export * from "./entries/avro.ts";
-    export { openReader } from "./testing/open-reader.ts";`;
+    export { openReader } from "./testing/open-reader.ts";
+    export * as net from "node:net";
+    import { dialNode } from "./transport/dial/node.ts";
+    import { socketConnect } from "./transport/socket/intercepted.ts";
+    export const createTransport = (url) => socketConnect(dialNode)(url, { interceptors: [] });`;
   return {
     client: await compile("client", client, plugins),
     broker: await compile("broker", 'export * from "./testing/start.ts";', []),

@@ -70,9 +70,11 @@ export class Socket extends Duplex implements Handle, Receiver {
     }
     if (typeof segment === "string") {
       this.#receiveControl(segment);
-      return true;
+    } else if (!this.#receiveData(segment)) {
+      return false;
     }
-    return this.#receiveData(segment);
+    loop.afterCallback?.();
+    return true;
   }
 
   override _read(): void {
