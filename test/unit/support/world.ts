@@ -1,7 +1,9 @@
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
 import { type Admin, connectAdmin } from "../../../src/entries/admin.ts";
-import { connect, type Danube, type Subscription } from "../../../src/entries/main.ts";
+import { connect, type Danube } from "../../../src/entries/main.ts";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+
+export { denied, failure, texts, warningsOf } from "./helpers.ts";
 
 type More = Partial<Exclude<Parameters<typeof connect>[0], string>>;
 type World = { broker: EmbeddedBroker; admin: Admin; client(more?: More): Danube; danube: Danube };
@@ -29,15 +31,4 @@ export async function world(
   return { broker, admin, client, danube: client() };
 }
 
-export const warningsOf = (danube: Danube): string[] => danube.status().warnings.map(({ code }) => code);
-
-/** Returns the text of the next `limit` messages, or of fewer if `forMs` expires first. */
-export async function texts(subscription: Subscription, limit: number, forMs = 10_000): Promise<string[]> {
-  const got: string[] = [];
-  await subscription.run(({ text }) => got.push(text()), { limit, forMs });
-  return got;
-}
-
-export const failure = (code: string, words: RegExp): object => ({ code, message: expect.stringMatching(words) });
-export const denied = { code: 7, message: "no binding grants it", times: 1_000 };
 export const soon = { timeout: 10_000 };
