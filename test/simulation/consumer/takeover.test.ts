@@ -1,0 +1,119 @@
+import { describe, expect } from "vitest";
+import type { BrokerGeneration } from "../../../src/entries/testing.ts";
+import { numbered } from "../../contract/consumers/gather.ts";
+import { denied } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+// The limits in "Scaling out" and "Standby takeover" of docs/consuming.md.
+
+const topic = "/default/orders";
+
+/** Starts a process that consumes an exclusive subscription, and takes `handlerMs` for each message. */
+async function startReplica(sim: Simulation, handlerMs: number) {
+  const app = sim.spawn({ rttMs: 2 });
+  const danube = app.connect();
+  const orders = await danube.subscribe({ topic, subscription: "billing", type: "exclusive" });
+  const started: { text: string; partition: number | undefined }[] = [];
+  void orders.run(
+    ({ text, partition }, { signal }) => {
+      started.push({ text: text(), partition });
+      return app.sleep(handlerMs, signal);
+    },
+    { concurrency: 30, order: "none" },
+  );
+  return { app, danube, orders, started };
+}
+
+/** Starts a standby and an active replica. */
+async function start(sim: Simulation, generation: BrokerGeneration, hasPermission: boolean, handlerMs = 10) {
+  const cluster = await sim.startCluster({ generation });
+  await cluster.createTopic(topic);
+  if (!hasPermission) {
+    cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
+  }
+  const standby = await startReplica(sim, handlerMs);
+  const active = await startReplica(sim, handlerMs);
+  await sim.until(() => standby.orders.status().partitions[0]?.state === "standby");
+
+  /** Kills the active replica, and returns the time until the standby handles a message. */
+  async function takeoverMs() {
+    expect(standby.started).toEqual([]);
+    active.app.kill();
+    await cluster.publish(topic, "after");
+    return sim.until(() => standby.started.length > 0, 600_000);
+  }
+
+  return { cluster, active, takeoverMs };
+}
+
+describe.each(["0.17", "0.19"] as const)("Danube %s", (generation) => {
+  scenario.each([0, 1_250, 60_000])(
+    "a standby that has waited for %i ms takes over 3 to 6 s after the active consumer dies",
+    async (sim, waitedMs) => {
+      const { takeoverMs } = await start(sim, generation, true);
+      await sim.sleep(waitedMs);
+      const ms = await takeoverMs();
+      expect(ms).toBeGreaterThanOrEqual(3_000);
+      expect(ms).toBeLessThanOrEqual(6_000);
+    },
+  );
+
+  scenario("a newly started process takes over immediately", async (sim) => {
+    const { cluster, active } = await start(sim, generation, true);
+    const startedAt = sim.now();
+    const newest = await startReplica(sim, 10);
+    await cluster.publish(topic, "after");
+    await sim.until(() => newest.started.length > 0);
+    expect(sim.now() - startedAt).toBeLessThan(100);
+    expect(active.started).toEqual([]);
+  });
+});
+
+describe("without the ManageTopic permission", () => {
+  scenario.each([0, 20_000, 100_000, 330_000])(
+    "a standby that has waited for %i ms takes over within 90 s",
+    async (sim, waitedMs) => {
+      const { takeoverMs } = await start(sim, "0.19", false);
+      await sim.sleep(waitedMs);
+      expect(await takeoverMs()).toBeLessThanOrEqual(90_000);
+    },
+  );
+
+  scenario.each([20_000, 100_000, 300_000])(
+    "a standby takes over within six minutes from a handler that has run for %i ms",
+    async (sim, handlerMs) => {
+      const { cluster, active, takeoverMs } = await start(sim, "0.19", false, 3_600_000);
+      await cluster.publish(topic, "slow");
+      await sim.sleep(handlerMs);
+      expect(active.started).toHaveLength(1);
+      expect(await takeoverMs()).toBeLessThanOrEqual(360_000);
+    },
+  );
+});
+
+describe.each(["0.15", "0.17", "0.19"] as const)("a rolling update on Danube %s", (generation) => {
+  scenario.each([0, 5_000])(
+    "both processes handle at most 10 messages per partition if they overlap for %i ms",
+    async (sim, overlapMs) => {
+      const cluster = await sim.startCluster({ generation, brokers: 3 });
+      await cluster.createTopic(topic, { partitions: 3 });
+      const old = await startReplica(sim, 1_000);
+      const texts = numbered(300);
+      for (const text of texts) {
+        await cluster.publish(topic, text);
+      }
+      await sim.sleep(2_500);
+      const next = await startReplica(sim, 1_000);
+      await sim.sleep(overlapMs);
+      await old.danube.close();
+      await cluster.acknowledged(topic, "billing", 60_000);
+
+      const all = [...old.started, ...next.started];
+      expect(new Set(all.map(({ text }) => text))).toEqual(new Set(texts));
+      const duplicates = [0, 1, 2].map((index) => all.filter(({ partition }) => partition === index).length - 100);
+      expect(Math.max(...duplicates)).toBeGreaterThan(0);
+      expect(Math.max(...duplicates)).toBeLessThanOrEqual(10);
+    },
+  );
+});
