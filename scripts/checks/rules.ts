@@ -12,7 +12,7 @@ export function rulesHaveOneName(): void {
   const names = readdirSync(folder)
     .map((file) => basename(file, ".ts"))
     .filter((name) => name !== "index" && name !== "rule");
-  const tests = read(...filesMatching("test/unit/consumer/**/*.test.ts"));
+  const tests = read(...filesMatching("test/{unit,simulation}/consumer/**/*.test.ts"));
   const sources = read(...filesMatching("src/**/*.ts").filter((file) => file !== `${folder}/index.ts`));
   const page = read("docs/contributing/broker-faults.md");
   const wrong = names.flatMap((name) => {

@@ -1,27 +1,29 @@
-import { describe, expect, test, vi } from "vitest";
-import { connect } from "../../../src/entries/main.ts";
-import { startBroker } from "../../../src/entries/testing.ts";
+import { describe, expect } from "vitest";
 import { numbered } from "../../contract/consumers/gather.ts";
-import { denied, texts, warningsOf, world } from "../support/world.ts";
+import { denied, setUp, soon, texts, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
 
-// Shortens the partition discovery interval from one minute to 500 ms.
-vi.mock("../../../src/lib/sleep.ts", async (original) => {
-  const real = await original<typeof import("../../../src/lib/sleep.ts")>();
-  return { ...real, sleep: (ms: number, signal?: AbortSignal) => real.sleep(ms === 60_000 ? 500 : ms, signal) };
-});
+// Consumers look for new partitions once a minute.
+const discoveryMs = 60_000;
 
-test("retries a failed Subscribe call for a newly added partition", async () => {
-  await using broker = await startBroker({ brokers: 2 });
-  await using danube = connect({ brokers: broker.urls, onEvent: () => {} });
+scenario("retries a failed Subscribe call for a newly added partition", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { generation: "0.15", brokers: 2 });
   const topic = "/default/growing";
   await danube.createProducer({ topic, partitions: 2, dispatch: "reliable" });
   const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive" });
   expect(subscription.status().partitions).toHaveLength(2);
-  broker.fault({ rpc: "Subscribe", code: 7, message: "Not allowed to create the subscription", times: 1 });
+  cluster.fault({ rpc: "Subscribe", code: 7, message: "Not allowed to create the subscription", times: 1 });
   const { send } = await danube.createProducer({ topic, partitions: 4, grow: true });
-  await expect
-    .poll(() => subscription.status().partitions.map(({ state }) => state), { timeout: 30_000 })
-    .toEqual(["attached", "attached", "attached", "attached"]);
+  await sim.eventually(
+    () =>
+      expect(subscription.status().partitions.map(({ state }) => state)).toEqual([
+        "attached",
+        "attached",
+        "attached",
+        "attached",
+      ]),
+    2 * discoveryMs + soon,
+  );
   await Promise.all(["a", "b", "c", "d"].map((text) => send(text)));
   const seen = new Set<number | undefined>();
   await subscription.run(({ partition }) => seen.add(partition), { limit: 4, forMs: 20_000 });
@@ -32,9 +34,9 @@ describe("newly added partitions", () => {
   const topic = "/default/orders";
   const grown = { topic, partitions: 4, grow: true };
 
-  test.each(["0.17", "0.19"] as const)("delivers messages from new partitions (Danube %s)", async (generation) => {
-    const { danube, broker, admin } = await world({ generation, faults: generation, brokers: 3 });
-    await broker.createTopic(topic, { partitions: 2 });
+  scenario.each(["0.17", "0.19"])("delivers messages from new partitions (Danube %s)", async (sim, generation) => {
+    const { danube, cluster, admin } = await setUp(sim, { generation, faults: generation, brokers: 3 });
+    await cluster.createTopic(topic, { partitions: 2 });
     await admin.subscriptions.setFailurePolicy(topic, "stopped", { ackTimeoutMs: 77_000 });
     const stopped = { topic, subscription: "stopped", type: "exclusive" } as const;
     await (await danube.subscribe(stopped)).close();
@@ -42,7 +44,7 @@ describe("newly added partitions", () => {
     const { send } = await danube.createProducer(grown);
     await Promise.all(numbered(40).map((text) => send(text)));
     for (const subscription of [running, await danube.subscribe(stopped)]) {
-      expect((await texts(subscription, 40)).sort()).toEqual(numbered(40).sort());
+      expect((await texts(subscription, 40, discoveryMs + soon)).sort()).toEqual(numbered(40).sort());
     }
     expect(await admin.subscriptions.failurePolicy(`${topic}-part-3`, "stopped")).toMatchObject({
       ackTimeoutMs: 77_000,
@@ -51,33 +53,33 @@ describe("newly added partitions", () => {
     expect([await admin.subscriptions.list(topic), warningsOf(danube)]).toEqual([["stopped"], []]);
   });
 
-  test("delivers messages from partitions that another client added", async () => {
-    const { danube, broker } = await world();
-    await broker.createTopic(topic, { partitions: 2 });
+  scenario("delivers messages from partitions that another client added", async (sim) => {
+    const { danube, cluster } = await setUp(sim);
+    await cluster.createTopic(topic, { partitions: 2 });
     const orders = await danube.subscribe({ topic, subscription: "billing" });
-    await broker.createTopic(`${topic}-part-2`);
-    await broker.publish(`${topic}-part-2`, "early");
-    expect(await texts(orders, 1)).toEqual(["early"]);
+    await cluster.createTopic(`${topic}-part-2`);
+    await cluster.publish(`${topic}-part-2`, "early");
+    expect(await texts(orders, 1, discoveryMs + 1_000)).toEqual(["early"]);
   });
 
-  test.each([
+  scenario.each([
     ["an old broker", "0.15", "reliable", "billing", /its subscriptions may miss.*0\.17/],
     ["an old broker, with admin", "0.15", "reliable", "billing", /the subscriptions billing may miss/],
     ["no permission", "0.19", "reliable", "billing", /ManageTopic/],
     ["a name with a slash", "0.19", "reliable", "shop/billing", /shop\/…/],
     ["a non-reliable topic", "0.19", "non-reliable", "billing", /up to a minute/],
-  ] as const)(
+  ])(
     "createProducer() warns if a subscription may miss messages in new partitions (%s)",
-    async (why, generation, dispatch, subscription, words) => {
-      const { danube, broker, admin } = await world({ generation });
-      await broker.createTopic(topic, { partitions: 2, dispatch });
+    async (sim, why, generation, dispatch, subscription, message) => {
+      const { danube, cluster, admin } = await setUp(sim, { generation });
+      await cluster.createTopic(topic, { partitions: 2, dispatch });
       await (await danube.subscribe({ topic, subscription })).close();
       if (why === "no permission") {
-        broker.fault({ rpc: "ListSubscriptions", ...denied });
+        cluster.fault({ rpc: "ListSubscriptions", ...denied });
       }
       await danube.createProducer({ ...grown, admin: why.includes("admin") ? admin : undefined });
       expect(danube.status().warnings).toMatchObject([
-        { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(words) },
+        { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(message) },
       ]);
     },
   );

@@ -1,30 +1,23 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { connect, type Message } from "../../../src/entries/main.ts";
-import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
-import { startBroker } from "../../../src/entries/testing.ts";
-import { avro } from "../../../src/schema/avro/avro.ts";
+import { expect } from "vitest";
+import type { Message, SubscribeOptions } from "../../../src/entries/main.ts";
+import { setUp, soon } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
-let broker: EmbeddedBroker;
-beforeAll(async () => {
-  broker = await startBroker({ faults: "0.15.1" });
-});
-afterAll(() => broker.close());
+const topic = "/default/orders";
 
-let topics = 0;
-async function open(more: object = {}) {
-  const topic = `/default/closed${++topics}`;
-  await broker.createTopic(topic);
-  const danube = connect(broker.urls[0] as string);
-  const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive", ...more });
-  return { topic, danube, subscription };
+async function open(sim: Simulation, options: Partial<SubscribeOptions> = {}) {
+  const { cluster, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  await cluster.createTopic(topic);
+  const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive", ...options });
+  return { sim, cluster, danube, subscription };
 }
 
 // The loop runs in a function that is not awaited. If the first next() marked the caller with enterWith(), the caller's
 // close() would be mistaken for a call from inside the loop.
-test("close() waits for the message that a background loop is processing", async () => {
-  const { topic, danube, subscription } = await open();
-  await broker.publish(topic, "work");
+scenario("close() waits for the message that a background loop is processing", async (sim) => {
+  const { cluster, danube, subscription } = await open(sim);
+  await cluster.publish(topic, "work");
   let begin = () => {};
   const begun = new Promise<void>((resolve) => {
     begin = resolve;
@@ -33,7 +26,7 @@ test("close() waits for the message that a background loop is processing", async
   const loop = (async () => {
     for await (const _ of subscription) {
       begin();
-      await sleep(200);
+      await sim.sleep(200);
       isDone = true;
     }
   })();
@@ -41,28 +34,27 @@ test("close() waits for the message that a background loop is processing", async
   await danube.close();
   expect(isDone).toBe(true);
   await loop;
-  await broker.acknowledged(topic, "s", 1_000);
+  await cluster.acknowledged(topic, "s", 1_000);
 });
 
 // A consumer with an ID but no stream blocks the topic permanently after 37 messages.
-test("closing the client during subscribe() does not block the topic", async () => {
-  const { topic, danube } = await open();
-  const before = broker.calls("Subscribe");
-  const end = broker.fault({ rpc: "Subscribe", delayMs: 200 });
+scenario("closing the client during subscribe() does not block the topic", async (sim) => {
+  const { cluster, danube } = await open(sim);
+  const before = cluster.calls("Subscribe");
+  const end = cluster.fault({ rpc: "Subscribe", delayMs: 200 });
   const subscribing = danube.subscribe({ topic, subscription: "other" }).catch(() => {});
-  while (broker.calls("Subscribe") === before) {
-    await sleep(1);
-  }
+  await sim.until(() => cluster.calls("Subscribe") > before);
   await danube.close();
   await subscribing;
-  await sleep(300);
+  await sim.sleep(300);
   end();
   for (let i = 0; i < 60; i++) {
-    await broker.publish(topic, "x");
+    await cluster.publish(topic, "x");
   }
-}, 10_000);
+  expect(sim.now()).toBeLessThan(soon);
+});
 
-test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([
+scenario.each<[string, (fixture: Awaited<ReturnType<typeof open>>) => Promise<unknown>]>([
   [
     "a batch loop",
     async ({ subscription }) => {
@@ -74,10 +66,10 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
   ],
   [
     "two concurrent handlers",
-    ({ subscription }) =>
+    ({ sim, subscription }) =>
       subscription.run(
         async () => {
-          await sleep(50);
+          await sim.sleep(50);
           await subscription.close();
         },
         { concurrency: 2, order: "none" },
@@ -85,13 +77,13 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
   ],
   [
     "a handler while another close() is pending",
-    ({ subscription }) => {
+    ({ sim, subscription }) => {
       const run = subscription.run(async () => {
         void Promise.resolve();
-        await sleep(100);
+        await sim.sleep(100);
         await subscription.close();
       });
-      return Promise.all([run, sleep(50).then(() => subscription.close())]);
+      return Promise.all([run, sim.sleep(50).then(() => subscription.close())]);
     },
   ],
   [
@@ -104,10 +96,10 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
   ],
   [
     "a loop that has read from another subscription",
-    async ({ subscription, danube, topic }) => {
+    async ({ cluster, danube, subscription }) => {
       const other = await danube.subscribe({ topic, subscription: "other", type: "exclusive" });
       for await (const _ of subscription) {
-        await broker.publish(topic, "2");
+        await cluster.publish(topic, "2");
         for await (const __ of other.messages({ limit: 1 })) {
           await Promise.resolve();
         }
@@ -117,32 +109,28 @@ test.each<[string, (given: Awaited<ReturnType<typeof open>>) => Promise<unknown>
   ],
   [
     "a nested handler of another subscription",
-    async ({ subscription, danube, topic }) => {
+    async ({ cluster, danube, subscription }) => {
       const other = await danube.subscribe({ topic, subscription: "other", type: "exclusive" });
       await subscription.run(async () => {
-        await broker.publish(topic, "2");
+        await cluster.publish(topic, "2");
         await other.run(() => subscription.close(), { limit: 1 });
       });
     },
   ],
-])(
-  "close() does not deadlock when awaited in %s",
-  async (_, use) => {
-    const given = await open();
-    await broker.publish(given.topic, "0");
-    await broker.publish(given.topic, "1");
-    const from = performance.now();
-    await use(given);
-    // A deadlock would last 20 s.
-    expect(performance.now() - from).toBeLessThan(10_000);
-    await given.danube.close();
-  },
-  30_000,
-);
+])("close() does not deadlock when awaited in %s", async (sim, _, use) => {
+  const fixture = await open(sim);
+  await fixture.cluster.publish(topic, "0");
+  await fixture.cluster.publish(topic, "1");
+  const from = sim.now();
+  await use(fixture);
+  // A deadlock would last 20 s.
+  expect(sim.now() - from).toBeLessThan(10_000);
+  await fixture.danube.close();
+});
 
-test.each(["auto", "manual"])("honors ack() after breaking out of a loop (%s mode)", async (ack) => {
-  const { topic, danube, subscription } = await open({ ack });
-  await broker.publish(topic, "0");
+scenario.each(["auto", "manual"])("honors ack() after breaking out of a loop (%s mode)", async (sim, ack) => {
+  const { cluster, danube, subscription } = await open(sim, { ack });
+  await cluster.publish(topic, "0");
   let kept: Message | undefined;
   for await (const message of subscription) {
     kept = message;
@@ -159,22 +147,23 @@ test.each(["auto", "manual"])("honors ack() after breaking out of a loop (%s mod
 
 // After the first message fails because the writer schema is unavailable, the second must not fall back to the reader
 // schema.
-test("never decodes with the wrong schema while the registry is unavailable", async () => {
+scenario("never decodes with the wrong schema while the registry is unavailable", async (sim) => {
   const field = (name: string) => ({ name, type: "string" });
   const record = (...names: string[]) => ({ type: "record", name: "P", fields: names.map(field) });
+  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
   const schemaOf = (...names: string[]) =>
-    avro<{ first: string; last: string }>("people", { schema: record(...names), encoding: "datum" });
-  const { topic, danube, subscription } = await open({ schema: schemaOf("last", "first") });
-  const other = connect(broker.urls[0] as string);
+    app.modules.avro<{ first: string; last: string }>("people", { schema: record(...names), encoding: "datum" });
+  await cluster.createTopic(topic);
+  const schema = schemaOf("last", "first");
+  const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive", schema });
+  const other = app.connect();
   const people = await other.createProducer({ topic, schema: schemaOf("first", "last"), dispatch: "reliable" });
-  broker.fault({ rpc: "GetSchema", code: 7, message: "away", times: 1 });
+  cluster.fault({ rpc: "GetSchema", code: 7, message: "unavailable", times: 1 });
   await Promise.all([people.send({ first: "Ada", last: "Lovelace" }), people.send({ first: "Alan", last: "Turing" })]);
-  while (subscription.status().received < 2) {
-    await sleep(5);
-  }
-  await sleep(200);
+  await sim.until(() => subscription.status().received === 2);
+  await sim.sleep(200);
   const read: string[] = [];
-  await subscription.run(({ payload }) => read.push((payload as unknown as { first: string }).first), {
+  await subscription.run(({ payload }) => read.push(payload.first), {
     limit: 2,
     retries: 0,
   });

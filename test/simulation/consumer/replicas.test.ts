@@ -1,9 +1,9 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { expect, test } from "vitest";
-import { connect, type Danube, type Subscription } from "../../../src/entries/main.ts";
+import { expect } from "vitest";
+import type { Danube, Subscription } from "../../../src/entries/main.ts";
 import type { BrokerGeneration, BrokerOptions } from "../../../src/entries/testing.ts";
-import { startBroker } from "../../../src/entries/testing.ts";
-import { eventually } from "../testing/consumers/world.ts";
+import { ownerOf, soon } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
 // Several processes share an exclusive subscription. The last to subscribe is active, and the others stay on standby
 // without interrupting it.
@@ -18,20 +18,20 @@ interface Replica {
   aborted: number;
 }
 
-async function start(generation: BrokerGeneration, takesMs: number, options: BrokerOptions = {}) {
-  const broker = await startBroker({ generation, ...options });
-  await broker.createTopic(topic);
+async function start(sim: Simulation, generation: BrokerGeneration, takesMs: number, options: BrokerOptions = {}) {
+  const cluster = await sim.startCluster({ generation, ...options });
+  await cluster.createTopic(topic);
   const replicas: Replica[] = [];
   // The index of the active replica after each change.
   const owners: number[] = [];
   return {
-    broker,
+    cluster,
     replicas,
     owners,
     async add(): Promise<Replica> {
       const index = replicas.length;
-      const danube = connect({
-        brokers: broker.urls,
+      const app = sim.spawn();
+      const danube = app.connect({
         onEvent({ type }) {
           if (type === "attached" && owners.at(-1) !== index) {
             owners.push(index);
@@ -42,7 +42,7 @@ async function start(generation: BrokerGeneration, takesMs: number, options: Bro
       const replica: Replica = { danube, subscription, handled: [], aborted: 0 };
       replicas.push(replica);
       void subscription.run(async ({ text }, { signal }) => {
-        await sleep(takesMs, undefined, { signal }).catch((reason) => {
+        await app.sleep(takesMs, signal).catch((reason) => {
           replica.aborted++;
           throw reason;
         });
@@ -50,28 +50,23 @@ async function start(generation: BrokerGeneration, takesMs: number, options: Bro
       });
       return replica;
     },
-    async [Symbol.asyncDispose]() {
-      await Promise.all(replicas.map(({ danube }) => danube.close({ timeoutMs: 0 })));
-      await broker.close();
-    },
   };
 }
 
 const generations = ["0.15", "0.17"] as const;
 
-test.concurrent.each(generations)(
+scenario.each(generations)(
   "standby replicas do not interrupt a long-running handler on the active replica (Danube %s)",
-  async (generation) => {
-    await using world = await start(generation, 12_000);
-    const { broker, replicas, owners, add } = world;
+  async (sim, generation) => {
+    const { cluster, replicas, owners, add } = await start(sim, generation, 12_000);
     for (let i = 0; i < 3; i++) {
       await add();
-      await sleep(200);
+      await sim.sleep(200);
     }
     for (const text of ["0", "1"]) {
-      await broker.publish(topic, text);
+      await cluster.publish(topic, text);
     }
-    await broker.acknowledged(topic, "printer", 40_000);
+    await cluster.acknowledged(topic, "printer", 40_000);
     expect(replicas.map(({ handled, aborted }) => [handled, aborted])).toEqual([
       [[], 0],
       [[], 0],
@@ -79,38 +74,37 @@ test.concurrent.each(generations)(
     ]);
     expect(owners.at(-1)).toBe(2);
   },
-  60_000,
 );
 
-test.concurrent.each(generations)(
+scenario.each(generations)(
   "a standby replica takes over when the active replica disconnects (Danube %s)",
-  async (generation) => {
-    await using world = await start(generation, 10);
-    const { broker, add } = world;
+  async (sim, generation) => {
+    const { cluster, add } = await start(sim, generation, 10);
     const before = await add();
     const last = await add();
-    await eventually(() => before.subscription.status().partitions[0]?.state, "standby");
-    await broker.publish(topic, "0");
-    await eventually(() => last.handled, ["0"]);
+    await sim.eventually(() => expect(before.subscription.status().partitions[0]?.state).toEqual("standby"), soon);
+    await cluster.publish(topic, "0");
+    await sim.eventually(() => expect(last.handled).toEqual(["0"]), soon);
     await last.danube.close({ timeoutMs: 0 });
-    await broker.publish(topic, "1");
-    await eventually(() => before.handled, ["1"], 30_000);
+    await cluster.publish(topic, "1");
+    await sim.eventually(() => expect(before.handled).toEqual(["1"]), 30_000);
   },
-  60_000,
 );
 
-test.concurrent.each(generations)(
+scenario.each(generations)(
   "the active replica stays active when the topic moves to another broker (Danube %s)",
-  async (generation) => {
-    await using world = await start(generation, 15_000, { brokers: 2 });
-    const { broker, replicas, add } = world;
+  async (sim, generation) => {
+    const { cluster, replicas, add } = await start(sim, generation, 15_000, { brokers: 2 });
     await add();
     const last = await add();
-    await eventually(() => replicas[0]?.subscription.status().partitions[0]?.state, "standby");
-    await broker.publish(topic, "0");
-    await eventually(() => last.subscription.status().received, 1);
-    await broker.moveTopic(topic, 1 - (broker.topics()[0]?.owner ?? 0));
-    await broker.acknowledged(topic, "printer", 40_000);
+    await sim.eventually(
+      () => expect(replicas[0]?.subscription.status().partitions[0]?.state).toEqual("standby"),
+      soon,
+    );
+    await cluster.publish(topic, "0");
+    await sim.eventually(() => expect(last.subscription.status().received).toEqual(1), soon);
+    await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+    await cluster.acknowledged(topic, "printer", 40_000);
     expect(replicas.map(({ handled, aborted }) => [handled, aborted])).toEqual([
       [[], 0],
       [["0"], 0],
@@ -120,5 +114,4 @@ test.concurrent.each(generations)(
       "attached",
     ]);
   },
-  60_000,
 );

@@ -1,0 +1,87 @@
+import { expect } from "vitest";
+import type { Subscription } from "../../../src/entries/main.ts";
+import { numbered } from "../../contract/consumers/gather.ts";
+import { denied, setUp, soon } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const billing = { topic, subscription: "billing", create: { dispatch: "reliable" } } as const;
+const healthy = { ready: true, live: true, reasons: [] };
+
+function expectReason(sim: Simulation, subscription: Subscription, reason: RegExp): Promise<void> {
+  return sim.eventually(async () => expect((await subscription.explain()).reasons.join("\n")).toMatch(reason), soon);
+}
+
+scenario("explain() reports why a subscription is not making progress", async (sim) => {
+  const { danube, cluster } = await setUp(sim, { brokers: 3 });
+  const orders = await danube.subscribe(billing);
+  await expectReason(sim, orders, /no loop or run/);
+  void orders.run(() => new Promise(() => {}));
+  await expectReason(sim, orders, /is waiting for messages.*"from".*no backlog/s);
+  await Promise.all(numbered(25).map((text) => cluster.publish(topic, text)));
+  await expectReason(
+    sim,
+    orders,
+    /has been processing message .* 9 other message\(s\) unacknowledged.*window .* is full.*backlog of up to 25/s,
+  );
+  expect((await orders.explain()).partitions).toMatchObject([{ broker: { backlog: 25, open: 10, consumers: 1 } }]);
+  expect(danube.health()).toEqual(healthy);
+  await sim.eventually(
+    () => expect(danube.health({ stuckAfterMs: 50 })).toMatchObject({ ready: false, live: false }),
+    soon,
+  );
+});
+
+scenario.each([
+  ["0.15", /requires Danube 0\.17/],
+  ["0.19", /requires the permission ManageTopic/],
+])("explain() detects a missing ack() without broker diagnostics (%s)", async (sim, generation, reason) => {
+  const { danube, cluster } = await setUp(sim, { generation });
+  cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
+  const orders = await danube.subscribe({ ...billing, ack: "manual" });
+  void orders.run(() => {});
+  await Promise.all(numbered(12).map((text) => cluster.publish(topic, text)));
+  await expectReason(sim, orders, /10 message\(s\) waiting for message\.ack/);
+  await expectReason(sim, orders, reason);
+});
+
+scenario("health() reports a client with a standby consumer as ready", async (sim) => {
+  const { danube } = await setUp(sim);
+  const orders = await danube.subscribe({ ...billing, type: "exclusive" });
+  await sim
+    .spawn()
+    .connect()
+    .subscribe({ ...billing, type: "exclusive" });
+  await expectReason(sim, orders, /on standby/);
+  expect(danube.health()).toEqual({ ...healthy, reasons: [expect.stringContaining("on standby")] });
+});
+
+scenario("a publishing client becomes ready again after an outage without sending a message", async (sim) => {
+  const { danube, cluster } = await setUp(sim);
+  expect(danube.health()).toMatchObject({ ready: false, live: true });
+  const { send } = await danube.createProducer({ topic });
+  expect(danube.health()).toEqual(healthy);
+  await cluster.kill(0);
+  await expect(send("lost", { timeoutMs: 200 })).rejects.toThrow();
+  await sim.eventually(() => expect(danube.health()).toMatchObject({ ready: false, live: true }), soon);
+  await cluster.restart(0);
+  await sim.eventually(() => expect(danube.health()).toEqual(healthy), soon);
+  await danube.close();
+  expect(danube.health()).toMatchObject({ ready: false, live: false });
+});
+
+scenario("health() reflects the state of a connecting or failed subscription", async (sim) => {
+  const { danube, cluster } = await setUp(sim);
+  const opening = danube.subscribe(billing);
+  expect(danube.health().reasons.join()).toMatch(/has not resolved/);
+  const orders = await opening;
+  await cluster.kill(0);
+  await expectReason(sim, orders, /reconnecting to the broker/);
+  expect(danube.health()).toMatchObject({ ready: false, live: true });
+  cluster.fault({ rpc: "Subscribe", ...denied });
+  await cluster.restart(0);
+  await sim.eventually(() => expect(danube.health()).toMatchObject({ ready: false, live: false }), 20_000);
+  await danube.close();
+  await expectReason(sim, orders, /the subscription failed/);
+});

@@ -1,0 +1,122 @@
+import { expect } from "vitest";
+import type { FailurePolicy } from "../../../src/entries/admin.ts";
+import type { SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerGeneration } from "../../../src/entries/testing.ts";
+import { connectGrpc, setUp, soon } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+// Handlers that take two minutes, four times the broker's ack timeout.
+
+const topic = "/default/reports";
+const dead = "/default/dead-reports";
+const names = { topic, subscription: "printer", name: "printer" };
+const takesMs = 120_000;
+
+async function start(sim: Simulation, generation: BrokerGeneration, policy: Partial<FailurePolicy> = {}) {
+  const { cluster, app, danube, admin } = await setUp(sim, { generation });
+  await cluster.createTopic(topic);
+  await cluster.createTopic(dead);
+  await admin.subscriptions.setFailurePolicy(topic, names.subscription, { ackTimeoutMs: 30_000, ...policy });
+  const msgId = (offset: number) => ({ topicName: topic, topicOffset: BigInt(offset) });
+  const { consumers } = connectGrpc(sim, cluster.urls[0]);
+  return {
+    cluster,
+    app,
+    subscribe: (options: Partial<SubscribeOptions>) => danube.subscribe({ ...names, admin, ...options }),
+    /** Nacks or acks a message directly on the broker, bypassing the client. */
+    nack: (offset: number) => consumers.nack({ msgId: msgId(offset), subscriptionName: names.subscription }),
+    ack: (offset: number) => consumers.ack({ msgId: msgId(offset), subscriptionName: names.subscription }),
+  };
+}
+
+scenario("does not dead-letter a long-running job after one lost connection and one nack", async (sim) => {
+  // One less than for the intent "event_stream": the third failure dead-letters the message.
+  const policy = { maxRedeliveryCount: 2, poisonPolicy: "dead-letter", deadLetterTopic: dead } as const;
+  const { cluster, app, subscribe, nack } = await start(sim, "0.17", policy);
+  const reports = await subscribe({ type: "exclusive" });
+  let started = 0;
+  const running = reports.run(
+    async () => {
+      started++;
+      await sim.sleep(takesMs);
+    },
+    { limit: 1 },
+  );
+  await cluster.publish(topic, "report");
+  await sim.sleep(0.7 * takesMs);
+  expect([cluster.calls("ReceiveMessages"), cluster.calls("ExtendVisibility")]).toEqual([2, 3]);
+  app.link.reset();
+  await sim.sleep(1_000);
+  expect(reports.status()).toMatchObject({ ready: true, partitions: [{ unacknowledged: 1 }] });
+  await nack(0);
+  expect(await running).toMatchObject({ handled: 1 });
+  await cluster.acknowledged(topic, names.subscription);
+  expect(started).toBe(1);
+  expect(cluster.messages(dead)).toEqual([]);
+});
+
+scenario.each(["shared", "exclusive", "key-shared"])(
+  "keeps the stream open during a long-running handler (%s)",
+  async (sim, type) => {
+    const { cluster, subscribe } = await start(sim, "0.17");
+    const reports = await subscribe({ type });
+    const streams = cluster.calls("ReceiveMessages");
+    const texts: string[] = [];
+    const running = reports.run(
+      async ({ text }) => {
+        texts.push(text());
+        await sim.sleep(text() === "0" ? takesMs : 0);
+      },
+      { limit: 5 },
+    );
+    for (let i = 0; i < 5; i++) {
+      await cluster.publish(topic, String(i), { key: "a" });
+    }
+    await running;
+    await cluster.acknowledged(topic, names.subscription);
+    expect(texts).toEqual(["0", "1", "2", "3", "4"]);
+    // A key-shared consumer resubscribes after 4 s without a message.
+    expect(cluster.calls("ReceiveMessages") - streams).toBeLessThanOrEqual(type === "key-shared" ? takesMs / 4_000 : 0);
+  },
+);
+
+scenario("reopens the stream periodically if the broker does not support ExtendVisibility", async (sim) => {
+  const { cluster, subscribe } = await start(sim, "0.15");
+  const reports = await subscribe({ type: "exclusive" });
+  const running = reports.run(() => sim.sleep(takesMs), { limit: 1 });
+  await cluster.publish(topic, "report");
+  expect(await running).toMatchObject({ handled: 1 });
+  await cluster.acknowledged(topic, names.subscription);
+  // The stream is reopened every 25 s. The other calls are the first stream, two permission checks, and the stream of
+  // the probe subscription.
+  expect(cluster.calls("ReceiveMessages")).toBe(4 + 4);
+  // Once per stream, and once for the repair logic.
+  expect(cluster.calls("ExtendVisibility")).toBe(1 + 4);
+});
+
+scenario.each([
+  ["shared", true],
+  ["exclusive", false],
+])(
+  "when another %s consumer acknowledges the message, the handler's signal.aborted is %s",
+  async (sim, type, isLost) => {
+    const { cluster, app, subscribe, ack } = await start(sim, "0.17");
+    const reports = await subscribe({ type });
+    const aborted: boolean[] = [];
+    const running = reports.run(
+      async ({ text }, { signal }) => {
+        await app.sleep(text() === "long" ? takesMs / 2 : 0, signal).catch(() => {});
+        aborted.push(signal.aborted);
+      },
+      { limit: 2 },
+    );
+    await cluster.publish(topic, "short");
+    await cluster.publish(topic, "long");
+    await sim.eventually(() => expect(reports.status().handled).toEqual(1), soon);
+    // Simulates another consumer that also received the message.
+    await ack(1);
+    await running;
+    expect(aborted).toEqual([false, isLost]);
+  },
+);
