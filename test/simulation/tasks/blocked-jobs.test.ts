@@ -1,7 +1,8 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
 import type { HandlerContext, Message, Subscription } from "../../../src/entries/main.ts";
-import { warningsOf, world } from "../support/world.ts";
+import { setUp, soon, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/jobs";
 const workers = { topic, subscription: "workers", create: { intent: "task_queue" } } as const;
@@ -23,30 +24,27 @@ function hold(jobs: Subscription): Promise<{ message: Message; finish: () => Pro
   });
 }
 
-describe.concurrent("a subscription that is blocked by another worker's acknowledgement", () => {
-  async function blocked(onFinished: Parameters<typeof world>[1]) {
-    const context = await world({ generation: "0.17", faults: "0.17" }, onFinished);
-    const { danube, client } = context;
-    const [first, second] = [await danube.subscribe(workers), await client().subscribe(workers)];
-    const { send } = await client().createProducer({ topic });
-    const task = crypto.randomUUID();
+describe("a subscription that is blocked by another worker's acknowledgement", () => {
+  async function blocked(sim: Simulation) {
+    const fixture = await setUp(sim, { generation: "0.17", faults: "0.17" });
+    const { danube } = fixture;
+    const [first, second] = [await danube.subscribe(workers), await sim.spawn().connect().subscribe(workers)];
+    const { send } = await sim.spawn().connect().createProducer({ topic });
+    const task = "report";
     await send("long", { task });
     await send("short");
     const both = await Promise.all([hold(first), hold(second)]);
     expect(both.map(({ message }) => message.text())).toEqual(["long", "short"]);
     await both[1].finish();
     await second.flush();
-    return { ...context, job: both[0], send, task };
+    return { ...fixture, job: both[0], send, task };
   }
 
-  test("warns that checkpoints are not persisted while the subscription is blocked", async ({
-    expect,
-    onTestFinished,
-  }) => {
-    const { danube, job } = await blocked(onTestFinished);
+  scenario("warns that checkpoints are not persisted while the subscription is blocked", async (sim) => {
+    const { danube, job } = await blocked(sim);
     for (let step = 0; step < 35; step++) {
       await job.checkpoint(step);
-      await sleep(1_000);
+      await sim.sleep(1_000);
     }
     expect([job.signal.aborted, await job.finish()]).toMatchObject([false, { handled: 1 }]);
     expect(danube.status().warnings).toMatchObject([
@@ -54,49 +52,58 @@ describe.concurrent("a subscription that is blocked by another worker's acknowle
     ]);
   });
 
-  test("persists checkpoints again after a new message is published", async ({ expect, onTestFinished }) => {
-    const { broker, job, send } = await blocked(onTestFinished);
+  scenario("persists checkpoints again after a new message is published", async (sim) => {
+    const { cluster, job, send } = await blocked(sim);
     await job.checkpoint("blocked");
     await send("next", { ttlMs: 600_000 });
-    await sleep(10_000);
-    const before = broker.calls("ReportProgress");
+    await sim.sleep(10_000);
+    const before = cluster.calls("ReportProgress");
     await job.checkpoint("free");
     await job.checkpoint("still free");
-    expect(broker.calls("ReportProgress")).toBe(before + 2);
+    expect(cluster.calls("ReportProgress")).toBe(before + 2);
   });
 
-  test("cancel() aborts a job on a blocked subscription", async ({ expect, onTestFinished }) => {
-    const { client, job, task } = await blocked(onTestFinished);
-    const canceller = client();
+  scenario("cancel() aborts a job of the same process on a blocked subscription", async (sim) => {
+    const { app, job, task } = await blocked(sim);
+    const canceller = app.connect();
     await canceller.cancel({ topics: [topic], task });
     expect(warningsOf(canceller)).toEqual(["CANCEL_UNCONFIRMED"]);
-    await expect.poll(() => job.signal.aborted).toBe(true);
+    await sim.until(() => job.signal.aborted, soon);
+  });
+
+  scenario("cancel() aborts a job of another process after the next publish", async (sim) => {
+    const { job, send, task } = await blocked(sim);
+    await sim
+      .spawn()
+      .connect()
+      .cancel({ topics: [topic], task });
+    await send("next");
+    await sim.until(() => job.signal.aborted, soon);
   });
 });
 
-describe.concurrent.for([undefined, "own"])("a job that outlives its TTL (task: %s)", (name) => {
-  async function overdue(onFinished: Parameters<typeof world>[1]) {
-    const context = await world({}, onFinished);
-    const { danube } = context;
-    const task = name && crypto.randomUUID();
+describe.each([undefined, "own"])("a job that outlives its TTL (task: %s)", (task) => {
+  async function overdue(sim: Simulation) {
+    const fixture = await setUp(sim);
+    const { danube } = fixture;
     const holding = hold(await danube.subscribe(workers));
     await (await danube.createProducer({ topic })).send("job", { ttlMs: 2_000, task });
     const job = await holding;
-    await sleep(2_100);
+    await sim.sleep(2_100);
     await danube.cancel({ topics: [topic], task: "another" });
-    return { ...context, job, task };
+    return { ...fixture, job };
   }
 
-  test("cancelling another task does not abort an expired job", async ({ expect, onTestFinished }) => {
-    const { danube, job, task } = await overdue(onTestFinished);
+  scenario("cancelling another task does not abort an expired job", async (sim) => {
+    const { danube, job } = await overdue(sim);
     await job.checkpoint(1);
     // Past the first extension of its lease.
-    await sleep(21_000);
+    await sim.sleep(21_000);
     await job.checkpoint(2);
     expect([job.signal.aborted, warningsOf(danube)]).toEqual([false, ["JOB_EXPIRED"]]);
     if (task) {
       await danube.cancel({ topics: [topic], task });
-      await expect.poll(() => job.signal.aborted).toBe(true);
+      await sim.eventually(() => expect(job.signal.aborted).toBe(true), soon);
     } else {
       expect(await job.finish()).toMatchObject({ handled: 1 });
     }

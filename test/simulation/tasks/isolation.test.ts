@@ -1,18 +1,17 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import type { Interceptor } from "@connectrpc/connect";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
 import type { Message } from "../../../src/entries/main.ts";
-import { RequestSlots } from "../../../src/tasks/request-slots.ts";
 import { numbered } from "../../contract/consumers/gather.ts";
-import { failure, warningsOf, world } from "../support/world.ts";
+import { failure, setUp, soon, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
 const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 const echo = ({ reply, text }: Message) => reply(text());
 const never = new Promise<never>(() => {});
 
-test("unresponsive services do not block requests to another service", async () => {
-  const { danube } = await world();
+scenario("unresponsive services do not block requests to another service", async (sim) => {
+  const { danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(echo);
   for (const name of ["a", "b", "c"]) {
     const { request } = await danube.createRequester({ topic: `/default/down-${name}` });
@@ -24,30 +23,17 @@ test("unresponsive services do not block requests to another service", async () 
   expect(await Promise.all(numbered(30).map(async (text) => (await request(text)).text()))).toEqual(numbered(30));
 });
 
-test("assigns a free request slot to the topic with the fewest requests in flight", async () => {
-  const slots = new RequestSlots();
-  const started: string[] = [];
-  const acquire = (name: string, count: number) =>
-    numbered(count).filter((id) => slots.acquire(name, id)?.then(() => started.push(name)) === undefined).length;
-  expect([acquire("a", 300), acquire("b", 300), acquire("c", 300)]).toEqual([200, 50, 5]);
-  for (const id of numbered(6)) {
-    slots.release("a", id);
-  }
-  await sleep(0);
-  expect(started).toEqual(["c"]);
-});
-
 describe("a misbehaving requester", () => {
   const request = (replyTo: string) => ({ "x-danube-reply-to": replyTo, "x-danube-correlation-id": "1" });
 
-  test.each([
+  scenario.each([
     ["a missing reply topic", request("/default/gone"), 12],
     ["an invalid reply topic", request("no topic"), 12],
     ["the request topic as the reply topic", request(topic), 12],
     ["a missing reply topic and no correlation ID", { "x-danube-reply-to": "/default/gone" }, 12],
     ["a malformed payload", { ...request(replies), malformed: "yes" }, 24],
-  ])("keeps serving after receiving requests with %s", async (_, attributes, attempts) => {
-    const { danube, broker } = await world();
+  ])("keeps serving after receiving requests with %s", async (sim, _, attributes, attempts) => {
+    const { danube, cluster } = await setUp(sim);
     const prices = await danube.subscribe(service);
     const requester = await danube.createRequester({ topic });
     let calls = 0;
@@ -59,7 +45,7 @@ describe("a misbehaving requester", () => {
       { limit: 13, retries: 1 },
     );
     for (const text of numbered(12)) {
-      await broker.publish(topic, text, { attributes });
+      await cluster.publish(topic, text, { attributes });
     }
     expect((await requester.request("healthy")).text()).toBe("healthy");
     expect([await running, calls, new Set(warningsOf(danube))]).toMatchObject([
@@ -67,52 +53,50 @@ describe("a misbehaving requester", () => {
       attempts + 1,
       new Set(["REQUEST_DROPPED"]),
     ]);
-    await broker.acknowledged(topic, "service");
+    await cluster.acknowledged(topic, "service");
   });
 
-  test("dead-letters a request whose reply cannot be sent", async () => {
-    const { danube, broker } = await world();
+  scenario("dead-letters a request whose reply cannot be sent", async (sim) => {
+    const { danube, cluster } = await setUp(sim);
     const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
-    await broker.publish(topic, "sku", { attributes: request("/default/gone") });
+    await cluster.publish(topic, "sku", { attributes: request("/default/gone") });
     await prices.run(echo, { limit: 1 });
-    expect([broker.messages("/default/dead").length, warningsOf(danube)]).toEqual([1, ["DEAD_LETTERED"]]);
+    expect([cluster.messages("/default/dead").length, warningsOf(danube)]).toEqual([1, ["DEAD_LETTERED"]]);
   });
 
-  test("parks a failed job that has a reply topic but no correlation ID", async () => {
-    const { danube, broker } = await world();
+  scenario("parks a failed job that has a reply topic but no correlation ID", async (sim) => {
+    const { danube, cluster } = await setUp(sim);
     const prices = await danube.subscribe(service);
-    await broker.publish(topic, "job", { attributes: { "x-danube-reply-to": replies } });
+    await cluster.publish(topic, "job", { attributes: { "x-danube-reply-to": replies } });
     await prices.run(({ json }) => json(), { limit: 1, retries: 0 });
     expect(warningsOf(danube)).toEqual(["MESSAGE_SET_ASIDE"]);
   });
 });
 
 describe("on a reply topic shared with a busy client", () => {
-  const distant: Interceptor = (next) => (request) => sleep(150).then(() => next(request));
-
-  async function behind(replySubscription?: string) {
-    const context = await world();
-    const { danube, client, broker } = context;
+  async function behind(sim: Simulation, replySubscription?: string) {
+    const fixture = await setUp(sim);
+    const { danube, cluster } = fixture;
     void (await danube.subscribe(service)).run(echo);
-    const far = client({ interceptors: [distant] });
+    const far = sim.spawn({ rttMs: 150 }).connect();
     const { request } = await far.createRequester({ topic, replySubscription });
     await request("first");
     // 45 s of replies, at ten per round trip.
-    await Promise.all(numbered(3_000).map((text) => broker.publish(replies, text)));
-    await sleep(1_500);
-    return { ...context, far, request };
+    await Promise.all(numbered(3_000).map((text) => cluster.publish(replies, text)));
+    await sim.sleep(1_500);
+    return { ...fixture, far, request };
   }
 
-  test("skips replies that are addressed to other clients", async () => {
-    const { far, request, admin } = await behind();
+  scenario("skips replies that are addressed to other clients", async (sim) => {
+    const { far, request, admin } = await behind(sim);
     expect((await request("second", { timeoutMs: 20_000 })).text()).toBe("second");
     expect(warningsOf(far)).toEqual(["REPLIES_BEHIND"]);
     await far.close();
     expect(await admin.subscriptions.list(replies)).toEqual([]);
   });
 
-  test("suggests the replyTopic option when a request times out on a busy reply topic", async () => {
-    const { request } = await behind("pod-1");
+  scenario("suggests the replyTopic option when a request times out on a busy reply topic", async (sim) => {
+    const { request } = await behind(sim, "pod-1");
     await expect(request("second", { timeoutMs: 3_000 })).rejects.toMatchObject(
       failure("TIMEOUT", /_replies; set a dedicated "replyTopic"/),
     );
@@ -120,29 +104,29 @@ describe("on a reply topic shared with a busy client", () => {
 });
 
 describe("while the broker does not respond", () => {
-  async function stuck(timeoutMs: number) {
-    const { danube, client, broker } = await world();
+  async function stuck(sim: Simulation, timeoutMs: number) {
+    const { danube, cluster } = await setUp(sim);
     const prices = await danube.subscribe({ ...service, deadLetter: "/default/dead" });
-    const { request } = await client().createRequester({ topic });
+    const { request } = await sim.spawn().connect().createRequester({ topic });
     request("sku", { timeoutMs }).catch(() => {});
-    await expect.poll(() => prices.status().received).toBe(1);
+    await sim.eventually(() => expect(prices.status().received).toBe(1), soon);
     for (const rpc of ["SendMessage", "ReportProgress", "TopicLookup"] as const) {
-      broker.fault({ rpc, delayMs: 600_000, times: 1_000 });
+      cluster.fault({ rpc, delayMs: 600_000, times: 1_000 });
     }
     return { danube, prices };
   }
 
-  test("stops trying to send a reply at the request's deadline", async () => {
-    const { prices } = await stuck(3_000);
+  scenario("stops trying to send a reply at the request's deadline", async (sim) => {
+    const { prices } = await stuck(sim, 3_000);
     expect(await prices.run(echo, { limit: 1, forMs: 30_000 })).toMatchObject({ handled: 1, reason: "limit" });
   });
 
-  test.each<[string, (message: Message, checkpoint: (value: unknown) => Promise<void>) => unknown]>([
+  scenario.each<[string, (message: Message, checkpoint: (value: unknown) => Promise<void>) => unknown]>([
     ["a reply", echo],
     ["a checkpoint", (_, checkpoint) => checkpoint(1)],
     ["an error reply and a dead letter", () => Promise.reject(new Error("no"))],
-  ])("abandons %s when stop() times out", { timeout: 30_000 }, async (_, call) => {
-    const { danube, prices } = await stuck(600_000);
+  ])("abandons %s when stop() times out", async (sim, _, call) => {
+    const { danube, prices } = await stuck(sim, 600_000);
     const running = prices.run(
       (message, { checkpoint }) => {
         prices.stop({ timeoutMs: 300 });
@@ -151,13 +135,14 @@ describe("while the broker does not respond", () => {
       { retries: 0 },
     );
     expect([await running, warningsOf(danube)]).toEqual([{ handled: 0, failed: 0, reason: "stopped" }, []]);
+    expect(sim.now()).toBeLessThan(soon);
   });
 });
 
-test("an aborted handler can still save a checkpoint after stop()", async () => {
-  const { danube, broker } = await world();
+scenario("an aborted handler can still save a checkpoint after stop()", async (sim) => {
+  const { danube, cluster } = await setUp(sim);
   const jobs = await danube.subscribe(service);
-  await broker.publish(topic, "job");
+  await cluster.publish(topic, "job");
   await jobs.run(async (_, { signal, checkpoint }) => {
     jobs.stop({ timeoutMs: 0 });
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
@@ -169,45 +154,45 @@ test("an aborted handler can still save a checkpoint after stop()", async () => 
   expect((await next.messages().next()).value.checkpoint?.text()).toBe("page 7");
 });
 
-test("notifies the requester when a handler exceeds its time limit", async () => {
-  const { danube } = await world();
+scenario("notifies the requester when a handler exceeds its time limit", async (sim) => {
+  const { danube } = await setUp(sim);
   void (await danube.subscribe(service)).run(() => never, { handlerTimeoutMs: 50, retries: 0 });
   const { request } = await danube.createRequester({ topic });
   await expect(request("sku")).rejects.toMatchObject(failure("HANDLER_FAILED", /handlerTimeoutMs/));
 });
 
-test("handles a resent request only once", async () => {
-  const { danube, broker } = await world();
+scenario("handles a resent request only once", async (sim) => {
+  const { danube, cluster } = await setUp(sim);
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });
-  broker.fault({ rpc: "SendMessage", drop: "response", times: 1 });
+  cluster.fault({ rpc: "SendMessage", drop: "response", times: 1 });
   const reply = request("sku");
-  await expect.poll(() => broker.messages(topic)).toHaveLength(2);
+  await sim.eventually(() => expect(cluster.messages(topic)).toHaveLength(2), soon);
   void prices.run(echo);
-  await Promise.all([reply, broker.acknowledged(topic, "service")]);
+  await Promise.all([reply, cluster.acknowledged(topic, "service")]);
   expect(prices.status()).toMatchObject({ handled: 1, duplicates: 1 });
 });
 
-test('sends no replies if the "replies" option is false', async () => {
-  const { danube } = await world();
+scenario('sends no replies if the "replies" option is false', async (sim) => {
+  const { danube } = await setUp(sim);
   const audit = await danube.subscribe({ ...service, subscription: "audit", replies: false });
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });
-  const answers = Promise.all(["fail", "answer"].map(async (text) => (await request(text)).text()));
+  const responses = Promise.all(["fail", "answer"].map(async (text) => (await request(text)).text()));
   const audited = await audit.run(
     ({ text, reply }) => (text() === "fail" ? Promise.reject(new Error("no")) : reply("audit")),
     { limit: 2, retries: 0 },
   );
   void prices.run(echo);
-  expect([await answers, audited, warningsOf(danube)]).toMatchObject([
+  expect([await responses, audited, warningsOf(danube)]).toMatchObject([
     ["fail", "answer"],
     { failed: 1 },
     ["MESSAGE_SET_ASIDE"],
   ]);
 });
 
-test("cancel() rejects only the pending requests of the cancelled task", async () => {
-  const { danube } = await world();
+scenario("cancel() rejects only the pending requests of the cancelled task", async (sim) => {
+  const { danube } = await setUp(sim);
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });
   const cancelled = Promise.allSettled(numbered(210).map((text) => request(text, { task: "7", timeoutMs: 600_000 })));

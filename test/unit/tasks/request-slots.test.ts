@@ -1,0 +1,17 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { RequestSlots } from "../../../src/tasks/request-slots.ts";
+import { numbered } from "../../contract/consumers/gather.ts";
+
+test("assigns a free request slot to the topic with the fewest requests in flight", async () => {
+  const slots = new RequestSlots();
+  const started: string[] = [];
+  const acquire = (name: string, count: number) =>
+    numbered(count).filter((id) => slots.acquire(name, id)?.then(() => started.push(name)) === undefined).length;
+  expect([acquire("a", 300), acquire("b", 300), acquire("c", 300)]).toEqual([200, 50, 5]);
+  for (const id of numbered(6)) {
+    slots.release("a", id);
+  }
+  await sleep(0);
+  expect(started).toEqual(["c"]);
+});
