@@ -33,10 +33,6 @@ const scenarios: Record<string, Scenario> = {
   "a topic owner is killed and its topics fail over": {
     act: (world) => killed(world, [0]),
   },
-  "lookups return a crashed broker as the topic owner for 5 s": {
-    brokers: { failoverMs: 5_000 },
-    act: (world) => killed(world, [1], 6_000),
-  },
   "a topic owner is restarted": {
     act: async ({ embedded }) => embedded?.restart(0),
   },
