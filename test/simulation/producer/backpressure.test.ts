@@ -1,13 +1,9 @@
-import { afterEach, expect, test, vi } from "vitest";
-import type { Order } from "../../src/entries/main.ts";
-import { connect } from "../../src/entries/main.ts";
-import { seeded } from "../unit/support/random.ts";
-import { memoryBroker } from "../unit/support/simulated-brokers.ts";
-import { virtualTime } from "../unit/support/virtual-time.ts";
+import { expect } from "vitest";
+import type { Order } from "../../../src/entries/main.ts";
+import { seeded } from "../../unit/support/random.ts";
+import { scenario } from "../harness/scenario.ts";
 
 // With a broker that is slower than the senders, ready() applies backpressure and keeps the queue within its limits.
-
-afterEach(() => void vi.useRealTimers());
 
 const messages = 2_000;
 const limits = { maxQueuedMessages: 50, maxQueuedBytes: 20_000 };
@@ -21,17 +17,14 @@ const trials: [senders: number, order: Order, partitions: number | undefined][] 
   [4, "key", undefined],
 ];
 
-test.each(trials)(
+scenario.each(trials)(
   "keeps the send queue bounded with %i senders (order: %s, partitions: %s)",
-  async (senders, order, partitions) => {
-    const time = virtualTime();
+  async (sim, senders, order, partitions) => {
     const random = seeded(senders);
-    const broker = memoryBroker((method) =>
-      method === "SendMessage" ? new Promise((resolve) => setTimeout(resolve, 1 + random.below(5))) : Promise.resolve(),
-    );
-    const danube = connect({ brokers: "http://memory:1", transport: broker.transport, maxMessageBytes: 1_000 });
+    const cluster = await sim.startCluster();
+    const danube = sim.spawn({ rttMs: 3 }).connect({ maxMessageBytes: 1_000 });
     const options = { topic: "/default/slow", order, partitions, maxInFlight: 16, ...limits };
-    const producer = await time.until(danube.createProducer(options), 1_000);
+    const producer = await danube.createProducer(options);
 
     const peak = { messages: 0, bytes: 0 };
     const failures: unknown[] = [];
@@ -49,26 +42,23 @@ test.each(trials)(
         watchQueue();
       }
     };
-    await time.until(Promise.all(Array.from({ length: senders }, sender)), 60_000);
-    await time.until(producer.flush(), 60_000);
+    await Promise.all(Array.from({ length: senders }, sender));
+    await producer.flush();
 
     expect(failures).toEqual([]);
-    expect(broker.calls("SendMessage")).toBe(messages);
+    expect(cluster.calls("SendMessage")).toBe(messages);
     expect(peak.messages).toBeLessThanOrEqual(limits.maxQueuedMessages);
     expect(peak.bytes).toBeLessThanOrEqual(limits.maxQueuedBytes);
     // The queue was used: ready() does not block while there is capacity.
     expect(peak.bytes).toBeGreaterThan(limits.maxQueuedBytes / 2);
-    await time.until(danube.close(), 1_000);
+    await danube.close();
   },
 );
 
-test("loses no messages to a slow broker when the sender awaits ready()", async () => {
-  const time = virtualTime();
-  const broker = memoryBroker((method) =>
-    method === "SendMessage" ? new Promise((resolve) => setTimeout(resolve, 10)) : Promise.resolve(),
-  );
-  const danube = connect({ brokers: "http://memory:1", transport: broker.transport, sendTimeoutMs: 4_000 });
-  const producer = await time.until(danube.createProducer({ topic: "/default/slower" }), 1_000);
+scenario("loses no messages to a slow broker when the sender awaits ready()", async (sim) => {
+  const cluster = await sim.startCluster();
+  const danube = sim.spawn({ rttMs: 150 }).connect();
+  const producer = await danube.createProducer({ topic: "/default/slower" });
   const failures: unknown[] = [];
   const sending = async () => {
     for (let i = 0; i < messages; i++) {
@@ -77,9 +67,9 @@ test("loses no messages to a slow broker when the sender awaits ready()", async 
     }
     await producer.flush();
   };
-  // Sending all messages takes 20 s, and each has a timeout of 4 s.
-  await time.until(sending(), 60_000);
+  // Sending all messages takes five minutes, and each has a timeout of one minute.
+  await sending();
   expect(failures).toEqual([]);
-  expect(broker.calls("SendMessage")).toBe(messages);
-  await time.until(danube.close(), 1_000);
+  expect(cluster.calls("SendMessage")).toBe(messages);
+  await danube.close();
 });

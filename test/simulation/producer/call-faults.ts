@@ -1,37 +1,37 @@
 import { Code } from "@connectrpc/connect";
-import { CallFailure } from "../../../../src/transport/call-failure.ts";
-import type { Random } from "../../support/random.ts";
+import type { FailureKind } from "../../../src/entries/main.ts";
+import type { Random } from "../../unit/support/random.ts";
 
 // Call failures, defined independently of the error table so that each checks the other.
 
-export interface Fault {
+export interface CallFault {
   /** The failure that the client sees. If `undefined`, the call hangs until it times out. */
-  failure: CallFailure | undefined;
+  failure: { kind: FailureKind; message: string; status?: Code } | undefined;
   /** Whether the broker processes the call: never, before the client sees the failure, or some time after. */
-  acts: "never" | "before" | "late";
+  processed: "never" | "before" | "late";
 }
 
 type Status = readonly [code: Code, message: string];
 
 /** Calls that never reach a broker. */
-const barred = ["unreachable", "refused"] as const;
+const unsent = ["unreachable", "refused"] as const;
 /** Calls whose connection breaks during the request or the response. */
 const broken = ["lost", "silent"] as const;
 
 const publish = (why: string): Status => [Code.PermissionDenied, `Unable to publish the message: ${why}`];
 
 /** Transient errors: the broker has not accepted the message. */
-const refusals: readonly Status[] = [
+const transient: readonly Status[] = [
   [Code.NotFound, "The producer with id 1 does not exist"],
   [Code.ResourceExhausted, "too many requests"],
   publish("Topic /default/t is draining or closed; retry lookup/moved"),
   publish("the producer with id 1 is not attached to topic name: /default/t"),
   publish("Topic /default/t not found in registry"),
   publish("WAL is not configured for a reliable topic"),
-  publish("words that nobody has heard"),
+  publish("an unknown reason"),
 ];
 /** Permanent errors: the broker has not accepted the message. */
-const verdicts: readonly Status[] = [
+const permanent: readonly Status[] = [
   [Code.Unauthenticated, "Invalid token"],
   [Code.PermissionDenied, 'no binding grants Produce on Topic("/default/t")'],
   [Code.InvalidArgument, "Message size 9 exceeds maximum allowed 8 for topic /default/t"],
@@ -41,7 +41,7 @@ const verdicts: readonly Status[] = [
   publish("Payload validation failed: not what the schema says"),
 ];
 /** Errors from the broker or a proxy after which the message may have been accepted. */
-const doubts: readonly Status[] = [
+const ambiguous: readonly Status[] = [
   [Code.Unavailable, "upstream connect error"],
   [Code.Canceled, "stream closed"],
   [Code.Aborted, "aborted"],
@@ -52,7 +52,7 @@ const doubts: readonly Status[] = [
 ];
 
 /** Errors for calls other than SendMessage, mostly transient. */
-const elsewhere: Record<string, readonly Status[]> = {
+const byMethod: Record<string, readonly Status[]> = {
   TopicLookup: [[Code.Unavailable, "starting"]],
   TopicPartitions: [[Code.Unavailable, "starting"]],
   HealthCheck: [[Code.Internal, "no"]],
@@ -65,26 +65,26 @@ const elsewhere: Record<string, readonly Status[]> = {
   ],
 };
 
-/** Picks a random fault for a call of `method`. `final` also allows non-retryable faults. */
-export function drawFault(random: Random, method: string, final: boolean): Fault {
-  const acts = () => random.pick(["never", "before", "late"] as const);
-  const status = ([code, message]: Status): CallFailure => new CallFailure("status", message, { status: code });
+/** Picks a random fault for a call of `method`. `mayBePermanent` also allows non-retryable faults. */
+export function drawFault(random: Random, method: string, mayBePermanent: boolean): CallFault {
+  const processed = () => random.pick(["never", "before", "late"] as const);
+  const status = ([status, message]: Status): CallFault["failure"] => ({ kind: "status", message, status });
   const sending = method === "SendMessage";
-  const faults: (() => Fault)[] = [
-    () => ({ failure: new CallFailure(random.pick(barred), "no way there"), acts: "never" }),
-    () => ({ failure: new CallFailure(random.pick(broken), "the connection broke"), acts: acts() }),
-    () => ({ failure: undefined, acts: acts() }),
-    () => ({ failure: status(random.pick(sending ? refusals : (elsewhere[method] ?? refusals))), acts: "never" }),
+  const faults: (() => CallFault)[] = [
+    () => ({ failure: { kind: random.pick(unsent), message: "cannot connect" }, processed: "never" }),
+    () => ({ failure: { kind: random.pick(broken), message: "the connection broke" }, processed: processed() }),
+    () => ({ failure: undefined, processed: processed() }),
+    () => ({ failure: status(random.pick(sending ? transient : (byMethod[method] ?? transient))), processed: "never" }),
   ];
   if (sending) {
-    faults.push(() => ({ failure: status(random.pick(doubts)), acts: acts() }));
+    faults.push(() => ({ failure: status(random.pick(ambiguous)), processed: processed() }));
   }
-  if (final && random.below(8) === 0) {
-    return random.pick<Fault>([
-      { failure: status(random.pick(verdicts)), acts: "never" },
-      { failure: new CallFailure("untrusted", "who are you?"), acts: "never" },
-      { failure: new CallFailure("forbidden", "not there"), acts: "never" },
-      { failure: new CallFailure("garbled", "<html>"), acts: acts() },
+  if (mayBePermanent && random.below(8) === 0) {
+    return random.pick<CallFault>([
+      { failure: status(random.pick(permanent)), processed: "never" },
+      { failure: { kind: "untrusted", message: "untrusted certificate" }, processed: "never" },
+      { failure: { kind: "forbidden", message: "connection denied" }, processed: "never" },
+      { failure: { kind: "garbled", message: "<html>" }, processed: processed() },
     ]);
   }
   return random.pick(faults)();
