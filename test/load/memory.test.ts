@@ -7,6 +7,7 @@ import {
   idleSubscriptions,
   leftByClosedProducers,
 } from "../unit/support/memory-use.ts";
+import { type Scale, scaledClients, small } from "../unit/support/scale-use.ts";
 import { virtualTime } from "../unit/support/virtual-time.ts";
 
 // Memory is measured after a full garbage collection. bench/ has longer versions of these measurements.
@@ -61,4 +62,32 @@ test("10,000 idle subscriptions use less than 8 KiB each", async () => {
   // Health checks run four times per second, in batches of 13.
   expect(asked).toBeLessThanOrEqual(13 * (1 + Math.ceil((performance.now() - since) / 250)));
   await end();
+});
+
+test("uses the same amount of memory per topic for 100 and 2,000 topics", async () => {
+  const large: Scale = { brokers: 200, topics: 2_000 };
+  const held = async (count: number, scale: Scale) => {
+    const time = virtualTime();
+    const clients = await scaledClients(count, scale);
+    const sent = await clients.bytesPerTopic();
+    await time.advance(130_000);
+    const idle = await clients.bytesPerTopic();
+    await clients.close();
+    vi.useRealTimers();
+    return { sent, idle };
+  };
+  // Warm up the JIT compiler.
+  await held(10, small);
+  const measured: string[] = [];
+  // Garbage collection is sometimes late, so retry. A real leak fails every attempt.
+  for (let turn = 0; turn < 3; turn++) {
+    // Use the same total number of topics, so that fixed overhead has the same weight in both.
+    const [one, other] = [await held(large.topics / small.topics, small), await held(1, large)];
+    // Below 500 bytes the measurement is invalid: older garbage was collected during it.
+    if (one.idle > 500 && other.sent <= 1.2 * one.sent && other.idle <= 1.2 * one.idle) {
+      return;
+    }
+    measured.push(`${other.sent} and ${one.sent} bytes after sending, ${other.idle} and ${one.idle} when idle`);
+  }
+  expect.fail(measured.join("; "));
 });

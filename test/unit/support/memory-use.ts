@@ -4,7 +4,7 @@ import { connect, type Danube, type Producer, type Subscription } from "../../..
 import type { Rpc } from "../../../src/entries/testing.ts";
 import { heldBytes } from "./held-bytes.ts";
 import type { Question } from "./idle-broker.ts";
-import { memoryBroker, type SimulatedBrokers } from "./simulated-brokers.ts";
+import { type MemoryBrokers, memoryBrokers } from "./memory-brokers.ts";
 
 // Memory measurements, shared by the tests and by the longer runs in bench/.
 
@@ -12,7 +12,7 @@ const payload = new Uint8Array(1024);
 
 /** Sends `messages` messages in ten equal parts. Returns the retained bytes after each part. */
 export async function heldByTenths(messages: number): Promise<number[]> {
-  const broker = memoryBroker();
+  const broker = memoryBrokers();
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
   const producer = await danube.createProducer({ topic: "/default/memory", maxQueuedMessages: 1_000 });
   const held: number[] = [];
@@ -34,9 +34,8 @@ export async function heldByTenths(messages: number): Promise<number[]> {
 
 /** Consumes and acknowledges `messages` messages in a loop. Returns the retained bytes after each tenth. */
 export async function heldByTenthsReceived(messages: number): Promise<number[]> {
-  const broker = memoryBroker();
+  const broker = memoryBrokers(new Map([["/default/memory", "http://memory:1"]]));
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
-  broker.owners.set("/default/memory", "http://memory:1");
   const subscription = await danube.subscribe({ topic: "/default/memory", subscription: "s" });
   const held: number[] = [];
   let received = 0;
@@ -64,14 +63,14 @@ export function growth(held: readonly number[]): number {
 
 export interface Idle {
   danube: Danube;
-  broker: SimulatedBrokers;
+  broker: MemoryBrokers;
   /** Measures the retained bytes per producer. */
   bytesEach(): Promise<number>;
 }
 
 /** Creates `count` producers on `topics` topics, sends `messages` messages with each, and leaves them idle. */
 export async function idleProducers(count: number, topics: number, messages = 0): Promise<Idle> {
-  const broker = memoryBroker();
+  const broker = memoryBrokers();
   const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
   // Keep only `send`, as applications do. An unreferenced producer would be garbage collected.
   const kept: Producer["send"][] = [];
@@ -95,7 +94,7 @@ export async function idleProducers(count: number, topics: number, messages = 0)
 
 /** Creates and immediately closes `count` producers, one per topic. Returns the retained bytes per producer. */
 export async function leftByClosedProducers(count: number): Promise<number> {
-  const danube = connect({ brokers: "http://memory:1", transport: memoryBroker().transport });
+  const danube = connect({ brokers: "http://memory:1", transport: memoryBrokers().transport });
   const createAndClose = async (topic: string) => (await danube.createProducer({ topic, name: "p" })).close();
   await createAndClose("/default/first");
   const before = await heldBytes();

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { connect, type Danube, type Producer } from "../../../src/entries/main.ts";
 import { heldBytes } from "./held-bytes.ts";
-import { type SimulatedBrokers, simulatedBrokers } from "./simulated-brokers.ts";
+import { type MemoryBrokers, memoryBrokers } from "./memory-brokers.ts";
 
 // Clients of a small and a large cluster, shared by the tests and by the longer runs in bench/.
 
@@ -15,60 +15,29 @@ export const small: Scale = { brokers: 10, topics: 100 };
 export const large: Scale = { brokers: 1_000, topics: 10_000 };
 
 /** Brokers on which the topics are spread evenly. */
-interface SimulatedCluster extends SimulatedBrokers {
+interface MemoryCluster extends MemoryBrokers {
   readonly seeds: readonly string[];
   readonly topics: readonly string[];
-  /** The URLs of the live brokers, sorted. */
-  alive(): string[];
-  /** Moves a topic to the next live broker. */
-  move(topic: string): void;
-  /** Moves the topics of dead brokers. */
-  failOver(): void;
-  moves(): number;
 }
 
-function simulatedCluster(count: number, topicCount: number): SimulatedCluster {
-  const urls = Array.from({ length: count }, (_, i) => `http://broker-${i}:6650`);
+function memoryCluster({ brokers, topics: topicCount }: Scale): MemoryCluster {
+  const urls = Array.from({ length: brokers }, (_, i) => `http://broker-${i}:6650`);
   // Equal lengths ensure that no name is a prefix of another.
   const topics = Array.from({ length: topicCount }, (_, i) => `/default/topic-${String(i).padStart(6, "0")}`);
-  // Calls take one microtask, which is long enough for a broker to die mid-call.
-  const brokers = simulatedBrokers({
-    urls,
-    isPatient: true,
-    travel: (_, arrive) => void Promise.resolve().then(() => arrive()()),
-  });
-  const { owners, down } = brokers;
-  topics.forEach((topic, i) => void owners.set(topic, urls[i % count] as string));
-  let moves = 0;
-  function move(topic: string): void {
-    const later = urls.slice(urls.indexOf(owners.get(topic) as string) + 1);
-    brokers.unload(topic);
-    owners.set(topic, [...later, ...urls].find((url) => !down.has(url)) as string);
-    moves++;
-  }
-  return {
-    ...brokers,
-    seeds: [0, 1, 2].map((part) => urls[Math.floor((part * count) / 3)] as string),
-    topics,
-    alive: () => urls.filter((url) => !down.has(url)).sort(),
-    move,
-    failOver: () => [...down].flatMap(brokers.topicsOf).forEach(move),
-    moves: () => moves,
-  };
+  const owners = new Map(topics.map((topic, i) => [topic, urls[i % brokers] as string]));
+  const seeds = [0, 1, 2].map((part) => urls[Math.floor((part * brokers) / 3)] as string);
+  return { ...memoryBrokers(owners, async () => {}), seeds, topics };
 }
 
-export interface ScaledClient {
+interface ScaledClient {
   danube: Danube;
-  cluster: SimulatedCluster;
   /** One for each topic. */
   producers: Producer[];
 }
 
 /** A client with a producer on every topic, each of which has sent a message. */
-export async function scaledClient(
-  { brokers, topics }: Scale,
-  cluster: SimulatedCluster = simulatedCluster(brokers, topics),
-): Promise<ScaledClient> {
+async function scaledClient(cluster: MemoryCluster): Promise<ScaledClient> {
+  const topics = cluster.topics.length;
   const danube = connect({ brokers: cluster.seeds, transport: cluster.transport, onEvent() {} });
   const producers: Producer[] = [];
   for (let i = 0; i < topics; i += atOnce) {
@@ -76,7 +45,7 @@ export async function scaledClient(
     producers.push(...(await Promise.all(some.map((topic) => danube.createProducer({ topic })))));
   }
   await sendInTurn(producers, topics);
-  return { danube, cluster, producers };
+  return { danube, producers };
 }
 
 /** Number of messages in flight. Independent of the topic count, so that it does not affect the comparison. */
@@ -101,7 +70,6 @@ export async function cpuMicros(producers: readonly Producer[], messages: number
 }
 
 export interface ScaledClients {
-  clients: readonly ScaledClient[];
   /** The producers of all clients. */
   producers: readonly Producer[];
   /** Measures the retained bytes per topic. */
@@ -111,14 +79,13 @@ export interface ScaledClients {
 
 /** Creates `count` identical clients, each with its own cluster. */
 export async function scaledClients(count: number, scale: Scale): Promise<ScaledClients> {
-  const clusters = Array.from({ length: count }, () => simulatedCluster(scale.brokers, scale.topics));
+  const clusters = Array.from({ length: count }, () => memoryCluster(scale));
   const before = await heldBytes();
   const clients: ScaledClient[] = [];
   for (const cluster of clusters) {
-    clients.push(await scaledClient(scale, cluster));
+    clients.push(await scaledClient(cluster));
   }
   return {
-    clients,
     producers: clients.flatMap(({ producers }) => producers),
     bytesPerTopic: async () => ((await heldBytes()) - before) / (count * scale.topics),
     async close() {

@@ -9,7 +9,7 @@ import { prefixed } from "../../../src/transport/grpc/messages.ts";
 import type { BrokerTransportOptions } from "../../../src/transport/transport-options.ts";
 import type { RpcMethod } from "../../../src/wire/rpc.ts";
 
-// Fake transports for which the test scripts every response. See simulated-brokers.ts for a stateful fake.
+// Fake transports for which the test scripts every response.
 
 /** A call as it arrives at a broker. */
 export interface ArrivedCall {

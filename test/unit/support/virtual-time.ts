@@ -8,66 +8,33 @@ await loadConsumer();
 export interface VirtualTime {
   /** Advances the clock by `ms`, flushing microtasks between timers. */
   advance(ms: number): Promise<void>;
-  /**
-   * Advances the clock until `promise` settles, and throws if it takes longer than `limitMs`. `onTimer` is called at
-   * the start and after each timer, before microtasks are flushed.
-   */
-  until<T>(promise: Promise<T>, limitMs: number, onTimer?: () => void): Promise<T>;
   /** Flushes pending microtasks. */
   settle(): Promise<void>;
-  /** Sets a timer that {@link VirtualTime.timers} does not count. */
-  later(work: () => void, ms: number): void;
   /** Number of pending timers. */
   timers(): number;
 }
 
 /**
- * Runs timers and dates on a virtual clock. Vitest's `advanceTimersByTimeAsync` waits a real millisecond per timer;
- * this takes microseconds. `setImmediate` stays real. Restore the clock with `vi.useRealTimers()`.
+ * Installs Vitest's fake timers, for tests of single modules and heap measurements. Vitest's `advanceTimersByTimeAsync`
+ * waits a real millisecond per timer; `advance` takes microseconds. `setImmediate` stays real. Restore the clock with
+ * `vi.useRealTimers()`.
  */
 export function virtualTime(): VirtualTime {
   vi.useFakeTimers({
     toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "Date", "performance"],
     now: 1_000_000,
   });
-  let own = 0;
   const settle = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-  async function pass(ms: number, enough: () => boolean, onTimer = () => {}): Promise<void> {
-    let over = false;
-    const end = setTimeout(() => (over = true), ms);
-    onTimer();
+  async function advance(ms: number): Promise<void> {
+    let hasElapsed = false;
+    setTimeout(() => (hasElapsed = true), ms);
     await settle();
-    while (!over && !enough()) {
+    while (!hasElapsed) {
       vi.advanceTimersToNextTimer();
-      onTimer();
       await settle();
     }
-    clearTimeout(end);
   }
 
-  return {
-    settle,
-    advance: (ms) => pass(ms, () => false),
-    async until(promise, limitMs, onTimer) {
-      let done = false;
-      const ended = () => {
-        done = true;
-      };
-      promise.then(ended, ended);
-      await pass(limitMs, () => done, onTimer);
-      if (!done) {
-        throw new Error(`not settled after ${limitMs} ms`);
-      }
-      return promise;
-    },
-    later(work, ms) {
-      own++;
-      setTimeout(() => {
-        own--;
-        work();
-      }, ms);
-    },
-    timers: () => vi.getTimerCount() - own,
-  };
+  return { advance, settle, timers: vi.getTimerCount };
 }
