@@ -29,43 +29,58 @@ export interface EmbeddedOutcome extends Outcome {
 
 const defaultSetups: readonly Setup[] = ["standalone", "cluster"];
 
-/** Makes the embedded broker return the row's response for every RPC and setup, and returns the outcomes. */
+/** One way to make the embedded broker return a row's response, on a broker of its own. */
+export interface EmbeddedCase {
+  name: string;
+  run(): Promise<EmbeddedOutcome>;
+}
+
+/** Returns the cases of a row, for every RPC and setup. */
+export function embeddedCases(row: ErrorRow): EmbeddedCase[] {
+  const { provoke, setups = defaultSetups } = row;
+  return row.rpcs.flatMap((rpc) => {
+    if (!provoke || row.onDemand !== undefined) {
+      return injectedCases(row, rpc);
+    }
+    return setups
+      .filter((setup) => options[setup])
+      .map((setup) => ({
+        name: `${rpc}, ${setup}`,
+        run: async () => ({
+          how: "by itself",
+          ...(await withBroker(setup, (world) => runRow(row, rpc, world, provoke))),
+        }),
+      }));
+  });
+}
+
+/** Runs all cases of a row, and returns the outcomes. */
 export async function runEmbedded(row: ErrorRow): Promise<EmbeddedOutcome[]> {
   const outcomes: EmbeddedOutcome[] = [];
-  const { provoke, setups = defaultSetups } = row;
-  for (const rpc of row.rpcs) {
-    if (provoke && row.onDemand === undefined) {
-      for (const setup of setups.filter((one) => options[one])) {
-        outcomes.push({ how: "by itself", ...(await withBroker(setup, (world) => runRow(row, rpc, world, provoke))) });
-      }
-    } else {
-      outcomes.push(...(await demanded(row, rpc)));
-    }
+  for (const { run } of embeddedCases(row)) {
+    outcomes.push(await run());
   }
   return outcomes;
 }
 
 /** Injects the response permanently and, if the client should retry, also once and twice. */
-async function demanded(row: ErrorRow, rpc: Rpc): Promise<EmbeddedOutcome[]> {
+function injectedCases(row: ErrorRow, rpc: Rpc): EmbeddedCase[] {
   // Faults cannot end a stream without a status. CANCELED substitutes for that, but behaves differently if it persists.
   const once = row.error === undefined || row.status === Code.Canceled;
-  const times = once ? [1] : row.recovery === "none" ? [forGood] : [forGood, 1, 2];
-  const outcomes: EmbeddedOutcome[] = [];
-  for (const count of times) {
-    const outcome = await withBroker("standalone", (world, broker) => {
-      const message = row.words.replaceAll("…", "something");
-      const code = row.status === 0 ? Code.Unknown : row.status;
-      return runRow(
-        row,
-        rpc,
-        { ...world, passes: count !== forGood },
-        calling,
-        () => void broker.fault({ rpc, code, message, times: count }),
-      );
-    });
-    outcomes.push({ how: "on demand", ...outcome });
-  }
-  return outcomes;
+  const counts = once ? [1] : row.recovery === "none" ? [forGood] : [forGood, 1, 2];
+  const message = row.words.replaceAll("…", "something");
+  const code = row.status === 0 ? Code.Unknown : row.status;
+  return counts.map((times) => ({
+    name: `${rpc}, injected ${times === forGood ? "permanently" : `${times} time(s)`}`,
+    run: () =>
+      withBroker("standalone", async (world, broker) => {
+        const inject = () => void broker.fault({ rpc, code, message, times });
+        return {
+          how: "on demand",
+          ...(await runRow(row, rpc, { ...world, passes: times !== forGood }, calling, inject)),
+        };
+      }),
+  }));
 }
 
 const forGood = 1_000_000;

@@ -109,8 +109,8 @@ describe.each(places)("%s", (place) => {
     }
   });
 
-  test("deletes an unloaded topic that has no owner", async () => {
-    for (const partitions of inCluster ? [undefined, 2] : []) {
+  test.each([undefined, 2])("deletes an unloaded topic that has no owner (partitions: %s)", async (partitions) => {
+    if (inCluster) {
       const topic = fresh("lost");
       await admin.topics.create(topic, { dispatch: "non-reliable", partitions });
       const last = partitions ? `${topic}-part-1` : topic;
