@@ -93,9 +93,9 @@ describe.each(scales)("$topics topics on $brokers brokers", (scale) => {
     // Each lookup queries a seed and the owner that it returns. Each broker's protocol version is probed once.
     expect(initial.calls - topics).toBeLessThanOrEqual(4 * topics + brokers);
     expectOneConnectionPerLiveBroker();
-    // Each connection has two short-lived timers. The client has three, including one that monitors stalls.
+    // Each connection has two timers until the attempt timeout. The client has three, including one for stalls.
     expect(app.handles().timers).toBeLessThanOrEqual(3 + 2 * brokers);
-    await sim.sleep(2_000);
+    await sim.sleep(11_000);
     expect(app.handles().timers).toBeLessThanOrEqual(2);
     await danube.close();
     await sim.sleep(0);
