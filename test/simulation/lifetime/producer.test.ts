@@ -114,6 +114,6 @@ describe.each(producers)("a producer: $name", (program) => {
 
 describe.each(others)("ready() and registry calls: $name", (program) => {
   scenario.each([outage, ...closingClient])(title, async (sim, disruption) => {
-    expect(await disruptEveryStep(sim, program, disruption, 3)).toBeGreaterThan(5);
+    expect(await disruptEveryStep(sim, program, disruption, 2)).toBeGreaterThan(5);
   });
 });
