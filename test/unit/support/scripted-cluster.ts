@@ -62,6 +62,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     sweeper,
     backoff: () => 1,
     attemptTimeoutMs: 5_000,
+    closed: new AbortController().signal,
     close() {},
   };
   return { ...script, cluster, events };
