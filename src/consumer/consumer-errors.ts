@@ -26,11 +26,14 @@ const consumerRows: readonly Row<ConsumerCall>[] = [
 ];
 
 // biome-ignore format: a table with one row per line
-const overriding: readonly Row<ConsumerCall>[] = [
+const overriding: readonly Row<CallName | ConsumerCall>[] = [
   { status: PermissionDenied, text: /no binding grants Consume on Cluster/i, code: "PERMISSION_DENIED", hint: "subscribing requires the Consume permission on the whole cluster; with Danube 0.17 or later, a topic or namespace binding is sufficient" },
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },
   // Treating a reset as permanent would end the subscription whenever a proxy restarts.
-  { calls: ["Subscribe", "ReceiveMessages"], kind: "reset", code: "UNAVAILABLE", action: "locate" },
+  { calls: ["TopicLookup", "Subscribe", "ReceiveMessages"], kind: "reset", code: "UNAVAILABLE", action: "locate" },
 ];
 
-export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith(consumerRows, ...overriding);
+export const judgeConsumer: Judge<CallName | ConsumerCall> = judgeWith<CallName | ConsumerCall>(
+  consumerRows,
+  ...overriding,
+);

@@ -32,6 +32,11 @@ export class OffsetGaps {
     this.next = Math.max(offset + 1, offset === 0 ? 0 : (this.next ?? 0));
   }
 
+  /** Ignores gaps among the next `window` messages, as at the start. */
+  restartWindow(): void {
+    this.#counted = 0;
+  }
+
   /** Discards the open gaps and the expected offset. Called when another consumer takes over. */
   forget(): void {
     this.#open.clear();

@@ -87,7 +87,7 @@ export class Session implements PartitionConsumer, SessionView {
     // The broker ignores acknowledgements while no stream is open. The ledger resends them when the next stream
     // redelivers the messages.
     while (this.messages && this.#state === "attached" && !this.closing.isOver && this.#awaitsCopies()) {
-      await sleep(endedMs);
+      await this.closing.during((signal) => sleep(endedMs, signal));
       await this.driver.flush();
     }
   }
@@ -110,6 +110,10 @@ export class Session implements PartitionConsumer, SessionView {
 
   onOpen(opened: ConsumerStream): void {
     const isSame = this.stream?.consumerId === opened.consumerId;
+    if (isSame && this.stream?.result?.why === "ended") {
+      // Another consumer with this name has had the stream, and may have handled some messages.
+      this.messages?.gaps?.restartWindow();
+    }
     this.stream = opened;
     this.#openedAt = now();
     for (const rule of this.#rules) {

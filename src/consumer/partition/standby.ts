@@ -95,7 +95,7 @@ export async function watch(
         concede(true);
       }
       closedMs = 0;
-    } else if (now() - since >= goneMs) {
+    } else if (!isStandby || now() - since >= goneMs) {
       // If the network drops packets, the broker considers a dead stream open until the next write to that stream.
       return;
     }

@@ -176,17 +176,10 @@ describe("a NAT drops the connection", () => {
     expect(stored()).toEqual(["before", "after"]);
   });
 
-  // The client notices after about 2 s, but then waits 3 s more, because the broker still reports the old stream as open.
-  scenario.fails("a subscription resumes after about 2 s", async (sim) => {
+  scenario("a subscription resumes after about 2 s", async (sim) => {
     const { app, expectDeliveryWithin } = await startConsumer(sim);
     app.link.drop();
     await expectDeliveryWithin(aboutTwoSecondsMs);
-  });
-
-  scenario("a subscription resumes within 6 s, long before the broker's ack timeout", async (sim) => {
-    const { app, expectDeliveryWithin } = await startConsumer(sim);
-    app.link.drop();
-    await expectDeliveryWithin(6_000);
   });
 });
 
@@ -314,8 +307,7 @@ describe("behind a proxy", () => {
     expectToReconnectAfter(sim, 8_000),
   );
 
-  // The subscription fails permanently, because the 10 s limit of a send also applies to its topic lookups.
-  scenario.fails("a subscription reconnects if the proxy resets streams for 20 s", (sim) =>
+  scenario("a subscription reconnects if the proxy resets streams for 20 s", (sim) =>
     expectToReconnectAfter(sim, 20_000),
   );
 });

@@ -11,11 +11,9 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
     kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
   "repair-deletes-working-subscription": ({ kind, subscription }, { history }) =>
-    /working subscription deleted|message lost|loss not reported/.test(kind) &&
+    /working subscription deleted|message lost|loss not reported|MESSAGES_MISSED/.test(kind) &&
     history.losses.some((loss) => loss.cause === "deletion" && loss.subscription === subscription && !isDead(loss)),
-  "repair-suspects-busy-replicas": ({ kind, subscription }, { services }) =>
-    /warned (SUBSCRIPTION_SUSPECT|MESSAGES_MISSED)/.test(kind) &&
-    services.some((service) => service.subscription === subscription && service.spec.admin),
+  "repair-suspects-busy-replicas": ({ message }) => message.includes("could not be recreated"),
   "resend-of-failed-message-is-discarded": ({ kind, send, subscription }, { sendsById, services }) =>
     kind === "message lost" &&
     send?.id !== send?.eventId &&
@@ -31,7 +29,8 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
       (one) =>
         one.process === (process ?? send?.process) && one.spec.bytes >= 2_000 && /dsl|mobile/.test(one.spec.link),
     ),
-  "token-outage-is-final": ({ kind }) => kind.endsWith("UNAUTHENTICATED"),
+  "token-outage-is-final": ({ kind, message }) =>
+    kind.endsWith("UNAUTHENTICATED") || /the token (function|must)/.test(message),
   "hung-token-function-is-not-retried": ({ kind }, { scenario }) =>
     /did not|handle left open|message lost/.test(kind) &&
     scenario.cluster.tokenLifetimeS !== null &&

@@ -44,9 +44,11 @@ function* numbers(): Iterable<number> {
 }
 
 async function replay(file: string): Promise<boolean> {
-  const { history, violations, expectedFailures } = await check(JSON.parse(readFileSync(file, "utf8")));
+  const { history, trace, violations, expectedFailures } = await check(JSON.parse(readFileSync(file, "utf8")));
   const expected = [...expectedFailures].map((name) => `expected failure: ${name}`);
-  console.log([...(history ? timelineOf(history) : []), ...expected, ...describe(violations)].join("\n"));
+  console.log(
+    [...(history ? timelineOf(history) : []), `trace ${trace}`, ...expected, ...describe(violations)].join("\n"),
+  );
   return violations.length === 0;
 }
 

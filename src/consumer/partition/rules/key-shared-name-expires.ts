@@ -1,4 +1,6 @@
 import { now } from "../../../lib/time.ts";
+import type { ConsumerRef } from "../consumer-stream.ts";
+import type { SessionView } from "../ports.ts";
 import type { Rule } from "./rule.ts";
 
 const keptMs = 2_000;
@@ -10,6 +12,7 @@ const keptMs = 2_000;
  */
 export class KeySharedNameExpires implements Rule {
   #suffix = "";
+  #consumer: ConsumerRef | undefined;
   #expiresAt = Number.NEGATIVE_INFINITY;
 
   name(given: string): string {
@@ -21,11 +24,26 @@ export class KeySharedNameExpires implements Rule {
     return `${given}-${this.#suffix}`;
   }
 
-  onOpen(): void {
+  onOpen(session: SessionView): void {
     this.onAlive(now());
+    const previous = this.#consumer;
+    this.#consumer = session.stream;
+    if (previous && previous.consumerId !== session.stream?.consumerId) {
+      session.closing.during((signal) => disconnect(session, previous, signal)).catch(() => {});
+    }
   }
 
   onAlive(at: number): void {
     this.#expiresAt = at + keptMs;
+  }
+}
+
+/**
+ * If the network has dropped a connection, the broker keeps assigning keys to the consumer of the old name. Opening and
+ * ending a stream disconnects that consumer.
+ */
+async function disconnect({ driver }: SessionView, consumer: ConsumerRef, signal: AbortSignal): Promise<void> {
+  if (await driver.isAlive(consumer, signal)) {
+    (await driver.receive(consumer, {}, signal)).end({ why: "ended" });
   }
 }

@@ -1,7 +1,7 @@
 import type { ExceptionName } from "../exceptions.ts";
 import type { Attempt, History, ProcessRecord, Send, StallRecord, StoredMessage } from "../history.ts";
 import { subscriptionName } from "../messages.ts";
-import { isFault, type Scenario, type ServiceSpec } from "../scenario.ts";
+import { isExclusive, isFault, type Scenario, type ServiceSpec } from "../scenario.ts";
 
 /** A breach of an invariant. Unless it has an `exception`, it is a bug. */
 export interface Violation {
@@ -84,10 +84,10 @@ export class Analysis {
     return this.sendsByEvent.get(this.sendsById.get(id)?.eventId ?? "")?.map((send) => send.id) ?? [];
   }
 
-  /** Whether slow jobs can make the broker redeliver messages that are still being handled. */
+  /** Whether the broker can redeliver a slow or parked message that a consumer still holds. */
   lacksLeases({ spec }: ServiceHistory): boolean {
-    const isExclusive = spec.type === "exclusive" || spec.type === "failover";
-    return this.scenario.cluster.generation === "0.15" && !isExclusive && spec.slowJobs > 0;
+    const holdsMessages = spec.slowJobs > 0 || (spec.failures === "persistent" && !spec.deadLetter);
+    return this.scenario.cluster.generation === "0.15" && !isExclusive(spec) && holdsMessages;
   }
 }
 

@@ -21,7 +21,7 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
         const message = `${repeat.process.name} handled ${repeat.id} again at ${seconds(repeat.startedAt)}`;
         if (hasId && earlier.some(({ process }) => process === repeat.process)) {
           yield { kind: "duplicate not discarded", subscription, send, message };
-        } else if (isHealthy) {
+        } else if (isHealthy && storedById.get(repeat.id)?.length === 1) {
           const takeover = `${repeat.process.name} ${storedById.get(repeat.id)?.[0]?.topic}`;
           const isResend = earlier.every(({ id }) => id !== repeat.id);
           overlaps.set(takeover, (overlaps.get(takeover) ?? 0) + (isResend ? 0 : 1));
@@ -48,10 +48,23 @@ function excuseDuplicate(
   if (analysis.lacksLeases(service)) {
     return "slow handlers need an exclusive subscription, before 0.17";
   }
+  if (earlier.every((attempt) => isNewestAtExit(analysis, service, attempt, repeat.startedAt))) {
+    return "the newest message is acknowledged last";
+  }
   const isDeployed = service.processes.length > service.spec.replicas;
   return isExclusive(service.spec) && isDeployed && countInTakeover <= windowSize
     ? "both replicas handle a window of messages during a takeover"
     : undefined;
+}
+
+/** Whether a replica exited before `time` with unfinished work, and had started no newer message of the partition. */
+function isNewestAtExit({ history, storedById }: Analysis, service: ServiceHistory, attempt: Attempt, time: number) {
+  const { process, id } = attempt;
+  const log = history.stored.filter(({ topic }) => topic === storedById.get(id)?.[0]?.topic).map((stored) => stored.id);
+  const own = service.attempts.filter((one) => one.process === process && log.includes(one.id));
+  const hasUnfinishedWork = service.spec.slowJobs > 0 || own.some(({ result }) => result !== "succeeded");
+  const isNewest = own.every((one) => log.indexOf(one.id) <= log.indexOf(id));
+  return (process.stoppedAt ?? time) < time && hasUnfinishedWork && isNewest;
 }
 
 /** A message is not started before the previous message of its partition or key has had its last attempt. */

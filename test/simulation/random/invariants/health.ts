@@ -1,7 +1,7 @@
 import type { Warning } from "../../harness/process.ts";
 import type { ExceptionName } from "../exceptions.ts";
 import type { ProcessRecord } from "../history.ts";
-import { type Analysis, seconds, type Violation } from "./analysis.ts";
+import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 
 export function warningsOf({ events }: ProcessRecord): Warning[] {
   return events.filter((event) => event.type === "warning");
@@ -21,7 +21,7 @@ export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Viol
   }
 }
 
-function excuseWarning(analysis: Analysis, process: ProcessRecord, { code }: Warning): ExceptionName | undefined {
+function excuseWarning(analysis: Analysis, process: ProcessRecord, { code, at }: Warning): ExceptionName | undefined {
   const { scenario, history, services } = analysis;
   const service = services.find(({ subscription }) => subscription === process.subscription);
   const hasFailures = service?.attempts.some(({ result }) => result === "failed");
@@ -29,11 +29,20 @@ function excuseWarning(analysis: Analysis, process: ProcessRecord, { code }: War
     ({ id, expiresAt }) =>
       expiresAt !== undefined && !service?.attemptsById.get(id)?.some(({ endedAt = expiresAt }) => endedAt < expiresAt),
   );
+  const isKeyShared = service?.spec.type === "key-shared";
+  if (code === "MESSAGES_MISSED" && isKeyShared && at >= (process.stoppedAt ?? at + 1) && service.spec.slowJobs > 0) {
+    // The consumer was closed before it had handled its last messages.
+    return "key-shared subscriptions warn of broker bugs";
+  }
   switch (code) {
     case "WINDOW_BLOCKED":
       return service?.spec.slowJobs ? "slow work fills the window" : undefined;
     case "KEY_SHARED_UNRELIABLE":
-      return service?.spec.type === "key-shared" ? "key-shared subscriptions always warn" : undefined;
+      return isKeyShared ? "key-shared subscriptions warn of broker bugs" : undefined;
+    case "BACKLOG_SUSPECT":
+      return service && scenario.cluster.generation === "0.15" && maxLagOf(analysis, service) >= 240
+        ? "a lag of about 256 messages looks like a loss, before 0.17"
+        : undefined;
     case "DEAD_LETTERED":
     case "MESSAGE_SET_ASIDE":
       return hasFailures ? "failed messages are reported" : undefined;
@@ -48,6 +57,17 @@ function excuseWarning(analysis: Analysis, process: ProcessRecord, { code }: War
     default:
       return undefined;
   }
+}
+
+/** The largest number of later messages that a partition had when the service started one of its messages. */
+function maxLagOf({ history, storedById, sendsById }: Analysis, { attempts }: ServiceHistory): number {
+  const partitions = Map.groupBy(history.stored, ({ topic }) => topic);
+  const lags = attempts.map(({ id, startedAt }) => {
+    const log = partitions.get(storedById.get(id)?.[0]?.topic ?? "") ?? [];
+    const newest = log.findLastIndex((stored) => (sendsById.get(stored.id)?.startedAt ?? 0) <= startedAt);
+    return newest - log.findIndex((stored) => stored.id === id);
+  });
+  return Math.max(...lags);
 }
 
 /** A healthy application is always ready. Any other is live throughout, and ready once the faults have ended. */
