@@ -10,6 +10,10 @@ type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
     kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
+  "rolling-deploy-deletes-subscription": (violation, analysis) =>
+    !analysis.hasFaults &&
+    analysis.scenario.events.some(({ kind }) => kind === "deploy") &&
+    expectedFailures["repair-deletes-working-subscription"]?.(violation, analysis) === true,
   "repair-deletes-working-subscription": ({ kind, subscription }, { history }) =>
     /working subscription deleted|message lost|loss not reported|MESSAGES_MISSED/.test(kind) &&
     history.losses.some((loss) => loss.cause === "deletion" && loss.subscription === subscription && !isDead(loss)),

@@ -103,12 +103,13 @@ const events = fc
 export const scenarios: fc.Arbitrary<Scenario> = fc
   .record({
     seed: fc.noShrink(fc.nat(9_999)),
+    // Fields shrink in this order, and fewer events make every later step faster.
+    events,
     cluster,
     topic,
     publishers: fc.array(publisher, { minLength: 1, maxLength: 2 }),
     services: fc.array(service, { minLength: 1, maxLength: 2 }),
     requester: fc.tuple(rarely, requester).map(([isPresent, spec]) => (isPresent ? spec : null)),
-    events,
   })
   .map(feasible);
 
