@@ -32,12 +32,11 @@ function matches({ run, onlyWith }: Run, selection: Selection): boolean {
 }
 
 function nameOf(suiteName: string, { run }: Run): string {
-  const { runtime, host, entry, generation, brokers, transport, proxy, scenario } = run;
+  const { runtime, host, entry, generation, brokers, transport, proxy } = run;
   const parts = [
     runtime ?? host,
     entry,
     generation && `Danube ${generation}`,
-    scenario,
     brokers && (brokers === 1 ? "1 broker" : `${brokers} brokers`),
     transport && `${transport} transport`,
     proxy && `behind ${proxy}`,

@@ -16,7 +16,6 @@ export interface Parameters {
   proxy?: "envoy" | "envoy-grpc-web" | "nghttpx";
   host?: HostName;
   entry?: Entry;
-  scenario?: "bugs" | "failover";
 }
 
 declare module "vitest" {
@@ -189,14 +188,5 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/errors/*.test.ts"], maxConcurrency: 16 },
     runs: [...onNodeByDefault, { run: { runtime: "node", transport: "node" } }],
   },
-  soak: {
-    stage: 6,
-    test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 },
-    runs: [
-      ...onEachRuntime({ transport: "socket" }),
-      { run: { runtime: "node", transport: "node", generation: "0.19" } },
-      { run: { runtime: "node", scenario: "bugs" } },
-      { run: { runtime: "node", scenario: "failover" } },
-    ],
-  },
+  soak: { stage: 6, test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 }, runs: once },
 };

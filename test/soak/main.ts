@@ -7,19 +7,20 @@
 //
 //   --seconds N        duration (default: 30); the current round always completes
 //   --seed N           seed of the first round, incremented per round (default: random); a failed round prints its seed
-//   --transport NAME   node or socket (default: the client's default)
+//   --transport NAME   socket, node or fetch (default: the client's default); fetch requires embedded brokers
+//   --tls              connect to the embedded brokers over TLS (not with fetch)
 //   --generation V     Danube version that the embedded brokers emulate (default: 0.15)
-//   --bugs             emulate the bugs of Danube 0.15.1
 //   --log              print the log of every round, not only of failed ones
 //
-// By default, runs against three embedded brokers in this process. On brokers with bugs, loss or reordering is excused
-// only inside the window of a known bug (bug-windows.ts). To run against a real cluster on this machine:
+// By default, runs against three embedded brokers in this process. On real brokers, loss or reordering is excused only
+// inside the window of a known bug (bug-windows.ts). To run against a real cluster on this machine:
 //
 //   DANUBE_TEST_URL=http://127.0.0.1:7761,…       all broker URLs
 //   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051  admin API, used to unload topics and repair subscriptions; the
 //                                                 brokers must share their storage
 //   --pids N,N,N       broker process IDs, in the order of DANUBE_TEST_URL; each is occasionally suspended
 
+import { readFileSync } from "node:fs";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
@@ -32,7 +33,7 @@ import { realWorld } from "./real.ts";
 import { runRound } from "./round.ts";
 import { randomTroubles } from "./troubles.ts";
 import { ways } from "./ways-to-read.ts";
-import { embeddedWorld, faultyWorld, type World } from "./world.ts";
+import { embeddedWorld, type World } from "./world.ts";
 
 const { values } = parseArgs({
   options: {
@@ -41,7 +42,7 @@ const { values } = parseArgs({
     transport: { type: "string" },
     pids: { type: "string" },
     generation: { type: "string", default: "0.15" },
-    bugs: { type: "boolean", default: false },
+    tls: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
   },
 });
@@ -56,10 +57,9 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => process.exit(1));
 }
 
+const pem = (name: string) => readFileSync(new URL(`../certs/${name}`, import.meta.url), "utf8");
 const pids = values.pids?.split(",").map(Number);
 const world = await createWorld();
-// If a broker with bugs can be killed, only subscriptions that `admin` repairs can resume: those with one consumer.
-const soakedWays = world.triggers && world.kill ? ways.filter(({ consumers }) => consumers === 1) : ways;
 let listener = (_: DanubeEvent) => {};
 const danube = connect({
   brokers: world.urls,
@@ -67,7 +67,8 @@ const danube = connect({
   attemptTimeoutMs: realBrokers ? 5_000 : 1_000,
   backoff: { maxMs: 500 },
   onEvent: (event) => listener(event),
-  ...(values.transport && { transport: values.transport as "node" | "socket" }),
+  ...(values.transport && { transport: values.transport as "socket" | "node" | "fetch" }),
+  ...(values.tls && { tls: { ca: pem("ca.pem") } }),
 });
 const end = Date.now() + Number(values.seconds) * 1_000;
 const sums = {
@@ -96,7 +97,7 @@ for (let seed = Number(values.seed); Date.now() < end && findings.length === 0; 
     listener = to;
   };
   const { accounts, handled, acknowledged, log } = await runRound(
-    { danube, world, random, name, manners, ways: soakedWays, settleMs: 100_000, listen },
+    { danube, world, random, name, manners, ways, settleMs: 100_000, listen },
     randomTroubles(world, random, realBrokers ? 20_000 : 6_000),
   );
   sums.rounds++;
@@ -160,5 +161,9 @@ function createWorld(): Promise<World> {
   if (realBrokers) {
     return realWorld({ ...realBrokers, pids });
   }
-  return values.bugs ? faultyWorld() : embeddedWorld({ generation: values.generation as BrokerGeneration });
+  return embeddedWorld({
+    generation: values.generation as BrokerGeneration,
+    web: values.transport === "fetch",
+    ...(values.tls && { tls: { cert: pem("server.pem"), key: pem("server.key") } }),
+  });
 }

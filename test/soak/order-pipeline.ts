@@ -1,8 +1,5 @@
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import type { Admin } from "../../src/entries/admin.ts";
-import { connect, type Danube, type DanubeEvent, type Message } from "../../src/entries/main.ts";
+import type { Danube, DanubeEvent, Message } from "../../src/entries/main.ts";
 
 const partitions = 4;
 const workers = 2;
@@ -14,72 +11,71 @@ export interface Order {
   readonly isInvalid: boolean;
 }
 
-/** An HTTP API, a keyed topic, two workers that call a pricing service, and dead letters, each with its own client. */
+/** A producer, a keyed topic, two workers that call a pricing service, and dead letters, each with its own client. */
 export interface OrderPipeline {
-  /** Resolves to `true` if the API accepted the order. */
-  post(order: Order): Promise<boolean>;
+  /** Publishes an order. Never rejects. */
+  post(order: Order): Promise<unknown>;
   /** The orders that were priced, in the order of their first completion. */
   readonly completed: Map<number, Order>;
   readonly deadLettered: Set<number>;
-  /** The topics and partitions that orders pass through. */
-  readonly topics: readonly string[];
+  /** Returns the pipeline's topics and partitions that the broker at `url` owns, except the dead-letter topic. */
+  topicsAt(url: string | undefined): string[];
   /** The `health()` reasons of all clients. */
   reasons(): string[];
   close(): Promise<void>;
 }
 
 export interface PipelineOptions {
-  urls: readonly string[];
-  admin: Admin | undefined;
   /** Suffix that makes the topic names unique. */
   name: string;
-  onEvent(part: string, event: DanubeEvent): void;
+  /** Creates the clients of one service. Without `admin`, its subscriptions are not repaired. */
+  connect(service: string, onEvent: (event: DanubeEvent) => void): { danube: Danube; admin: Admin | undefined };
 }
 
-export async function startPipeline({ urls, admin, name, onEvent }: PipelineOptions): Promise<OrderPipeline> {
+export async function startPipeline({ name, connect }: PipelineOptions): Promise<OrderPipeline> {
   const [orders, pricing, replies, failed] = ["orders", "pricing", "quotes", "failed"].map(
     (kind) => `/default/${kind}-${name}`,
   ) as [string, string, string, string];
+  const topics = [...Array.from({ length: partitions }, (_, i) => `${orders}-part-${i}`), pricing, replies];
   const clients: Danube[] = [];
+  const owners = new Map<string, string>();
   const completed = new Map<number, Order>();
   const deadLettered = new Set<number>();
 
-  function client(part: string): Danube {
-    const danube = connect({ brokers: [...urls], onEvent: (event) => onEvent(part, event) });
+  function startService(service: string) {
+    const { danube, admin } = connect(service, (event) => {
+      if (event.type === "owner-found") {
+        owners.set(event.topic, event.url);
+      }
+    });
     clients.push(danube);
-    return danube;
+    return { danube, admin };
   }
 
-  const { send } = await client("api").createProducer({
+  function subscribe(service: string, topic: string, subscription: string) {
+    const { danube, admin } = startService(service);
+    return danube.subscribe({ topic, subscription, create: { dispatch: "reliable" }, admin });
+  }
+
+  const { send } = await startService("api").danube.createProducer({
     topic: orders,
     partitions,
     dispatch: "reliable",
     order: "key",
     subscriptions: [],
   });
-  const api = createServer(async (request, response) => {
-    const body = Buffer.concat(await request.toArray());
-    const { id, customer }: Order = JSON.parse(String(body));
-    response.statusCode = await send(body, { key: customer, deduplicationId: `order ${id}`, timeoutMs: 10_000 }).then(
-      () => 202,
-      () => 503,
-    );
-    response.end();
-  }).listen(0, "127.0.0.1");
-  await once(api, "listening");
 
-  const create = { dispatch: "reliable" } as const;
-  const quotes = await client("pricing").subscribe({ topic: pricing, subscription: "pricing", create, admin });
+  const quotes = await subscribe("pricing", pricing, "pricing");
   const price = ({ json, reply }: Message) =>
     (json() as Order).isInvalid ? Promise.reject(new Error("no such product")) : reply("9.99");
   // A failed run is reported by health().
   quotes.run(price, { concurrency: 8, order: "none", retries: 0, handlerTimeoutMs: 5_000 }).catch(() => {});
 
-  const letters = await client("audit").subscribe({ topic: failed, subscription: "dead-letters", create, admin });
+  const letters = await subscribe("audit", failed, "dead-letters");
   letters.run(({ json }) => deadLettered.add((json() as Order).id)).catch(() => {});
 
   for (let share = 0; share < workers; share++) {
-    const danube = client(`worker ${share}`);
+    const { danube, admin } = startService(`worker ${share}`);
     const { request } = await danube.createRequester({ topic: pricing, replyTopic: replies });
     const subscription = await danube.subscribe({
       topic: orders,
@@ -99,20 +95,16 @@ export async function startPipeline({ urls, admin, name, onEvent }: PipelineOpti
     subscription.run(bill, { concurrency: 8, retries }).catch(() => {});
   }
 
-  const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
   return {
-    async post(order) {
-      const response = await fetch(url, { method: "POST", body: JSON.stringify(order) });
-      await response.arrayBuffer();
-      return response.status === 202;
+    post(order) {
+      const options = { key: order.customer, deduplicationId: `order ${order.id}`, timeoutMs: 10_000 };
+      return send(JSON.stringify(order), options).catch(() => {});
     },
     completed,
     deadLettered,
-    topics: [...Array.from({ length: partitions }, (_, i) => `${orders}-part-${i}`), pricing, replies],
+    topicsAt: (url) => topics.filter((topic) => owners.get(topic) === url),
     reasons: () => clients.flatMap((danube) => danube.health().reasons),
     async close() {
-      api.closeAllConnections();
-      api.close();
       await Promise.all(clients.map((danube) => danube.close({ timeoutMs: 0 })));
     },
   };

@@ -1,10 +1,11 @@
 import process from "node:process";
+import type { DanubeError } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
 import { openReader, type Reader } from "@danube-messaging/client/testing";
 import { sleep } from "../../src/lib/sleep.ts";
 import type { BugTrigger } from "./bug-windows.ts";
 import type { Received } from "./ledger.ts";
-import { isBlockedTopic, relaysTo, type Watch, type World } from "./world.ts";
+import { relaysTo, type Watch, type World } from "./world.ts";
 
 export interface RealOptions {
   /** Every broker of the cluster, at the address that it advertises. */
@@ -14,6 +15,12 @@ export interface RealOptions {
   /** Broker process IDs, in the order of `urls`. Each is occasionally suspended with SIGSTOP. */
   pids?: readonly number[] | undefined;
 }
+
+/** Matches the errors for a topic that is blocked, or that its broker never finishes unloading. */
+const blocked =
+  /no broker (currently )?serves|the call timed out on the broker|did not respond in time|no response from the broker|queued behind earlier messages|is draining or closed/;
+
+const isBlockedTopic = ({ code, message }: DanubeError) => code === "TIMEOUT" && blocked.test(message);
 
 /** A cluster of real brokers on this machine, behind relays. The verifying readers bypass the relays. */
 export async function realWorld({ urls, adminUrl, pids }: RealOptions): Promise<World> {

@@ -33,7 +33,7 @@ interface State {
 }
 
 export async function startRelay(broker: string): Promise<Relay> {
-  const { hostname, port: brokerPort } = new URL(broker);
+  const { protocol, hostname, port: brokerPort } = new URL(broker);
   const state: State = { frozen: false, bytesPerSecond: undefined, left: new Map() };
   const pipes = new Set<Pipe>();
   let server = await listenAnywhere(listen);
@@ -72,7 +72,7 @@ export async function startRelay(broker: string): Promise<Relay> {
   }
 
   return {
-    url: `http://127.0.0.1:${port}`,
+    url: `${protocol}//127.0.0.1:${port}`,
     freeze(on) {
       state.frozen = on;
       for (const pipe of pipes) {

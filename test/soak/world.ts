@@ -1,6 +1,5 @@
 import type { DanubeError, SubscribeOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
-import { connectAdmin } from "../../src/entries/admin.ts";
 import type { BugTrigger } from "./bug-windows.ts";
 import type { Received } from "./ledger.ts";
 import { type Relay, startRelay } from "./relay.ts";
@@ -63,10 +62,13 @@ export async function relaysTo(urls: readonly string[]): Promise<Pick<World, "re
   };
 }
 
-/** Three embedded brokers in this process. Every message that they accept counts as received. */
+/**
+ * Three embedded brokers in this process. Every message that they accept counts as received. With `web`, every relay
+ * leads to the gRPC-Web gateway.
+ */
 export async function embeddedWorld(options: BrokerOptions = {}): Promise<World> {
   const broker = await startBroker({ brokers: 3, failoverMs: 800, loadMs: 20, ...options });
-  const way = await relaysTo(broker.urls);
+  const way = await relaysTo(broker.urls.map((url) => broker.webUrl ?? url));
   return {
     ...way,
     embedded: broker,
@@ -80,45 +82,6 @@ export async function embeddedWorld(options: BrokerOptions = {}): Promise<World>
     async close() {
       await broker.close();
       await Promise.all(way.relays.map((relay) => relay.close()));
-    },
-  };
-}
-
-/** Matches the errors for a topic that is blocked, or that its broker never finishes unloading. */
-const blocked =
-  /no broker (currently )?serves|the call timed out on the broker|did not respond in time|no response from the broker|queued behind earlier messages|is draining or closed/;
-
-export const isBlockedTopic = ({ code, message }: DanubeError): boolean => code === "TIMEOUT" && blocked.test(message);
-
-/** Three embedded brokers with the bugs of Danube 0.15.1, and their admin API to repair subscriptions. */
-export async function faultyWorld(): Promise<World> {
-  const world = await embeddedWorld({ faults: "0.15.1" });
-  const broker = world.embedded as EmbeddedBroker;
-  const admin = connectAdmin(broker.adminUrl);
-  const triggers: BugTrigger[] = [];
-
-  function noteDeath(i: number): void {
-    const owned = broker.topics().filter(({ owner, servedBy }) => owner === i || servedBy.includes(i));
-    triggers.push(...owned.map(({ topic }): BugTrigger => ({ bug: "killed-broker-loses-log", topic, at: Date.now() })));
-  }
-
-  return {
-    ...world,
-    triggers,
-    repair: { admin, sharedStorage: true },
-    stalls: true,
-    isTheirs: isBlockedTopic,
-    kill(i) {
-      noteDeath(i);
-      return broker.kill(i);
-    },
-    unload(topic) {
-      triggers.push({ bug: "resumed-subscription-stops", topic, at: Date.now() });
-      return world.unload(topic);
-    },
-    async close() {
-      await admin.close();
-      await world.close();
     },
   };
 }

@@ -22,7 +22,7 @@ function account(triggers: BugTrigger[] = []) {
 }
 
 test("reports a stalled subscription even while a known broker bug is active", async () => {
-  const { bugs, ledger } = account([{ bug: "killed-broker-loses-log", topic, at: Date.now() }]);
+  const { bugs, ledger } = account([{ bug: "stopped-broker-skips-messages", topic, at: Date.now() }]);
   const accepted = Array.from({ length: 1_000 }, (_, i) => ({ text: String(i), topic, sentAt: 0, at: Date.now() }));
   const truth = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
   expect(await truth.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
