@@ -1,5 +1,6 @@
 import { fileURLToPath } from "node:url";
 import type { TestProjectInlineConfiguration, ViteUserConfig } from "vitest/config";
+import { buildOnDemand } from "./build.ts";
 import { runtimePool } from "./pool.ts";
 import { summaryReporter } from "./reporter.ts";
 import type { SelectedRun } from "./select.ts";
@@ -7,21 +8,25 @@ import { workersByStage } from "./suites.ts";
 
 /** The vitest configuration for these runs. With `coverage`, every test imports the sources. */
 export function configFor(runs: readonly SelectedRun[], coverage = false): ViteUserConfig {
+  const isOnDemand = runs.every(({ suite }) => suite.buildsOnDemand);
   return {
+    plugins: isOnDemand ? [buildOnDemand()] : [],
+    resolve: { alias: packageAlias(coverage) },
     test: {
-      projects: runs.map((run) => projectOf(run, coverage)),
-      globalSetup: ["test/runner/global-setup.ts"],
+      projects: runs.map((run) => projectOf(run)),
+      globalSetup: ["test/runner/global-setup.ts", ...(isOnDemand ? [] : ["test/runner/build.ts"])],
       reporters: ["minimal", summaryReporter()],
       coverage: { include: ["src/**/*.ts"], reporter: ["text-summary", "html"] },
     },
   };
 }
 
-function projectOf({ name, suite, run, include }: SelectedRun, coverage: boolean): TestProjectInlineConfiguration {
+function projectOf({ name, suite, run, include }: SelectedRun): TestProjectInlineConfiguration {
   const runtime = (suite.executesOnRuntime && run.runtime) || "node";
   return {
-    // Node and Bun get the built package from npm. Deno gets the sources from JSR.
-    resolve: { alias: packageAlias(coverage || runtime === "deno") },
+    // Node and Bun get the built package from npm. Deno gets the sources from JSR. Projects without Vite options of
+    // their own share one server, which transforms each module only once.
+    ...(runtime === "deno" && { resolve: { alias: packageAlias(true) } }),
     test: {
       name,
       pool: runtime === "node" ? "forks" : runtimePool(runtime),

@@ -39,6 +39,8 @@ export interface Suite {
   stage: number;
   /** Whether the tests themselves execute on `runtime`. Otherwise they execute on Node, and start it. */
   executesOnRuntime?: true;
+  /** Whether `dist/` is built only when a selected test refers to it. Otherwise it is built before the first test. */
+  buildsOnDemand?: true;
   /** Options of its vitest projects. */
   test: TestUserConfig & { include: string[] };
   runs: Run[];
@@ -114,10 +116,16 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   unit: {
     stage: 0,
+    buildsOnDemand: true,
     test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
     runs: [{ run: {}, tier: "quick" }],
   },
-  simulation: { stage: 0, test: { include: ["test/simulation/**/*.test.ts"] }, runs: [{ run: {}, tier: "quick" }] },
+  simulation: {
+    stage: 0,
+    buildsOnDemand: true,
+    test: { include: ["test/simulation/**/*.test.ts"] },
+    runs: [{ run: {}, tier: "quick" }],
+  },
   load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: once },
   shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: once },
   package: { stage: 1, test: { include: ["test/package/*.test.ts"], testTimeout: 600_000 }, runs: once },
