@@ -54,11 +54,9 @@ export const workersByStage: readonly number[] = [3 * cores, cores + 1, 3 * core
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
 
-/** For suites whose results do not depend on the runtime. */
-const onNodeByDefault: Run[] = runtimes.map((runtime) => ({
-  run: { runtime },
-  ...(runtime !== "node" && { onlyWith: "runtime" }),
-}));
+/** For runs whose results do not depend on the runtime. */
+const onNodeByDefault = (run: Parameters = {}): Run[] =>
+  runtimes.map((runtime) => ({ run: { runtime, ...run }, ...(runtime !== "node" && { onlyWith: "runtime" }) }));
 
 const once: Run[] = [{ run: {} }];
 
@@ -72,19 +70,23 @@ function onRealBrokers(runs: Run[]): Run[] {
   );
 }
 
+/** One run per runtime. A runtime without a tier runs only if `--generation` selects it. */
+const inTiers = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"] }): Run[] =>
+  runtimes.map((runtime) => {
+    const tier = tiers[runtime];
+    return { run: { runtime, ...run }, ...(tier ? { tier } : { onlyWith: "generation" }) };
+  });
+
+// The runtime affects the transport, not the protocol. The default runs therefore cover every pair of runtime,
+// transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
 const contractRuns: Run[] = [
-  ...onEachRuntime({ generation: "0.15", brokers: 3 }, { tier: "quick" }),
-  ...onEachRuntime({ generation: "0.15", brokers: 1 }),
-  ...onEachRuntime({ generation: "0.15", brokers: 3, transport: "node" }),
-  ...onEachRuntime({ generation: "0.19", brokers: 3 }),
-  // The runtime affects the transport, not the protocol: the other versions run on Node unless requested.
-  ...(["0.17", "0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
-    runtimes.map(
-      (runtime): Run => ({
-        run: { runtime, generation, brokers: generation === "0.17" ? 1 : 3 },
-        ...(runtime !== "node" && { onlyWith: "generation" }),
-      }),
-    ),
+  ...inTiers({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "quick" }),
+  ...inTiers({ generation: "0.15", brokers: 3 }, { node: "extended", deno: "quick" }),
+  ...inTiers({ generation: "0.19", brokers: 3, transport: "node" }, { deno: "extended" }),
+  ...inTiers({ generation: "0.15", brokers: 3, transport: "node" }, { node: "extended", bun: "extended" }),
+  ...(["0.17", "0.15"] as const).flatMap((generation) => inTiers({ generation, brokers: 1 }, { node: "extended" })),
+  ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
+    inTiers({ generation, brokers: 3 }, { node: "extended" }),
   ),
 ];
 
@@ -92,7 +94,6 @@ const cluster = { generation: "0.15", brokers: 3 } as const;
 const overGrpcWeb = { ...cluster, transport: "fetch", proxy: "envoy-grpc-web" } as const;
 
 const edgeRuns: Run[] = [
-  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb } },
   { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19" } },
   { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb } },
   { run: { host: "workerd", entry: "full", ...overGrpcWeb } },
@@ -143,13 +144,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     executesOnRuntime: true,
     test: { include: ["test/contract/*.test.ts"] },
     runs: [
-      ...onEachRuntime({ ...cluster, proxy: "envoy" }),
+      // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
+      ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
+      ...onNodeByDefault({ generation: "0.15", brokers: 1, proxy: "nghttpx" }),
       { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy" } },
       ...onEachRuntime(overGrpcWeb),
-      // nghttpx tests the built-in HTTP/2 implementation. The Envoy runs cover each runtime's sockets.
-      ...onNodeByDefault.map(
-        ({ run, ...rest }): Run => ({ run: { ...run, generation: "0.15", brokers: 1, proxy: "nghttpx" }, ...rest }),
-      ),
     ],
   },
   browser: { stage: 3, test: { include: ["test/browser/*.test.ts"] }, runs: once },
@@ -167,7 +166,7 @@ export const suites: Readonly<Record<string, Suite>> = {
       // A runtime reads the CAs for `fetch` when it starts.
       env: { NODE_EXTRA_CA_CERTS: "test/certs/ca.pem", DENO_CERT: "test/certs/ca.pem" },
     },
-    runs: onNodeByDefault,
+    runs: onNodeByDefault(),
   },
   conformance: {
     stage: 4,
@@ -194,7 +193,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 5,
     executesOnRuntime: true,
     test: { include: ["test/errors/*.test.ts"], maxConcurrency: 16 },
-    runs: [...onNodeByDefault, { run: { runtime: "node", transport: "node" } }],
+    runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
   },
   soak: { stage: 6, test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 }, runs: once },
 };
