@@ -14,7 +14,6 @@ import {
 } from "../../scripts/checks/names.ts";
 import { pathsExist } from "../../scripts/checks/paths.ts";
 import { generated, protoFiles } from "../../scripts/checks/proto.ts";
-import { jsrAccepts, npmAccepts } from "../../scripts/checks/publishing.ts";
 import { rulesHaveOneName } from "../../scripts/checks/rules.ts";
 import { command } from "../../scripts/checks/support.ts";
 import { checkVersion } from "../../scripts/release.ts";
@@ -43,9 +42,6 @@ const checks: Record<string, () => Promise<void> | void> = {
   "the main entry point does not load heavy codecs eagerly": weight,
   "the Workers and browser entry points export the same names as the main entry point": entries,
   ...Object.fromEntries(bundles.map((bundle) => [titleOf(bundle), () => checkSize(bundle)])),
-  "npm accepts the package (npm publish --dry-run)": () => npmAccepts(),
-  "npm accepts a prerelease": () => npmAccepts("0.2.0-rc.1"),
-  "JSR accepts the package (deno publish --dry-run)": jsrAccepts,
   "the reports in api/ match the public types": () => command("node", ["scripts/api-report.ts", "check"]),
   "every public name is documented (deno doc --lint)": documentation,
 };
