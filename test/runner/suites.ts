@@ -49,7 +49,7 @@ export interface Suite {
 const cores = Math.min(availableParallelism(), 6);
 
 /** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores + 1, 3 * cores, cores + 1, 1, 4 * cores, 6];
+export const workersByStage: readonly number[] = [3 * cores, cores + 1, 1, 4 * cores];
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
@@ -124,7 +124,8 @@ export const suites: Readonly<Record<string, Suite>> = {
   simulation: {
     stage: 0,
     buildsOnDemand: true,
-    test: { include: ["test/simulation/**/*.test.ts"] },
+    // Simulated processes have their own module state, so test files can share a worker and its bundles.
+    test: { include: ["test/simulation/**/*.test.ts"], isolate: false },
     runs: [{ run: {}, tier: "quick" }],
   },
   load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: once },
@@ -140,7 +141,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   doctest: { stage: 1, test: { include: ["test/docs/*.test.ts"], maxConcurrency: 2 }, runs: once },
   proxies: {
-    stage: 2,
+    stage: 0,
     executesOnRuntime: true,
     test: { include: ["test/contract/*.test.ts"] },
     runs: [
@@ -151,14 +152,14 @@ export const suites: Readonly<Record<string, Suite>> = {
       ...onEachRuntime(overGrpcWeb),
     ],
   },
-  browser: { stage: 3, test: { include: ["test/browser/*.test.ts"] }, runs: once },
+  browser: { stage: 1, test: { include: ["test/browser/*.test.ts"] }, runs: once },
   "contract-edge": {
-    stage: 3,
+    stage: 1,
     test: { include: ["test/contract-edge/*.test.ts"] },
     runs: realBrokers ? onRealBrokers(edgeHosts).map(({ tier: _, ...run }) => run) : edgeRuns,
   },
   interop: {
-    stage: 3,
+    stage: 1,
     executesOnRuntime: true,
     test: {
       include: ["test/interop/*.test.ts"],
@@ -169,7 +170,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: onNodeByDefault(),
   },
   conformance: {
-    stage: 4,
+    stage: 2,
     test: { include: ["test/conformance/*.test.ts"], testTimeout: 240_000 },
     runs: [
       ...onEachRuntime({ transport: "socket" }),
@@ -177,7 +178,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     ],
   },
   faults: {
-    stage: 5,
+    stage: 3,
     executesOnRuntime: true,
     test: { include: ["test/faults/*.test.ts"], testTimeout: 60_000 },
     runs: [
@@ -190,10 +191,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     ],
   },
   errors: {
-    stage: 5,
+    stage: 3,
     executesOnRuntime: true,
     test: { include: ["test/errors/*.test.ts"], maxConcurrency: 16 },
     runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" } }],
   },
-  soak: { stage: 6, test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 }, runs: once },
+  soak: { stage: 0, test: { include: ["test/soak/*.test.ts"], testTimeout: 330_000 }, runs: once },
 };
