@@ -34,9 +34,19 @@ test("publint --strict reports no problems", () => must("node", [join(toolbox, "
 
 test("attw reports no problems", () => must("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball]));
 
-test("installs on Node 20 with each package manager", () => byEachManager(folder, tarball));
+// These tests run concurrently, because they wait for downloads.
+test.concurrent("installs on Node 20 with each package manager", () => byEachManager(folder, tarball));
 
-test("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
+test.concurrent("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
+
+test.concurrent("reports that Node 20 is required when run on Node 18", () => onOldNode(plain));
+
+test.concurrent.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (which) =>
+  besides(which, folder, tarball),
+);
+
+test.concurrent("works in an application that depends on Connect 2.3.2", () =>
+  besideOwnConnect("2.3.2", folder, tarball));
 
 test("runs on Deno, Bun and every supported Node version", () => onRuntimes(plain));
 
@@ -44,15 +54,7 @@ test.each(["node", node20])("loads a single instance of the package for import a
   printing("all exist once", node, ["once.mjs"], { cwd: plain.folder }),
 );
 
-test("reports that Node 20 is required when run on Node 18", () => onOldNode(plain));
-
 test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", () => types(plain));
-
-test.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (which) =>
-  besides(which, folder, tarball),
-);
-
-test("works in an application that depends on Connect 2.3.2", () => besideOwnConnect("2.3.2", folder, tarball));
 
 test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plain));
 

@@ -130,7 +130,11 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: once },
   shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: once },
-  package: { stage: 1, test: { include: ["test/package/*.test.ts"], testTimeout: 600_000 }, runs: once },
+  package: {
+    stage: 1,
+    test: { include: ["test/package/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
+    runs: once,
+  },
   workers: { stage: 1, test: { include: ["test/workers/*.test.ts"] }, runs: once },
   versions: { stage: 1, test: { include: ["test/versions/*.test.ts"], maxConcurrency: 4 }, runs: onEachRuntime() },
   runtimes: { stage: 1, test: { include: ["test/runtimes/*.test.ts"] }, runs: onEachRuntime() },
