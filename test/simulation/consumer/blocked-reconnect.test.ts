@@ -1,6 +1,5 @@
-import { test } from "vitest";
 import { scenario } from "../harness/scenario.ts";
-import { type Simulation, simulate } from "../harness/simulation.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 
@@ -39,9 +38,8 @@ scenario("admin repairs a subscription whose stale cursor blocks its topic", asy
 
 // The blocked subscription never responds to the consumer's next Subscribe call. The probe detects a stall only while
 // the consumer is attached, and only subscribe() checks for a blocked subscription.
-test.fails("admin repairs a subscription that blocks its topic even if the consumer loses its connection", () =>
-  simulate(async (sim) => {
-    const { app, expectRepair } = await blockTopic(sim);
-    app.link.reset();
-    await expectRepair();
-  }));
+scenario.fails("admin repairs a subscription that blocks its topic even if the consumer reconnects", async (sim) => {
+  const { app, expectRepair } = await blockTopic(sim);
+  app.link.reset();
+  await expectRepair();
+});

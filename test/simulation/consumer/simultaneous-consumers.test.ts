@@ -1,33 +1,32 @@
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { simulate } from "../harness/simulation.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const backlog = Array.from({ length: 20 }, (_, i) => i);
 
-function expectNoDuplicates(generation: BrokerOptions["generation"]): Promise<void> {
-  return simulate(async (sim) => {
-    const cluster = await sim.startCluster({ generation });
-    await cluster.createTopic(topic, { dispatch: "reliable" });
-    const danube = sim.spawn().connect();
-    const subscribe = () => danube.subscribe({ topic, subscription: "billing", type: "shared" });
-    await (await subscribe()).close();
-    await sim.sleep(100);
-    for (const i of backlog) {
-      await cluster.publish(topic, String(i));
-    }
-    const handled: number[] = [];
-    for (const consumer of await Promise.all([subscribe(), subscribe()])) {
-      void consumer.run((message) => handled.push(Number(message.text())));
-    }
-    await sim.sleep(3_000);
-    expect(handled.toSorted((a, b) => a - b)).toEqual(backlog);
-  });
+async function expectNoDuplicates(sim: Simulation, generation: BrokerOptions["generation"]): Promise<void> {
+  const cluster = await sim.startCluster({ generation });
+  await cluster.createTopic(topic, { dispatch: "reliable" });
+  const danube = sim.spawn().connect();
+  const subscribe = () => danube.subscribe({ topic, subscription: "billing", type: "shared" });
+  await (await subscribe()).close();
+  await sim.sleep(100);
+  for (const i of backlog) {
+    await cluster.publish(topic, String(i));
+  }
+  const handled: number[] = [];
+  for (const consumer of await Promise.all([subscribe(), subscribe()])) {
+    void consumer.run((message) => handled.push(Number(message.text())));
+  }
+  await sim.sleep(3_000);
+  expect(handled.toSorted((a, b) => a - b)).toEqual(backlog);
 }
 
 const title = "two shared consumers that join simultaneously handle each message of the backlog once";
 
-test(`${title} on Danube 0.15`, () => expectNoDuplicates("0.15"));
+scenario(`${title} on Danube 0.15`, (sim) => expectNoDuplicates(sim, "0.15"));
 
 // The embedded broker delivers to the second stream before it processes that stream's request for redelivery.
-test.fails(`${title} on Danube 0.19`, () => expectNoDuplicates("0.19"));
+scenario.fails(`${title} on Danube 0.19`, (sim) => expectNoDuplicates(sim, "0.19"));
