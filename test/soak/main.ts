@@ -64,7 +64,8 @@ let listener = (_: DanubeEvent) => {};
 const danube = connect({
   brokers: world.urls,
   mapBrokerUrl: world.mapBrokerUrl,
-  attemptTimeoutMs: realBrokers ? 5_000 : 1_000,
+  // Over HTTP/1.1, a burst of sends opens hundreds of connections, which can take more than a second.
+  attemptTimeoutMs: realBrokers || values.transport === "fetch" ? 5_000 : 1_000,
   backoff: { maxMs: 500 },
   onEvent: (event) => listener(event),
   ...(values.transport && { transport: values.transport as "socket" | "node" | "fetch" }),
