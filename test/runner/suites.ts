@@ -125,8 +125,14 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     buildsOnDemand: true,
     // Simulated processes have their own module state, so test files can share a worker and its bundles.
-    test: { include: ["test/simulation/**/*.test.ts"], isolate: false },
+    test: { include: ["test/simulation/**/*.test.ts"], exclude: ["**/lifetime/**"], isolate: false },
     runs: [{ run: {}, tier: "quick" }],
+  },
+  lifetime: {
+    stage: 0,
+    buildsOnDemand: true,
+    test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false },
+    runs: once,
   },
   load: { stage: 0, test: { include: ["test/load/*.test.ts"], setupFiles: fakeTime }, runs: once },
   shell: { stage: 0, test: { include: ["test/shell/*.test.ts"] }, runs: once },

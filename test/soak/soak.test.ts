@@ -5,7 +5,7 @@ import { runOn } from "../../scripts/runtimes.ts";
 // npm run soak -- --seconds 1800
 test.concurrent.each([
   "--transport socket --tls --generation 0.15",
-  "--transport node --generation 0.19",
+  "--transport node --tls --generation 0.19",
   "--transport fetch --generation 0.19",
 ])("accounts for every message during random failures with %s", async (options) => {
   const args = ["test/soak/main.ts", "--seconds", "20", ...options.split(" ")];

@@ -305,6 +305,10 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
     attached: (consumer) => {
       if (faults.has("replay-goes-to-first-stream")) {
         void work.add(dispatch);
+      } else if (several && !waitsForTimeout) {
+        // Release now, because a dispatch that is in progress may already deliver to the new stream.
+        release(consumer);
+        void work.add(dispatch);
       } else {
         void redeliver(consumer);
       }

@@ -42,6 +42,7 @@ export function createSessionManager(
         throw toConnectError(failure);
       });
       failIfUnanswered(current.stream);
+      readEarly(current.stream);
       return current.stream;
     },
     // Only the keepalive of the default session manager uses this notification.
@@ -67,4 +68,23 @@ function failIfUnanswered(stream: NodeRequest["stream"]): void {
       );
     }
   });
+}
+
+/**
+ * Starts reading before the response arrives. Node 24.21 reports "Premature close" if iteration starts after the whole
+ * response has arrived, which happens over TLS.
+ */
+function readEarly(stream: NodeRequest["stream"]): void {
+  const chunks = stream[Symbol.asyncIterator]();
+  const first = chunks.next();
+  // connect-node also listens for errors, and does not read a stream that fails before the response.
+  first.catch(() => {});
+  stream[Symbol.asyncIterator] = async function* () {
+    const { done, value } = await first;
+    if (!done) {
+      yield value;
+      yield* chunks;
+    }
+    return undefined;
+  };
 }

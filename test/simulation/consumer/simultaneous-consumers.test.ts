@@ -28,5 +28,4 @@ const title = "two shared consumers that join simultaneously handle each message
 
 scenario(`${title} on Danube 0.15`, (sim) => expectNoDuplicates(sim, "0.15"));
 
-// The embedded broker delivers to the second stream before it processes that stream's request for redelivery.
-scenario.fails(`${title} on Danube 0.19`, (sim) => expectNoDuplicates(sim, "0.19"));
+scenario(`${title} on Danube 0.19`, (sim) => expectNoDuplicates(sim, "0.19"));

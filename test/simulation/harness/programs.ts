@@ -21,7 +21,7 @@ export type ClientModules = typeof main &
     /** Creates a Connect transport on the process's link, for plain gRPC calls and custom transports. */
     createTransport(url: string): ConnectTransport;
   };
-export type BrokerModules = typeof start;
+type BrokerModules = typeof start;
 
 /** Evaluates a bundle with its own module state. `net` replaces `node:net`. */
 export type Program<T> = (globals: Globals, net: object) => T;

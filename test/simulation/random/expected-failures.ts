@@ -17,7 +17,11 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "repair-deletes-working-subscription": ({ kind, subscription }, { history }) =>
     /working subscription deleted|message lost|loss not reported|MESSAGES_MISSED/.test(kind) &&
     history.losses.some((loss) => loss.cause === "deletion" && loss.subscription === subscription && !isDead(loss)),
-  "repair-suspects-busy-replicas": ({ message }) => message.includes("could not be recreated"),
+  "repair-suspects-busy-replicas": ({ kind, message, subscription }, { services }) =>
+    message.includes("could not be recreated") ||
+    (kind === "healthy application not ready" &&
+      message.includes("reconnecting") &&
+      services.some((service) => service.subscription === subscription && service.spec.admin)),
   "resend-of-failed-message-is-discarded": ({ kind, send, subscription }, { sendsById, services }) =>
     kind === "message lost" &&
     send?.id !== send?.eventId &&
@@ -39,7 +43,8 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
     /did not|handle left open|message lost/.test(kind) &&
     scenario.cluster.tokenLifetimeS !== null &&
     scenario.events.some((event) => event.kind === "token-outage" && event.outage === "hang"),
-  "short-lived-producers-hide-stalls": ({ kind }) => kind === "send stall not reported",
+  "short-lived-producers-hide-stalls": ({ kind, send }) =>
+    kind === "send stall not reported" && (send?.spec.lifetime === "per-message" || send?.spec.timeoutS === 5),
   "silent-broker-is-not-reported": ({ kind }) => kind === "consumer stall not reported",
   "long-jobs-make-service-unready": ({ kind, message }) =>
     kind === "healthy application not ready" && message.includes("fill its delivery window"),

@@ -44,7 +44,7 @@ export interface ProcessRecord {
   leakedHandles: number;
 }
 
-export interface Sample extends Health {
+interface Sample extends Health {
   readonly at: number;
   /** Whether a subscription of the process has no working connection to its broker. */
   readonly isCutOff: boolean;

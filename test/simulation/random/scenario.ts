@@ -82,13 +82,13 @@ export interface RequesterSpec {
 export type ScenarioEvent = { atS: number } & (Operation | Fault);
 
 /** Routine operations. An application that sees only these counts as healthy. */
-export type Operation =
+type Operation =
   /** Replaces each replica in turn. The old replica begins to stop `overlapMs` after the new one has started. */
   | { kind: "deploy"; service: number; overlapMs: number; stopTimeoutS: number; times: number }
   /** Adds a partition, and publishes to it. */
   | { kind: "grow" };
 
-export type Fault =
+type Fault =
   | { kind: "move"; partition: number }
   | { kind: "kill-broker"; partition: number; forS: number; times: number }
   | { kind: "suspend-broker"; partition: number; forS: number }

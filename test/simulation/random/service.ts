@@ -173,7 +173,7 @@ export class Service {
   }
 }
 
-export function isSlowJob({ slowJobs, spread }: ServiceSpec, id: string): boolean {
+function isSlowJob({ slowJobs, spread }: ServiceSpec, id: string): boolean {
   const { publisher, sequence } = parseId(id);
   const step = spread ? 10 : 1;
   return publisher.startsWith("publisher") && sequence % step === 0 && sequence / step < slowJobs;

@@ -12,7 +12,10 @@ function isUnready({ samples }: ProcessRecord, from: number, to: number): boolea
   return samples.some(({ at, ready }) => !ready && at >= from && at <= to + sampleMs);
 }
 
-/** A publisher whose messages have been pending or timing out for 30 s, without any acknowledgement, is not ready. */
+/**
+ * A publisher whose messages have been pending or timing out for 30 s, without any acknowledgement, is not ready and
+ * has warned.
+ */
 export function* sendStallsAreReported({ history }: Analysis): Iterable<Violation> {
   for (const [process, sends] of Map.groupBy(history.sends, (send) => send.process)) {
     const acknowledgedAt = sends.filter(isAcknowledged).map(({ settledAt = 0 }) => settledAt);
@@ -23,10 +26,11 @@ export function* sendStallsAreReported({ history }: Analysis): Iterable<Violatio
       const isStalled = error?.code === "TIMEOUT" || settledAt - Math.max(from, startedAt) >= reportWithinMs;
       const isLong = settledAt - from >= reportWithinMs && pausedMs(process, from, settledAt) === 0;
       const deadline = Math.max(from + reportWithinMs, Math.min(settledAt, startedAt + reportWithinMs));
-      return isStalled && isLong && !isUnready(process, from, deadline);
+      const hasWarned = warningsOf(process).some(({ at }) => at >= from && at <= deadline);
+      return isStalled && isLong && !(hasWarned && isUnready(process, from, deadline));
     });
     if (unreported) {
-      const message = `${process.name} stayed ready, with no acknowledgement until ${seconds(unreported.settledAt)}`;
+      const message = `${process.name} was ready or silent, with no acknowledgement until ${seconds(unreported.settledAt)}`;
       yield { kind: "send stall not reported", process, send: unreported, message };
     }
   }
