@@ -1,7 +1,7 @@
 import type { DanubeError, Message, Subscription } from "../../../src/entries/main.ts";
 import type { Attempt } from "./history.ts";
 import { deadLetterTopic, type OrderPayload, parseId, subscriptionName, topic } from "./messages.ts";
-import type { ServiceSpec } from "./scenario.ts";
+import { isFault, type ServiceSpec } from "./scenario.ts";
 import type { Actor, Stage } from "./stage.ts";
 
 interface Replica {
@@ -120,7 +120,8 @@ export class Service {
 
   async #run(actor: Actor, subscription: Subscription<unknown>): Promise<void> {
     const { concurrency, order, failures, deadLetter } = this.#spec;
-    const parks = failures === "persistent" && !deadLetter;
+    // A message is also parked if a fault prevents its dead-lettering.
+    const parks = failures === "persistent" && (!deadLetter || this.#stage.scenario.events.some(isFault));
     const options = { concurrency, order, forMs: parks ? runForMs : undefined };
     do {
       await subscription

@@ -27,7 +27,13 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
           overlaps.set(takeover, (overlaps.get(takeover) ?? 0) + (isResend ? 0 : 1));
           const exception = isResend
             ? "deduplication state is not shared between processes"
-            : excuseDuplicate(analysis, service, repeat, earlier, overlaps.get(takeover) ?? 0);
+            : excuseDuplicate(
+                analysis,
+                service,
+                repeat,
+                earlier.filter(({ id }) => id === repeat.id),
+                overlaps.get(takeover) ?? 0,
+              );
           yield { kind: "duplicate without a fault", subscription, send, message, exception };
         }
       }
@@ -51,8 +57,7 @@ function excuseDuplicate(
   if (earlier.every((attempt) => isNewestAtExit(analysis, service, attempt, repeat.startedAt))) {
     return "the newest message is acknowledged last";
   }
-  const isDeployed = service.processes.length > service.spec.replicas;
-  return isExclusive(service.spec) && isDeployed && countInTakeover <= windowSize
+  return isExclusive(service.spec) && countInTakeover <= windowSize
     ? "both replicas handle a window of messages during a takeover"
     : undefined;
 }
@@ -102,7 +107,9 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
 /** Returns the group within a partition in which the manual promises order, if it does. */
 function orderScope({ scenario }: Analysis, { spec, processes }: ServiceHistory, { key }: Send): string | undefined {
   const isLoop = spec.reader === "loop";
-  if ((spec.type === "shared" && processes.length > 1) || (!isLoop && spec.order === "none")) {
+  // Without redelivery, a replica that takes over does not wait for the messages that another one has buffered.
+  const isSplit = spec.type === "shared" || scenario.topic.dispatch === "non-reliable";
+  if ((isSplit && processes.length > 1) || (!isLoop && spec.order === "none")) {
     return undefined;
   }
   if (spec.type === "key-shared") {
