@@ -7,7 +7,7 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { BrokerAdmin, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { createAddressResolver } from "../cluster/address-resolver.ts";
 import { createBrokerClient } from "../cluster/broker-client.ts";
 import { directTarget } from "../cluster/connection-pool.ts";
@@ -19,6 +19,7 @@ import type { CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Unimplemented } from "../wire/code.ts";
 import type { Ask, RpcMethod } from "../wire/rpc.ts";
+import { adminAddressOf } from "./brokers.ts";
 import { has, judgeAdmin } from "./errors.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 import { findOwnPort } from "./own-port.ts";
@@ -71,6 +72,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   const places = urls.map((one) => [...one]);
   /** The admin URL, discovered on first use. */
   let found: Promise<string> | undefined;
+  /** The cluster's brokers as last listed. They are tried if no configured URL responds. */
+  let members: readonly BrokerInfo[] = [];
 
   async function call<I, O>(rpc: RpcMethod<I, O>, request: I, about: string, url: string): Promise<O> {
     try {
@@ -85,10 +88,12 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 
   async function administrationAt(url: string): Promise<string> {
     try {
-      await listBrokers(url);
+      members = await listBrokers(url);
     } catch (error) {
       if (has(error, "UNSUPPORTED")) {
-        return findOwnPort(url, { listBrokers, mapBrokerUrl });
+        const own = await findOwnPort(url, { listBrokers, mapBrokerUrl });
+        members = await listBrokers(own).catch(() => members);
+        return own;
       }
       // PERMISSION_DENIED proves that this is the admin API, and the token may still allow other calls.
       if (!has(error, "PERMISSION_DENIED")) {
@@ -116,7 +121,29 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
         }
       }
     }
-    throw failures[0];
+    return findMember().catch(() => Promise.reject(failures[0]));
+  }
+
+  /** Returns the admin URL of any broker that still belongs to the cluster. Its address may have been reused. */
+  function findMember(): Promise<string> {
+    const knownIds = new Set(members.map(({ brokerId }) => brokerId));
+    return Promise.any(
+      members.map(async (member) => {
+        const url = resolve(adminAddressOf(member), seeds[0] as string);
+        const listed = await listBrokers(url);
+        if (!listed.some(({ brokerId }) => knownIds.has(brokerId))) {
+          throw new Error(`${url} belongs to another cluster`);
+        }
+        members = listed;
+        return url;
+      }),
+    );
+  }
+
+  /** Resolves an admin address that the broker at `sourceUrl` has advertised. */
+  function resolve(adminAddress: string, sourceUrl: string): string {
+    const advertised = { connectUrl: adminAddress, brokerUrl: "", proxy: false };
+    return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
   }
 
   function administration(): Promise<string> {
@@ -148,9 +175,9 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     ask,
     call: (method, request, about, url) => ask(about, url)(rpcOf(method), create(method.input, request)),
     async urlOf(adminAddress) {
-      const asked = directTarget(await administration());
+      const sourceUrl = await administration();
       try {
-        return addresses.targetOf({ connectUrl: adminAddress, brokerUrl: "", proxy: false }, "redirect", asked).url;
+        return resolve(adminAddress, sourceUrl);
       } catch (reason) {
         throw judgeAdmin("ListBrokers", reason, "the cluster").error;
       }

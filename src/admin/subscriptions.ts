@@ -43,11 +43,12 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
         throw has(reason, "PERMISSION_DENIED") ? mayBeElsewhere(error) : reason;
       });
       const others = brokers.length > 1 ? brokers : [];
-      const answers = await Promise.allSettled(others.map(async (one) => ask(await calls.urlOf(adminAddressOf(one)))));
-      if (!answers.some(({ status }) => status === "fulfilled")) {
-        const reasons = answers.map((answer) => (answer as PromiseRejectedResult).reason);
-        throw reasons.find((reason) => !has(reason, "EXCLUSIVE_CONSUMER")) ?? error;
-      }
+      // Only the owner can succeed, so there is no need to wait for a broker that is down.
+      await Promise.any(others.map(async (one) => ask(await calls.urlOf(adminAddressOf(one))))).catch(
+        ({ errors }: AggregateError) => {
+          throw errors.find((reason) => !has(reason, "EXCLUSIVE_CONSUMER")) ?? error;
+        },
+      );
     }
   }
 

@@ -13,6 +13,8 @@ export interface ErrorDetails {
   readonly isTopicMissing?: true;
   /** Set if the subscription may have stopped receiving messages after a failover, and should be replaced. */
   readonly isStranded?: true;
+  /** Set if the subscription exists, but the broker executes none of its commands. */
+  readonly isBlocked?: true;
   /** The operation that timed out. */
   readonly timeout?: { readonly operation: TopicOperation; readonly ms: number };
   /** The URL that the client could not connect to. */

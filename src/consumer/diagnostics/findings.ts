@@ -24,9 +24,10 @@ export function findingsOf<T>(
   }
   const found: Finding[] = [];
   const add = (level: Finding["level"], text: string) => found.push({ level, text });
-  const partitions = consumers.map((one) => ({ ...one.status(), isFull: one.isFull() }));
-  for (const { topic, state, error } of partitions) {
-    if (state === "recovering") {
+  const partitions = consumers.map((one) => ({ ...one.status(), isFull: one.isFull(), stalls: one.suspicions() }));
+  for (const { topic, state, error, stalls } of partitions) {
+    // A consumer that waits for a blocked subscription reports a stall instead.
+    if (state === "recovering" && stalls.length === 0) {
       add("unready", `reconnecting to the broker for ${topic}${error ? `: ${error.message}` : ""}`);
     } else if (state === "standby") {
       add("standby", `on standby until the active consumer of ${topic} with the same name closes`);

@@ -3,6 +3,7 @@ import { type BrokerStream, type BrokerStreamListener, openBrokerStream } from "
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
+import { NotFound } from "../../wire/code.ts";
 import { type DeliveredMessage, receiveMessages } from "../../wire/delivered-message.ts";
 
 /** The time a broker needs to notice that a stream has ended. */
@@ -14,8 +15,8 @@ export type StreamEnd =
   | { why: "failed"; reason: unknown }
   /** The broker no longer recognizes the consumer. */
   | { why: "moved" }
-  /** The same consumer should open a new stream. */
-  | { why: "renew" }
+  /** The same consumer should open a new stream, after the `after` signal has aborted if it is set. */
+  | { why: "renew"; after?: AbortSignal }
   /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */
   | { why: "resubscribe"; after?: AbortSignal }
   /** A standby consumer had to resubscribe and is yielding the stream to the active consumer. */
@@ -61,6 +62,11 @@ export function openConsumerStream(
       cancel: () => stream.end({ why: "ended" }),
     };
   });
+}
+
+/** Whether the broker does not know the consumer, or does not serve the topic. */
+export function isNotFound(reason: unknown): boolean {
+  return reason instanceof CallFailure && reason.status === NotFound;
 }
 
 type Opening = { resolve(stream: ConsumerStream): void; reject(reason: unknown): void };

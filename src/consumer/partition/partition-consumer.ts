@@ -12,6 +12,7 @@ import { brokerUrlOf, targetKey } from "../../cluster/connection-pool.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
+import { isSubscriptionBlocked } from "../../protocol/blocked-subscription.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { knowsKeyShared } from "../../protocol/key-shared.ts";
@@ -112,6 +113,11 @@ class BrokerDriver implements Driver {
   isLoaded({ target }: Owner, signal: AbortSignal) {
     const { topicName, subscription } = this.session.options;
     return hasSubscription(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
+  }
+
+  isBlocked({ target }: Owner, signal: AbortSignal) {
+    const { topicName: topic, subscription } = this.session.options;
+    return isSubscriptionBlocked(this.#cluster, { target, topic, signal }, subscription);
   }
 
   async isReliable({ target }: Owner, signal: AbortSignal) {

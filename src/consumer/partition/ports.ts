@@ -35,6 +35,11 @@ export interface PartitionConsumer {
    * expected. Never rejects.
    */
   leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void>;
+  /**
+   * Closes the stream until `resumed` aborts, then reopens it. If the broker has forgotten the consumer in the meantime,
+   * resolves with `false` and leaves the stream closed. Never rejects.
+   */
+  suspend(resumed: AbortSignal): Promise<boolean>;
   /** Ends the stream. The next consumer gets the messages that were not acknowledged. */
   close(): Promise<void>;
 }
@@ -61,6 +66,10 @@ export interface PartitionOptions extends Pick<DeliverySource, "topic" | "partit
   clientClosing: AbortSignal;
   /** The broker's ack timeout, if known. */
   ackTimeoutMs?: number | undefined;
+  /** Whether the application has passed the `admin` option. */
+  hasAdmin?: boolean;
+  /** Called before each Subscribe. Resolves with `"no-response"` if the subscription may be blocked. */
+  beforeSubscribe?(owner: Owner, signal: AbortSignal): Promise<"no-response" | undefined>;
   onAcknowledge?: AcknowledgeHook | undefined;
   listener: PartitionListener;
 }
@@ -70,7 +79,10 @@ export interface PartitionListener extends Pick<LedgerListener, "onDelivery" | "
 }
 
 export type PartitionEvent =
-  | { type: "attached" | "standby" }
+  /** `isNewConsumer` is set if the broker had forgotten the previous consumer, as it does when it reloads the topic. */
+  | { type: "attached"; isNewConsumer: boolean }
+  /** `"blocked"` means that the consumer cannot subscribe, because the subscription accepts no commands. */
+  | { type: "standby" | "blocked" }
   /** The ledger has marked messages as lost. Their handlers continue unless the loss is certain. */
   | { type: "lost"; source: DeliverySource; isCertain: boolean }
   /** The broker skipped messages. */
@@ -111,6 +123,8 @@ export interface Driver extends JoinCalls {
    * versions before 0.10.
    */
   isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
+  /** Whether the subscription accepts no commands, although the rest of its topic does. */
+  isBlocked(owner: Owner, signal: AbortSignal): Promise<boolean>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
   /**
    * Fetches the topic's next offset and the subscription's backlog. Resolves with `undefined` if this client cannot
@@ -137,6 +151,8 @@ export interface SessionView extends Pick<PartitionConsumer, "flush"> {
   readonly options: PartitionOptions;
   readonly driver: Driver;
   readonly closing: EndSignal;
+  /** Whether a caller is waiting for `open`. */
+  readonly isOpening: boolean;
   /** The stream that was opened last. */
   readonly stream: ConsumerStream | undefined;
   /** Message tracking state. Created lazily, because applications may have thousands of idle sessions. */

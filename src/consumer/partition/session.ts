@@ -1,6 +1,7 @@
 import type { Owner } from "../../cluster/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import { EndSignal } from "../../lib/end-signal.ts";
+import { detailsOf } from "../../lib/error-details.ts";
 import { untilAborted } from "../../lib/on-abort.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
@@ -9,7 +10,7 @@ import { compact, type DeliveredMessage } from "../../wire/delivered-message.ts"
 import { judgeConsumer } from "../consumer-errors.ts";
 import type { Delivery } from "../delivery.ts";
 import type { SubscribedPartition } from "../subscription.ts";
-import { type ConsumerRef, type ConsumerStream, endedMs, type StreamEnd } from "./consumer-stream.ts";
+import { type ConsumerRef, type ConsumerStream, endedMs, isNotFound, type StreamEnd } from "./consumer-stream.ts";
 import { giveBack } from "./give-back.ts";
 import type { Driver, JoinCalls, PartitionConsumer, PartitionOptions, SessionView, Suspicion } from "./ports.ts";
 import type { Rule } from "./rules/rule.ts";
@@ -30,6 +31,7 @@ export class Session implements PartitionConsumer, SessionView {
   readonly options: PartitionOptions;
   readonly driver: Driver;
   readonly closing: EndSignal = new EndSignal();
+  isOpening = false;
   stream: ConsumerStream | undefined;
   messages: SessionView["messages"];
   readonly #rules: readonly Rule[];
@@ -52,7 +54,16 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   async open(signal: AbortSignal): Promise<void> {
-    this.#keep(await this.#attach(signal));
+    this.isOpening = true;
+    const opened = await this.#attach(signal)
+      .catch((error) => (detailsOf(error).isBlocked ? undefined : Promise.reject(error)))
+      .finally(() => (this.isOpening = false));
+    if (opened) {
+      this.#keep(opened);
+    } else {
+      // The subscription exists and keeps its messages, so the caller need not wait for the stream.
+      this.#recover((signal) => this.#attach(signal));
+    }
   }
 
   status(): SubscribedPartition {
@@ -79,7 +90,8 @@ export class Session implements PartitionConsumer, SessionView {
   }
 
   suspicions(): Suspicion[] {
-    return this.#state === "attached" ? this.#rules.flatMap((rule) => rule.suspicion ?? []) : [];
+    const rules = this.#state === "attached" ? this.#rules : this.#rules.filter((rule) => rule.isBlocking);
+    return rules.flatMap((rule) => rule.suspicion ?? []);
   }
 
   async flush(): Promise<void> {
@@ -95,6 +107,27 @@ export class Session implements PartitionConsumer, SessionView {
   async leave(resumed: AbortSignal, isBusy: () => boolean): Promise<void> {
     this.#giveBackRest = this.options.type === "shared" ? giveBack(this, resumed, isBusy) : undefined;
     await Promise.all(this.#rules.map((rule) => rule.leave?.(this)));
+  }
+
+  async suspend(resumed: AbortSignal): Promise<boolean> {
+    const kept = this.#kept;
+    if (!kept || kept.result) {
+      return true;
+    }
+    let isForgotten = false;
+    // Unlike other stream ends, this one must not lead to a Subscribe, which would recreate a deleted subscription.
+    this.#kept = undefined;
+    kept.end({ why: "renew", after: resumed });
+    this.#kept = kept;
+    this.#recover(async (signal) => {
+      await Promise.all([sleep(endedMs, signal), untilAborted(resumed, signal)]);
+      signal.throwIfAborted();
+      const next = await this.#reopen(kept, signal).catch((reason) => (isNotFound(reason) ? undefined : "moved"));
+      isForgotten = next === undefined;
+      return next && this.#follow(kept, next, signal);
+    });
+    await this.#next;
+    return !isForgotten;
   }
 
   async close(): Promise<void> {
@@ -137,17 +170,7 @@ export class Session implements PartitionConsumer, SessionView {
 
   onOver(stream: ConsumerStream, end: StreamEnd): void {
     if (stream === this.#kept && !this.closing.isOver) {
-      this.driver.monitor(false);
-      this.#next = this.closing.during(async (signal) => {
-        try {
-          this.#keep(await this.#after(stream, end, signal));
-        } catch (reason) {
-          if (!signal.aborted) {
-            const { error } = judgeConsumer("Subscribe", reason, this.options.topicName);
-            this.options.listener.onEvent?.({ type: "failed", error });
-          }
-        }
-      });
+      this.#recover((signal) => this.#after(stream, end, signal));
     }
   }
 
@@ -217,13 +240,34 @@ export class Session implements PartitionConsumer, SessionView {
     return end ? !("after" in end) : this.#losses > 0 && now() - this.#openedAt < copiesMs;
   }
 
+  /** Opens the next stream in the background. */
+  #recover(open: (signal: AbortSignal) => Promise<ConsumerStream | undefined>): void {
+    this.driver.monitor(false);
+    this.#next = this.closing.during(async (signal) => {
+      try {
+        const opened = await open(signal);
+        if (opened) {
+          this.#keep(opened);
+        }
+      } catch (reason) {
+        if (!signal.aborted) {
+          const { error } = judgeConsumer("Subscribe", reason, this.options.topicName);
+          this.options.listener.onEvent?.({ type: "failed", error });
+        }
+      }
+    });
+  }
+
   /** Subscribes at the owner of the topic, and opens the stream. */
   #attach(signal: AbortSignal): Promise<ConsumerStream> {
     const attach = (calls: JoinCalls, signal: AbortSignal) => {
       const join = async (owner: Owner) => {
-        await this.#rules.find((rule) => rule.beforeSubscribe)?.beforeSubscribe?.(this, owner, signal);
+        let reused: ConsumerRef | undefined;
+        for (const rule of this.#rules.filter((rule) => rule.beforeSubscribe)) {
+          reused ??= await rule.beforeSubscribe?.(this, owner, signal);
+        }
         return this.#named(signal, async (name) =>
-          calls.receive(await calls.subscribe(owner, name, signal), this, signal),
+          calls.receive(reused ?? (await calls.subscribe(owner, name, signal)), this, signal),
         );
       };
       return this.driver.atOwner(join, signal);
@@ -252,7 +296,7 @@ export class Session implements PartitionConsumer, SessionView {
     const { url } = stream.owner.target;
     const trouble = this.#trouble;
     this.#trouble = undefined;
-    const isNewConsumer = this.#kept?.consumerId !== stream.consumerId;
+    const isNewConsumer = this.#kept !== undefined && this.#kept.consumerId !== stream.consumerId;
     this.#kept = stream;
     const isAttaching = this.#state !== "attached" && stream.result?.why !== "offered";
     if (isAttaching) {
@@ -265,7 +309,7 @@ export class Session implements PartitionConsumer, SessionView {
     // A topic may be reloaded so quickly that no attempt fails. The subscription then needs the same checks as after a
     // retry.
     if (isAttaching || (this.#state === "attached" && isNewConsumer)) {
-      listener.onEvent?.({ type: "attached" });
+      listener.onEvent?.({ type: "attached", isNewConsumer });
     }
     if (stream.result) {
       this.onOver(stream, stream.result);
@@ -278,11 +322,14 @@ export class Session implements PartitionConsumer, SessionView {
   async #after(before: ConsumerStream, end: StreamEnd, signal: AbortSignal): Promise<ConsumerStream> {
     const overlapping = await this.#overlapping;
     this.#overlapping = undefined;
-    const next = overlapping ?? (await this.#atSameOwner(before, end, signal));
+    return this.#follow(before, overlapping ?? (await this.#atSameOwner(before, end, signal)), signal);
+  }
+
+  #follow(before: ConsumerStream, next: Sequel, signal: AbortSignal): ConsumerStream | Promise<ConsumerStream> {
     signal.throwIfAborted();
     if (next === "moved") {
       const moved = new CallFailure("refused", `${before.owner.target.url} no longer serves the topic`);
-      const reason = end.why === "failed" ? end.reason : moved;
+      const reason = before.result?.why === "failed" ? before.result.reason : moved;
       const { error } = judgeConsumer("ReceiveMessages", reason, this.options.topicName);
       this.onRetry(error);
       this.driver.forgetOwner(before.owner, error);
@@ -301,11 +348,7 @@ export class Session implements PartitionConsumer, SessionView {
     }
     if (end.why === "renew") {
       await sleep(endedMs, signal);
-      // If the consumer is still alive, either the broker has not noticed that the stream ended or another consumer has
-      // subscribed. In both cases, a new stream would not receive the consumer's messages without a new Subscribe.
-      const reopen = async () =>
-        (await this.isAlive(before)) ? "subscribe" : this.driver.receive(before, this, signal);
-      return this.#named<Sequel>(signal, reopen).catch(() => "moved");
+      return this.#reopen(before, signal).catch(() => "moved");
     }
     // Another consumer of this name may have taken over.
     const contest = this.#contest(before, end, signal);
@@ -318,6 +361,15 @@ export class Session implements PartitionConsumer, SessionView {
     // notified.
     const again = isKnown && (await contest.take(onceSettled(this)));
     return again || ((await this.driver.isOwner(before.owner, signal).catch(() => false)) ? "subscribe" : "moved");
+  }
+
+  /** Opens a new stream for a consumer whose stream this session has ended. */
+  #reopen(consumer: ConsumerRef, signal: AbortSignal): Promise<Sequel> {
+    // If the consumer is still alive, either the broker has not noticed that the stream ended or another consumer has
+    // subscribed. In both cases, a new stream would not receive the consumer's messages without a new Subscribe.
+    return this.#named<Sequel>(signal, async () =>
+      (await this.isAlive(consumer)) ? "subscribe" : this.driver.receive(consumer, this, signal),
+    );
   }
 
   #contest(consumer: ConsumerRef, end: StreamEnd, signal: AbortSignal): Contest {

@@ -1,33 +1,28 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { DanubeError } from "../../errors.ts";
+import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { untilAborted } from "../../lib/on-abort.ts";
-import { RecentSet } from "../../lib/recent-set.ts";
-import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { type Delivery, offsetOf } from "../delivery.ts";
-import { Ledger } from "../partition/ledger.ts";
+import { isSubscriptionBlocked } from "../../protocol/blocked-subscription.ts";
+import type { Delivery } from "../delivery.ts";
+import { endedMs } from "../partition/consumer-stream.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
-import { unblock } from "./blocked-subscription.ts";
-import type { RepairContext } from "./context.ts";
-import { unsubscribe } from "./probe-subscription.ts";
+import { Backfill, type Backfilled } from "./backfill.ts";
+import { needsRepairs, type RepairContext } from "./context.ts";
 import { reportRenewal } from "./report-renewal.ts";
-import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
-import { createSubscriptionWatcher } from "./subscription-watcher.ts";
+import { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
+import { SubscriptionWatcher } from "./subscription-watcher.ts";
 import { topicMover } from "./topic-mover.ts";
 
-const remembered = 10_000;
-/** Idle time after which the probe is considered caught up. The broker sends the probe's backlog in a single burst. */
-const settleMs = 100;
 /** The time limit for recreating a deleted subscription while the application is shutting down. */
 const lastMs = 5_000;
 
 /**
- * A partition consumer that uses the admin API to work around `resumed-subscription-stops` on Danube 0.16 and earlier.
- * It deletes and recreates a stalled subscription, and backfills the messages that are published meanwhile.
+ * A partition consumer that uses the admin API to work around the stalls of Danube 0.16 and earlier. It deletes and
+ * recreates a stalled subscription, and backfills the messages that were published meanwhile.
  */
 export function createRepairedConsumer(
   cluster: Cluster,
@@ -35,127 +30,134 @@ export function createRepairedConsumer(
   admin: Admin,
   sharedStorage: boolean,
 ): PartitionConsumer {
-  const { events } = cluster;
   const { topicName: topic, subscription, listener } = options;
   const failed = (what: string, error: unknown) =>
-    events.warn("ADMIN_FAILED", `${topic}: failed to ${what}: ${errorText(error)}`);
+    cluster.events.warn("ADMIN_FAILED", `${topic}: failed to ${what}: ${errorText(error)}`);
   const context: RepairContext = { cluster, options, admin, failed };
   const closing = new AbortController();
   const move = topicMover(context, closing.signal);
-  const backfilled = new RecentSet<string>(remembered);
-  /** Messages recovered by the probe. No broker expects acknowledgements for them. */
-  const backfill = new Ledger(options, listener);
-  /** Messages from the recreated subscription, held until the backfill has been delivered. */
-  let early: Delivery[] | undefined;
-  /**
-   * The offset that follows the latest delivery. It can decrease, because delivery restarts at the cursor after a topic
-   * move.
-   */
-  let nextOffset: number | undefined;
-  const onSettled = (delivery: Delivery) => backfilled.has(delivery.id) || listener.onSettled?.(delivery);
-  const own: PartitionOptions = { ...options, listener: { onDelivery, onSettled, onEvent } };
-  let consumer = createPartitionConsumer(cluster, own);
-  const watcher = createSubscriptionWatcher(context, {
+  const policy = new SubscriptionPolicy(context);
+  const backfill = new Backfill(context);
+  const watcher = new SubscriptionWatcher(context, policy, {
     consumer: () => consumer,
-    consumerOptions: own,
-    onStalled: renew,
+    prepare: () => policy.refresh(),
+    isBlocked,
+    ping,
+    disconnect,
+    recreate,
   });
+  const own: PartitionOptions = {
+    ...options,
+    hasAdmin: true,
+    get ackTimeoutMs() {
+      return policy.ackTimeoutMs();
+    },
+    beforeSubscribe: async (owner, signal) =>
+      backfill.isHolding() ? undefined : watcher.beforeSubscribe(owner, signal),
+    listener: { onDelivery, onSettled: (delivery) => backfill.onSettled(delivery), onEvent },
+  };
+  let consumer = createPartitionConsumer(cluster, own);
 
   function onDelivery(delivery: Delivery): void {
-    watcher.onDelivery(delivery);
-    nextOffset = offsetOf(delivery.message) + 1;
-    if (backfilled.has(delivery.id)) {
-      delivery.source.handled(delivery);
-    } else if (early) {
-      early.push(delivery);
-    } else {
-      listener.onDelivery(delivery);
+    if (!backfill.isHolding()) {
+      watcher.onDelivery(delivery);
     }
+    backfill.onDelivery(delivery);
   }
 
   function onEvent(event: PartitionEvent): void {
-    if (event.type === "attached" || event.type === "standby") {
+    // A key-shared consumer legitimately receives nothing while no message matches its keys.
+    const isWatched = options.type !== "key-shared" && !closing.signal.aborted;
+    if (event.type === "attached" && isWatched) {
+      watcher.onAttached(event.isNewConsumer);
+    } else if (event.type === "blocked" && isWatched) {
+      watcher.onBlocked();
+    } else if (event.type === "standby") {
       void watcher.stop();
     } else if (event.type === "missed" && sharedStorage) {
       move().catch((error) => failed("move the topic to recover missed messages", error));
     }
-    // Do not watch a key-shared consumer, which legitimately receives nothing while no message matches its keys.
-    if (event.type === "attached" && !closing.signal.aborted && options.type !== "key-shared") {
-      watcher.start();
-    }
     listener.onEvent?.(event);
   }
 
-  async function renew(missing: () => Delivery[]): Promise<void> {
-    // The failure policy is deleted with the subscription. Read the policy before closing the consumer, while an error
-    // is still harmless: a broker may not let a closed consumer rejoin a stalled subscription.
-    const policy = await admin.subscriptions.failurePolicy(topic, subscription);
-    await consumer.close();
-    // If the broker does not respond, the subscription may still have been deleted.
-    let isGone = true;
-    let isRenewed = false;
-    try {
-      isGone = await unsubscribe(context, subscription, closing.signal);
-      if (isGone) {
-        own.ackTimeoutMs = await setPolicy(context, policy);
-      }
-      isRenewed = isGone;
-    } catch (error) {
-      failed(`recreate subscription ${subscription}`, error);
-    }
-    watcher.onRepair(isRenewed);
-    const stoppedAt = nextOffset;
-    early = [];
-    if ((await reopen(isGone)) && isGone) {
-      const late = await whenProbeCaughtUp(missing);
-      for (const { id, message } of late) {
-        backfilled.add(id);
-        backfill.receive(message, 0);
-      }
-      if (isRenewed) {
-        const isComplete = late.some(({ message }) => offsetOf(message) === stoppedAt);
-        reportRenewal(context, { late: late.length, isComplete });
-      }
-    }
-    for (const delivery of early) {
-      listener.onDelivery(delivery);
-    }
-    early = undefined;
+  async function isBlocked(signal: AbortSignal): Promise<boolean> {
+    const { target } = await cluster.ownership.owner(topic, signal);
+    return isSubscriptionBlocked(cluster, { target, topic, signal }, subscription);
   }
 
-  /** Resolves with the missing messages once the probe catches up with the new subscription or goes idle. */
-  async function whenProbeCaughtUp(missing: () => Delivery[]): Promise<Delivery[]> {
-    for (let previous = missing().at(-1); ; ) {
-      await sleep(settleMs, closing.signal);
-      const late = missing();
-      const [newest, firstNew] = [late.at(-1), early?.[0]];
-      const hasReachedNew = newest && firstNew && offsetOf(newest.message) + 1 >= offsetOf(firstNew.message);
-      if (newest === previous || hasReachedNew) {
-        return late;
+  async function ping(signal: AbortSignal): Promise<void> {
+    await consumer.flush();
+    await needsRepairs(context, signal);
+  }
+
+  async function disconnect(ms: number): Promise<void> {
+    await consumer.flush();
+    const limit = timeLimit(ms, closing.signal);
+    const isKept = await consumer.suspend(limit.signal);
+    limit.end();
+    if (!isKept) {
+      await replaceConsumer();
+    }
+  }
+
+  async function recreate(ms: number): Promise<void> {
+    // The consumer reconnects on time even if the admin API is slow, so that the broker refuses a late request.
+    const limit = timeLimit(ms, closing.signal);
+    const suspended = consumer.suspend(limit.signal);
+    const outcome = await unsubscribe();
+    if (outcome === "deleted") {
+      watcher.onDeleted();
+      await consumer.close();
+    }
+    const isKept = await suspended;
+    limit.end();
+    if (outcome === "deleted") {
+      reportRenewal(context, await replaceConsumer());
+    } else if (!isKept || (outcome === "unknown" && closing.signal.aborted)) {
+      await replaceConsumer();
+    } else if (outcome === "unknown" && watcher.hasFullView()) {
+      await backfill.deliver(watcher.undelivered, async () => {}, closing.signal);
+    }
+  }
+
+  async function unsubscribe(): Promise<"deleted" | "refused" | "unknown"> {
+    await sleep(endedMs, closing.signal);
+    try {
+      return !closing.signal.aborted && (await admin.subscriptions.unsubscribe(topic, subscription))
+        ? "deleted"
+        : "refused";
+    } catch (error) {
+      if (isDanubeError(error) && error.code === "EXCLUSIVE_CONSUMER") {
+        return "refused";
       }
-      previous = newest;
+      failed(`recreate subscription ${subscription}`, error);
+      return "unknown";
     }
   }
 
   /**
-   * Opens a new consumer and resolves with whether it opened. If `isGone` is set, the subscription was deleted and is
-   * recreated even during shutdown, because the application would otherwise miss all messages until its next start.
+   * Subscribes again after this process or another replica has deleted the subscription. Every replica delivers its own
+   * backfill, because the witness of the one that succeeded may have started later.
    */
-  async function reopen(isGone: boolean): Promise<boolean> {
-    if (closing.signal.aborted && !isGone) {
-      return false;
-    }
+  async function replaceConsumer(): Promise<Backfilled> {
+    const backfilled = await backfill.deliver(watcher.undelivered, resubscribe, closing.signal);
+    watcher.onReplaced();
+    return backfilled;
+  }
+
+  /** Runs even during shutdown, because the application would otherwise miss all messages until its next start. */
+  async function resubscribe(): Promise<void> {
+    await consumer.close();
+    await policy.restore().catch((error) => failed(`set the failure policy of subscription ${subscription}`, error));
     const limit = closing.signal.aborted ? timeLimit(lastMs) : undefined;
     consumer = createPartitionConsumer(cluster, own);
     try {
       await consumer.open(limit?.signal ?? closing.signal).finally(limit?.end);
-      return true;
     } catch (error) {
       if (!limit && closing.signal.aborted) {
-        return consumer.close().then(() => reopen(isGone));
+        return resubscribe();
       }
       listener.onEvent?.({ type: "failed", error: error as DanubeError });
-      return false;
     }
   }
 
@@ -163,20 +165,15 @@ export function createRepairedConsumer(
     async open(signal) {
       const what = `set the failure policy of subscription ${subscription}`;
       // An unresponsive admin API may take longer than the caller's timeout.
-      const preparing = watcher.prepare(signal).catch((error) => failed(what, error));
-      const hasExisted = await Promise.race([preparing, untilAborted(signal)]);
-      if (hasExisted === true && options.type !== "key-shared") {
-        await unlessAborted(unblock(context, signal), signal).catch(
-          (error) => signal.aborted || failed(`unblock subscription ${subscription}`, error),
-        );
-      }
+      await Promise.race([policy.load(signal).catch((error) => failed(what, error)), untilAborted(signal)]);
       await consumer.open(signal);
     },
     status: () => consumer.status(),
     isFull: () => consumer.isFull(),
     blockingFor: (ms) => consumer.blockingFor(ms),
-    suspicions: watcher.suspicions,
+    suspicions: () => watcher.suspicions(),
     flush: () => consumer.flush(),
+    suspend: (resumed) => consumer.suspend(resumed),
     leave(resumed, isBusy) {
       watcher.pauseUntil(resumed);
       return consumer.leave(resumed, isBusy);
@@ -186,10 +183,7 @@ export function createRepairedConsumer(
       await Promise.all([watcher.stop(), consumer.close()]);
       // A repair may have created a new consumer in the meantime.
       await consumer.close();
-      if (backfill.unhandled() > 0) {
-        const words = `subscription ${subscription} on ${topic} was closed with ${backfill.unhandled()} unhandled message(s)`;
-        events.warn("MESSAGES_MISSED", `${words}; they were published during a repair and will not be redelivered`);
-      }
+      backfill.close();
     },
   };
 }

@@ -1,172 +1,213 @@
+import type { Owner } from "../../cluster/ownership.ts";
 import { isDanubeError } from "../../errors.ts";
-import { RecentSet } from "../../lib/recent-set.ts";
 import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
-import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/time-limit.ts";
+import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
+import { hasSubscription } from "../../protocol/known-subscription.ts";
 import type { Delivery } from "../delivery.ts";
 import type { PartitionConsumer, Suspicion } from "../partition/ports.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
-import { probe } from "./probe-subscription.ts";
-import { setPolicy } from "./sixth-delivery-stops-subscription.ts";
+import { type Repairable, RepairSchedule } from "./repair-schedule.ts";
+import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
+import { StallEvidence } from "./stall-evidence.ts";
+import { UndeliveredMessages } from "./undelivered-messages.ts";
+import { Witness } from "./witness.ts";
 
-const rememberedIds = 10_000;
-/** The minimum interval between repair attempts while other consumers prevent the subscription's deletion. */
-const tryAgainMs = 60_000;
+const tickMs = 250;
+/** Number of deliveries after which a subscription that keeps up with the witness counts as working. */
+const minDeliveries = 50;
 /**
- * Idle time before the next probe. A shorter time loses fewer messages after a stall, but each probe costs the brokers
- * two writes.
+ * Idle time before the next witness. A shorter time loses fewer messages after a stall, but each witness costs the
+ * brokers two writes.
  */
-const probeAgainMs = 2_000;
+const reopenMs = 2_000;
+/** The maximum time by which each preparatory step delays Subscribe. */
+const stepMs = 1_500;
+const firstRetryMs = 2_000;
+const maxRetryMs = 60_000;
 
-/** The watcher's view of a subscription. */
-interface WatchedSubscription {
+export interface WatchedSubscription extends Repairable {
   /** Returns the subscription's current consumer, which changes after a repair. */
   consumer(): PartitionConsumer;
-  /** The options for new consumers. The watcher sets `ackTimeoutMs` from the failure policy. */
-  readonly consumerOptions: { ackTimeoutMs?: number | undefined };
-  /** Called when the subscription has stalled. `missing` returns the messages that only the probe has received. */
-  onStalled(missing: () => Delivery[]): Promise<void>;
 }
 
-/** Probes a subscription whenever it may have stopped delivering. */
-export interface SubscriptionWatcher {
-  /**
-   * Reads the subscription's failure policy, or sets a policy if one is needed. Resolves with whether the subscription
-   * already existed.
-   */
-  prepare(signal: AbortSignal): Promise<boolean>;
-  /** Starts or restarts watching. Call when the consumer has attached to a broker. */
-  start(): void;
-  /** Stops watching. Resolves when the probe has ended. */
-  stop(): Promise<unknown>;
-  onDelivery(delivery: Delivery): void;
-  onRepair(hasSucceeded: boolean): void;
-  /** Suspends stall detection until `resumed` aborts, because a paused consumer is expected to receive nothing. */
-  pauseUntil(resumed: AbortSignal): void;
-  suspicions(): Suspicion[];
-}
+/** Compares a subscription with a witness whenever it may have stopped delivering, and starts its repair. */
+export class SubscriptionWatcher {
+  readonly undelivered: UndeliveredMessages = new UndeliveredMessages();
+  readonly #context: RepairContext;
+  readonly #policy: SubscriptionPolicy;
+  readonly #watched: WatchedSubscription;
+  readonly #witness: Witness;
+  readonly #evidence: StallEvidence;
+  readonly #schedule: RepairSchedule;
+  /** Deliveries since the witness was opened. */
+  #deliveries = 0;
+  #pause: AbortSignal | undefined;
+  #stopping = new AbortController();
+  #watching: Promise<unknown> = Promise.resolve();
 
-export function createSubscriptionWatcher(context: RepairContext, watched: WatchedSubscription): SubscriptionWatcher {
-  const { admin, failed } = context;
-  const { topicName: topic, subscription } = context.options;
-  const { consumer, consumerOptions, onStalled } = watched;
-  const received = new RecentSet<string>(rememberedIds);
-  let activeAt = now();
-  let repairFailedAt = Number.NEGATIVE_INFINITY;
-  /** Whether the latest repair failed and no message has arrived since. */
-  let isBeyondRepair = false;
-  let pause: AbortSignal | undefined;
-  /** Whether the subscription may have existed before its topic was loaded. */
-  let mayBeResumed = false;
-  let hasAttached = false;
-  let isPrepared = false;
-  let isProbing = false;
-  let stopping = new AbortController();
-  let watching: Promise<unknown> = Promise.resolve();
-
-  async function prepare(signal: AbortSignal): Promise<boolean> {
-    const known = await admin.subscriptions.failurePolicy(topic, subscription);
-    mayBeResumed = known !== undefined;
-    const needsPolicy = !known && (await needsRepairs(context, signal));
-    consumerOptions.ackTimeoutMs = needsPolicy ? await setPolicy(context) : known?.ackTimeoutMs;
-    isPrepared = true;
-    return mayBeResumed;
+  constructor(context: RepairContext, policy: SubscriptionPolicy, watched: WatchedSubscription) {
+    this.#context = context;
+    this.#policy = policy;
+    this.#watched = watched;
+    this.#witness = new Witness(context, (delivery) => this.undelivered.onWitnessed(delivery));
+    this.#evidence = new StallEvidence(context.options.type === "exclusive", this.undelivered, () => this.#isReady());
+    this.#schedule = new RepairSchedule(this.#evidence, watched);
   }
 
-  /** Runs `watch` with retries, because the broker failure that caused a stall may also take down the admin API. */
-  async function keepWatching(signal: AbortSignal): Promise<void> {
+  /**
+   * Opens a new witness before the consumer subscribes. Afterwards may be too late, because a subscription with a stale
+   * cursor blocks its topic within 33 messages of getting a consumer.
+   */
+  async beforeSubscribe({ target }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
+    const { cluster, options } = this.#context;
+    const isStandby = this.#watched.consumer().status().state === "standby";
+    if (this.#policy.isNew || !this.#policy.isKnown() || isStandby || !(await needsRepairs(this.#context, signal))) {
+      return undefined;
+    }
+    const limits = { timeoutMs: stepMs, signal };
+    const isLoaded = await hasSubscription(cluster.brokers, target, options.topicName, options.subscription, limits)
+      // Subscribe reports any other failure.
+      .catch((reason) => (isTimeout(reason) ? "no-response" : undefined));
+    if (isLoaded === false) {
+      this.#evidence.onFirstConsumer();
+    }
+    const limit = timeLimit(stepMs, signal);
+    const steps = [this.#openWitness(), isLoaded === false && this.#policy.restore()];
+    // The watcher repeats a step that fails here, and reports it.
+    await unlessAborted(Promise.allSettled(steps), limit.signal).catch(() => {});
+    limit.end();
+    signal.throwIfAborted();
+    return isLoaded === "no-response" ? isLoaded : undefined;
+  }
+
+  /** Starts or restarts watching. `isNewConsumer` is set if the broker had forgotten the previous consumer. */
+  onAttached(isNewConsumer: boolean): void {
+    if (isNewConsumer) {
+      this.#evidence.onReload();
+      this.#policy.isResumed = true;
+    }
+    this.#evidence.onAttached();
+    this.#policy.isNew = false;
+    this.#restart();
+  }
+
+  /** Starts watching for a consumer that cannot subscribe. */
+  onBlocked(): void {
+    this.#evidence.onAttached();
+    this.#restart();
+  }
+
+  onDelivery(delivery: Delivery): void {
+    this.#evidence.onDelivery(delivery);
+    if (this.#witness.isActive()) {
+      this.undelivered.onDelivered(delivery);
+      if (++this.#deliveries >= minDeliveries && this.undelivered.isEmpty()) {
+        void this.#witness.close();
+      }
+    }
+  }
+
+  /** Called when this process has deleted the subscription, before the new consumer subscribes. */
+  onDeleted(): void {
+    this.#policy.isNew = true;
+    this.#policy.isResumed = false;
+  }
+
+  /** Called when a new consumer has taken over and the undelivered messages have been backfilled. */
+  onReplaced(): void {
+    this.#evidence.onProgress();
+    void this.#closeWitness();
+  }
+
+  /** Whether the undelivered messages are unlikely to be waiting behind the jobs of another consumer. */
+  hasFullView(): boolean {
+    return this.#evidence.hasFullView();
+  }
+
+  /** Suspends stall detection until `resumed` aborts, because a paused consumer is expected to receive nothing. */
+  pauseUntil(resumed: AbortSignal): void {
+    this.#pause = resumed;
+  }
+
+  /** Stops watching. Resolves when a repair in progress has ended and the witness has been deleted. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    const stopped = this.#watching.then(() => this.#closeWitness());
+    // A later `onAttached` must not open its witness first.
+    this.#watching = stopped;
+    await stopped;
+  }
+
+  suspicions(): Suspicion[] {
+    const { topicName, subscription } = this.#context.options;
+    const consumer = this.#watched.consumer();
+    const isAttached = consumer.status().state === "attached";
+    if (isAttached && this.#schedule.isOverdue()) {
+      const problem = `subscription ${subscription} is not receiving the messages published to ${topicName} and could not be recreated`;
+      const fix = "unless its other consumers are busy with long jobs, stop all of them, then start one consumer";
+      return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
+    }
+    // A consumer suspects a subscription that is silent after a failover. The witness shows that the topic is idle.
+    const isIdle = this.#witness.isActive() && this.undelivered.isEmpty() && isAttached;
+    return consumer.suspicions().filter(({ code }) => !isIdle || code !== "SUBSCRIPTION_SUSPECT");
+  }
+
+  #restart(): void {
+    this.#stopping.abort();
+    this.#stopping = new AbortController();
+    const { signal } = this.#stopping;
+    this.#watching = this.#watching.then(() => this.#keepWatching(signal));
+  }
+
+  /** Runs `#watch` with retries, because the broker failure that caused a stall may also take down the admin API. */
+  async #keepWatching(signal: AbortSignal): Promise<void> {
     for (let failures = 1; !signal.aborted; failures++) {
       try {
-        return await watch(signal);
+        return await this.#watch(signal);
       } catch (error) {
         if (!signal.aborted) {
-          failed(`check the health of subscription ${subscription}`, error);
+          this.#context.failed(`check the health of subscription ${this.#context.options.subscription}`, error);
         }
         if (isDanubeError(error) && !error.retryable) {
-          return;
+          return this.#closeWitness();
         }
-        await sleep(Math.min(failures * probeAgainMs, tryAgainMs), signal);
+        await sleep(Math.min(failures * firstRetryMs, maxRetryMs), signal);
       }
     }
   }
 
-  /**
-   * Probes the subscription. A subscription that resumed after a topic move can stall at any time, so it is probed
-   * again whenever it is idle.
-   */
-  async function watch(signal: AbortSignal): Promise<void> {
-    if (!isPrepared) {
-      await unlessAborted(prepare(signal), signal);
+  async #watch(signal: AbortSignal): Promise<void> {
+    await unlessAborted(this.#policy.load(signal), signal);
+    // Only a subscription that was resumed from a stored cursor can stall, and it can do so at any time.
+    if (!this.#policy.isResumed || !this.#policy.isKnown() || !(await needsRepairs(this.#context, signal))) {
+      return this.#closeWitness();
     }
-    if (!consumerOptions.ackTimeoutMs || !(await needsRepairs(context, signal))) {
-      return;
-    }
-    const sync = async () => {
-      await consumer().flush();
-      await needsRepairs(context, signal);
-    };
-    const probed = { hasCome: (id: string) => received.has(id), quietMs, sync, onStalled };
-    while (!signal.aborted) {
-      isProbing = true;
-      await probe(context, probed, signal).finally(() => (isProbing = false));
-      if (!mayBeResumed) {
-        return;
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      await this.#schedule.tick(signal);
+      if (!this.#witness.isActive() && !signal.aborted && (isFirst || this.#evidence.idleMs() >= reopenMs)) {
+        await unlessAborted(this.#openWitness(), signal);
       }
-      while (!signal.aborted && quietMs() < probeAgainMs) {
-        await sleep(probeAgainMs / 4, signal);
-      }
+      await sleep(tickMs, signal);
     }
   }
 
-  function quietMs(): number {
-    const { state, unacknowledged } = consumer().status();
-    if (pause?.aborted === false) {
-      activeAt = now();
-    }
-    const isWaiting = state === "attached" && unacknowledged === 0 && now() - repairFailedAt >= tryAgainMs;
-    return isWaiting ? now() - activeAt : 0;
+  #isReady(): boolean {
+    const consumer = this.#watched.consumer();
+    const { state, unacknowledged } = consumer.status();
+    // Without a stream, a consumer has a suspicion only while its subscription is blocked.
+    const isWaiting = state === "attached" || consumer.suspicions().length > 0;
+    return isWaiting && unacknowledged === 0 && this.#pause?.aborted !== false;
   }
 
-  return {
-    prepare,
-    start() {
-      stopping.abort();
-      stopping = new AbortController();
-      activeAt = now();
-      mayBeResumed ||= hasAttached;
-      hasAttached = true;
-      const { signal } = stopping;
-      watching = watching.then(() => keepWatching(signal));
-    },
-    stop() {
-      stopping.abort();
-      return watching;
-    },
-    onDelivery({ id }) {
-      activeAt = now();
-      isBeyondRepair = false;
-      received.add(id);
-    },
-    onRepair(hasSucceeded) {
-      isBeyondRepair = !hasSucceeded;
-      mayBeResumed = !hasSucceeded;
-      hasAttached = false;
-      if (!hasSucceeded) {
-        repairFailedAt = now();
-      }
-    },
-    pauseUntil(resumed) {
-      pause = resumed;
-    },
-    suspicions() {
-      if (isBeyondRepair) {
-        const problem = `subscription ${subscription} is not receiving the messages published to ${topic} and could not be recreated`;
-        const fix = "stop all of its consumers, then start one consumer";
-        return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
-      }
-      // An active probe detects stalls more reliably than the session, so suppress the session's suspicion.
-      const all = consumer().suspicions();
-      return isProbing ? all.filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT") : all;
-    },
-  };
+  #openWitness(): Promise<void> {
+    this.#deliveries = 0;
+    return this.#witness.open();
+  }
+
+  #closeWitness(): Promise<void> {
+    this.undelivered.clear();
+    return this.#witness.close();
+  }
 }

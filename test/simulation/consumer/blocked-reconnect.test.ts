@@ -36,9 +36,8 @@ scenario("admin repairs a subscription whose stale cursor blocks its topic", asy
   await (await blockTopic(sim)).expectRepair();
 });
 
-// The blocked subscription never responds to the consumer's next Subscribe call. The probe detects a stall only while
-// the consumer is attached, and only subscribe() checks for a blocked subscription.
-scenario.fails("admin repairs a subscription that blocks its topic even if the consumer reconnects", async (sim) => {
+// The blocked subscription would never respond to the consumer's next Subscribe call.
+scenario("admin repairs a subscription that blocks its topic even if the consumer reconnects", async (sim) => {
   const { app, expectRepair } = await blockTopic(sim);
   app.link.reset();
   await expectRepair();

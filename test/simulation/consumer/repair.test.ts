@@ -26,7 +26,7 @@ async function read(danube: Danube, options: Partial<SubscribeOptions>): Promise
   return texts;
 }
 
-/** Lists the probe subscriptions that check the health of "billing". */
+/** Lists the witness subscriptions that check the health of "billing". */
 const witnesses = async ({ subscriptions }: Admin) =>
   (await subscriptions.list(topic)).filter((name) => name.startsWith("billing-witness"));
 const repairs = ({ events }: Application) => events.filter(({ type }) => type === "subscription-repaired");
@@ -54,9 +54,8 @@ scenario.each(["exclusive", "shared"])(
     await send("before");
     await sim.eventually(() => expect(texts).toEqual(["before"]), soon);
     const [before] = await witnesses(admin);
-    const owner = ownerOf(cluster, topic);
-    await cluster.moveTopic(topic, 1 - owner);
-    // Messages published before the probe starts are lost with the subscription.
+    await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+    // Messages published before the witness starts are lost with the subscription.
     await sim.eventually(
       async () => expect((await witnesses(admin)).filter((name) => name !== before)).toHaveLength(1),
       soon,
@@ -74,7 +73,7 @@ scenario.each(["exclusive", "shared"])(
     await send("after");
     await sim.eventually(() => expect(texts).toContain("after"), soon);
     await sim.eventually(() => expect(new Set(texts)).toEqual(new Set([...sent, "after"])), soon);
-    // The probe is deleted once the subscription is known to work.
+    // The witness is deleted once the subscription is known to work.
     await sim.eventually(async () => {
       await Promise.all(Array.from({ length: 20 }, () => send("more")));
       expect(await admin.subscriptions.list(topic)).toEqual(["billing"]);
@@ -131,14 +130,15 @@ scenario.each(["exclusive", "shared"])(
     await first.close();
     await send("backlog");
     await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
-    // Without `admin` there is no probe, so nothing keeps the messages that stop the subscription.
+    // Without `admin` there is no witness, so nothing keeps the messages that stop the subscription.
     const second = await danube.subscribe({ ...names, type });
     await Promise.all(Array.from({ length: 20 }, () => send("lost")));
     await second.close();
     await read(danube, { admin, type });
     await sim.eventually(
       async () => expect(await send("more").then(() => repairs(app))).toMatchObject([{ how: "renewed" }]),
-      soon,
+      // A shared consumer that starts later first waits for busy replicas.
+      type === "shared" ? 20_000 : soon,
     );
     const message = expect.stringMatching(/billing on \/default\/orders stalled.*backlog may be lost/);
     expect(app.warnings()).toContainEqual(expect.objectContaining({ code: "MESSAGES_MISSED", message }));
@@ -160,14 +160,9 @@ function withUnsubscribe(admin: Admin, unsubscribe: () => Promise<boolean>): Adm
 
 /** Stalls the subscription, and returns the messages that were published to it. */
 async function stopSubscription(sim: Simulation, { cluster, admin, danube }: Fixture): Promise<string[]> {
+  await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
   await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), soon);
-  const before = await witnesses(admin);
-  const owner = ownerOf(cluster, topic);
-  await cluster.moveTopic(topic, 1 - owner);
-  await sim.eventually(
-    async () => expect((await witnesses(admin)).filter((name) => !before.includes(name))).toHaveLength(1),
-    soon,
-  );
+  await sim.eventually(() => expect(danube.status().subscriptions).toMatchObject([{ ready: true }]), soon);
   const { send } = await danube.createProducer({ topic, order: "none" });
   const sent = Array.from({ length: 5 }, (_, i) => `message ${i}`);
   await Promise.all(sent.map((text) => send(text)));
@@ -264,15 +259,20 @@ describe("with a cursor past the end of the log", () => {
     return (text) => void cluster.publish(topic, text);
   }
 
-  scenario("subscribe() recreates a subscription that is blocking its topic", async (sim) => {
+  scenario("recreates a subscription that is blocking its topic once it ignores a new message", async (sim) => {
     const fixture = await start(sim, { faults: "0.15.1" });
-    const { danube, admin, cluster, app } = fixture;
+    const { danube, admin, app } = fixture;
     const publish = await strand(sim, fixture);
     const withoutAdmin = await danube.subscribe({ ...names, type: "exclusive" });
     Array.from({ length: 40 }, () => publish("lost"));
     await withoutAdmin.close();
     const texts = await read(danube, { admin, type: "exclusive" });
-    await cluster.publish(topic, "new");
+    // A subscription that does not respond may just be waiting for the next message.
+    await sim.sleep(60_000);
+    expect(repairs(app)).toEqual([]);
+    const command = `danube subscriptions unsubscribe ${topic} billing`;
+    expect(app.warnings()).toMatchObject([{ code: "SUBSCRIPTION_SUSPECT", message: expect.stringContaining(command) }]);
+    publish("new");
     await sim.eventually(() => expect(texts).toEqual(["new"]), soon);
     expect(repairs(app)).toHaveLength(1);
   });
@@ -290,7 +290,7 @@ describe("with a cursor past the end of the log", () => {
     for (let i = 0; i < 17; i++) {
       await cluster.publish(topic, String(i).padEnd(1024 * 1024));
     }
-    // The repair must not start before the probe has acknowledged them all.
+    // The repair must not start before the witness has acknowledged them all.
     await cluster.acknowledged(topic, (await witnesses(admin))[0] as string);
     published.resolve();
     const backlog = { code: "MESSAGES_MISSED", message: expect.stringContaining("backlog may be lost") };
@@ -314,6 +314,9 @@ describe("with a cursor past the end of the log", () => {
 
 scenario("does not recreate a subscription whose acknowledgements are delayed", async (sim) => {
   const { danube, admin, cluster, app } = await start(sim);
+  // Only a subscription that already exists gets a witness.
+  await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 600_000 });
+  await admin.subscriptions.setFailurePolicy(topic, "held", { ackTimeoutMs: 600_000 });
   const texts = await read(danube, { admin, type: "exclusive" });
   await sim.eventually(async () => expect(await witnesses(admin)).toHaveLength(1), soon);
   const held = await danube.subscribe({ topic, subscription: "held", type: "exclusive", admin });

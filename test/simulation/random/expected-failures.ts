@@ -1,5 +1,4 @@
 import type { Analysis, Violation } from "./invariants/analysis.ts";
-import { isDead } from "./invariants/delivery.ts";
 
 type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 
@@ -10,18 +9,6 @@ type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
     kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
-  "rolling-deploy-deletes-subscription": (violation, analysis) =>
-    !analysis.hasFaults &&
-    analysis.scenario.events.some(({ kind }) => kind === "deploy") &&
-    expectedFailures["repair-deletes-working-subscription"]?.(violation, analysis) === true,
-  "repair-deletes-working-subscription": ({ kind, subscription }, { history }) =>
-    /working subscription deleted|message lost|loss not reported|MESSAGES_MISSED/.test(kind) &&
-    history.losses.some((loss) => loss.cause === "deletion" && loss.subscription === subscription && !isDead(loss)),
-  "repair-suspects-busy-replicas": ({ kind, message, subscription }, { services }) =>
-    message.includes("could not be recreated") ||
-    (kind === "healthy application not ready" &&
-      message.includes("reconnecting") &&
-      services.some((service) => service.subscription === subscription && service.spec.admin)),
   "resend-of-failed-message-is-discarded": ({ kind, send, subscription }, { sendsById, services }) =>
     kind === "message lost" &&
     send?.id !== send?.eventId &&

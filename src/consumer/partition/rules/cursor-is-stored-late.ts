@@ -51,7 +51,7 @@ export class CursorIsStoredLate implements Rule {
     }
   }
 
-  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
+  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<undefined> {
     const isAtRisk = this.#isDisposable && this.#mayHaveCursor && this.#ownerLostAt !== undefined;
     // If the owner still has the subscription, the broker was only unreachable and no failover occurred.
     if (
@@ -127,11 +127,11 @@ export class CursorIsStoredLate implements Rule {
   }
 }
 
-function stranded({ topicName, subscription }: SessionView["options"]): Suspicion {
+function stranded({ topicName, subscription, hasAdmin }: SessionView["options"]): Suspicion {
   const problem = `subscription ${subscription} may be stalled: it has received no messages from ${topicName} since a broker failover`;
   const cause = "Danube 0.17 and earlier can leave the cursor past the end of the new log";
-  const fix =
-    'if messages are being published, delete the subscription and subscribe again (on 0.16 and earlier, pass "admin" to subscribe() to automate this)';
+  const automate = hasAdmin ? "" : ' (on 0.16 and earlier, pass "admin" to subscribe() to automate this)';
+  const fix = `if messages are being published, delete the subscription and subscribe again${automate}`;
   return { code: "SUBSCRIPTION_SUSPECT", message: `${problem} (${cause}); ${fix}` };
 }
 

@@ -5,6 +5,7 @@ import { KeySharedLosesMessages } from "./key-shared-loses-messages.ts";
 import { KeySharedNameExpires } from "./key-shared-name-expires.ts";
 import { LagIsLost } from "./lag-is-lost.ts";
 import { LagStopsSubscription } from "./lag-stops-subscription.ts";
+import { NewSubscriptionWaitsForPublish } from "./new-subscription-waits-for-publish.ts";
 import { RedeliveryWaitsForPublish } from "./redelivery-waits-for-publish.ts";
 import { ReplayGoesToFirstStream } from "./replay-goes-to-first-stream.ts";
 import type { Rule } from "./rule.ts";
@@ -23,6 +24,7 @@ export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
     : common.concat(
         getsAll(type) ? new ReplayGoesToFirstStream() : [],
         new RedeliveryWaitsForPublish(),
+        new NewSubscriptionWaitsForPublish(),
         ackTimeoutIsFixed,
         new LagIsLost(),
         new LagStopsSubscription(),

@@ -2,7 +2,7 @@ import type { Owner } from "../../../cluster/ownership.ts";
 import type { DanubeError } from "../../../errors.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import type { Delivery } from "../../delivery.ts";
-import type { ConsumerStream } from "../consumer-stream.ts";
+import type { ConsumerRef, ConsumerStream } from "../consumer-stream.ts";
 import type { Ledger } from "../ledger.ts";
 import type { JoinCalls, SessionView, Suspicion } from "../ports.ts";
 import type { Contest } from "../standby.ts";
@@ -19,12 +19,14 @@ export const lossReportedMs = 300_000;
 export interface Rule {
   /** The stall or message loss that the bug may have caused, or `undefined` if there is currently nothing to report. */
   readonly suspicion?: Suspicion | undefined;
+  /** Whether `suspicion` explains why the session has no stream. Other suspicions apply only while it has one. */
+  readonly isBlocking?: boolean;
   /** Returns the consumer name to subscribe with. */
   name?(given: string): string;
   /** Wraps the function that opens the session's stream. At most one rule may define this hook. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
-  /** Called before each Subscribe. A rejection prevents the Subscribe. At most one rule may define this hook. */
-  beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
+  /** Called before each Subscribe. A rejection prevents the Subscribe, and so does returning a consumer to reuse. */
+  beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<ConsumerRef | undefined>;
   /**
    * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one rule may define
    * this hook.

@@ -3,9 +3,7 @@ import { targetKey } from "../../../cluster/connection-pool.ts";
 import type { Owner } from "../../../cluster/ownership.ts";
 import { sleep } from "../../../lib/sleep.ts";
 import { timeLimit } from "../../../lib/time-limit.ts";
-import { CallFailure } from "../../../transport/call-failure.ts";
-import { NotFound } from "../../../wire/code.ts";
-import { type ConsumerRef, type ConsumerStream, endedMs } from "../consumer-stream.ts";
+import { type ConsumerRef, type ConsumerStream, endedMs, isNotFound } from "../consumer-stream.ts";
 import type { JoinCalls, SessionView } from "../ports.ts";
 import type { Attach, Rule } from "./rule.ts";
 
@@ -124,8 +122,4 @@ function guardedCalls({ driver, options, stream }: SessionView): JoinCalls & { m
     receive,
     mayBlock: () => streamless !== undefined,
   };
-}
-
-function isNotFound(reason: unknown): boolean {
-  return reason instanceof CallFailure && reason.status === NotFound;
 }

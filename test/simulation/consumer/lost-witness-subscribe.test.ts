@@ -6,17 +6,18 @@ const topic = "/default/orders";
 // No client can recover from this on Danube 0.15 and earlier. Only a stream unblocks the topic, a stream requires the
 // consumer ID, and the blocked subscription does not respond to the Subscribe call that would return that ID.
 scenario(
-  "reports SEND_STALLED if the lost response to a probe's first Subscribe call blocks the topic",
+  "reports SEND_STALLED if the lost response to a witness's first Subscribe call blocks the topic",
   async (sim) => {
     const cluster = await sim.startCluster({ faults: "0.15.1" });
     await cluster.createTopic(topic, { dispatch: "reliable" });
     const publisher = sim.spawn();
     const { send } = await publisher.connect().createProducer({ topic, dispatch: "reliable" });
+    await publisher.connectAdmin().subscriptions.setFailurePolicy(topic, "billing", {});
     const app = sim.spawn({ rttMs: 100 });
-    const orders = await app.connect().subscribe({ topic, subscription: "billing", admin: app.connectAdmin() });
-    void orders.run(() => {});
+    const subscribing = app.connect().subscribe({ topic, subscription: "billing", admin: app.connectAdmin() });
+    subscribing.then((orders) => orders.run(() => {})).catch(() => {});
 
-    await sim.until(() => cluster.calls("Subscribe") === 2);
+    await sim.until(() => cluster.calls("Subscribe") === 1);
     const reconnect = app.link.hang();
     for (let i = 0; i < 50; i++) {
       send("order").catch(() => {});

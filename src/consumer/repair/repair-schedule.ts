@@ -1,0 +1,111 @@
+import { unlessAborted } from "../../lib/single-flight.ts";
+import { sleep } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
+import type { StallEvidence } from "./stall-evidence.ts";
+
+/** The actions on a subscription that may have stalled. */
+export interface Repairable {
+  /** Closes the consumer's stream for `ms` milliseconds, and reopens it. */
+  disconnect(ms: number): Promise<void>;
+  /** Like `disconnect`, but makes one attempt to delete the subscription, and recreates it if that succeeds. */
+  recreate(ms: number): Promise<void>;
+  /** Reads what `recreate` must restore. Rejects if the admin API is unavailable. */
+  prepare(): Promise<unknown>;
+  isBlocked(signal: AbortSignal): Promise<boolean>;
+  /** Makes a round trip to the broker, after the consumer's pending calls. */
+  ping(signal: AbortSignal): Promise<unknown>;
+}
+
+/** The time that a broker needs to deliver on a new stream. */
+const deliveryMs = 1_000;
+/** A slower round trip means that a message may still be on its way. */
+const maxPingMs = 1_000;
+/** The length of a round. It covers the admin calls and the clock skew between replicas. */
+const roundMs = 2_000;
+/** The intervals between rounds. The short one applies for `urgentMs` after a reload, and divides the long one. */
+const shortIntervalMs = 5_000;
+const longIntervalMs = 60_000;
+const urgentMs = 60_000;
+/** How late a replica may join a round. */
+const joinMs = 500;
+/** The silence after which a subscription that could not be recreated is reported. */
+const overdueMs = 15_000;
+
+/**
+ * Decides when to try deleting a stalled subscription.
+ *
+ * Brokers refuse the deletion while any consumer is connected, which is the proof that no other consumer holds the
+ * missing messages. Each attempt is therefore a single call: a retry could succeed just because a busy consumer has
+ * left. For the replicas of a dead subscription to be disconnected at the same time, further attempts take place in
+ * rounds, which start at multiples of an interval on the wall clock.
+ */
+export class RepairSchedule {
+  readonly #evidence: StallEvidence;
+  readonly #subscription: Repairable;
+  #blockCheckedAt = Number.NEGATIVE_INFINITY;
+  #reopenedAt = Number.NEGATIVE_INFINITY;
+  #attemptedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(evidence: StallEvidence, subscription: Repairable) {
+    this.#evidence = evidence;
+    this.#subscription = subscription;
+  }
+
+  /** Whether an attempt has failed and the subscription is still silent. A busy replica alone is no reason to warn. */
+  isOverdue(): boolean {
+    const evidence = this.#evidence;
+    return (evidence.hasSeenReload || evidence.isBlocked) && this.#hasAttempted() && evidence.idleMs() >= overdueMs;
+  }
+
+  async tick(signal: AbortSignal): Promise<void> {
+    const state = this.#evidence.state();
+    if (state !== "stalled" && !this.#evidence.isBlocked && this.#evidence.hasMissingSince(this.#blockCheckedAt)) {
+      // A blocked subscription soon blocks its topic, so the other evidence may never be complete.
+      this.#blockCheckedAt = now();
+      this.#evidence.isBlocked = await this.#subscription.isBlocked(signal);
+      return;
+    }
+    if (state === "none") {
+      return;
+    }
+    if (state === "stalled" && this.#reopenedAt < this.#evidence.silentSince()) {
+      // A new stream replaces a frozen one, and makes the broker redeliver what it has sent to this consumer.
+      return this.#disconnect(0, signal);
+    }
+    const isRound = Date.now() % this.#intervalMs() < joinMs;
+    // After a refusal, only a message that has gone missing since is new evidence.
+    const hasEvidence = state === "stalled" && this.#evidence.hasMissingSince(this.#attemptedAt);
+    if (hasEvidence && (isRound || !this.#hasAttempted()) && (await this.#isStillStalled(signal))) {
+      this.#attemptedAt = now();
+      await this.#subscription.recreate(roundMs);
+      await sleep(deliveryMs, signal);
+    } else if (isRound && !signal.aborted) {
+      // Let another replica delete the subscription.
+      await this.#disconnect(roundMs, signal);
+    }
+  }
+
+  async #disconnect(ms: number, signal: AbortSignal): Promise<void> {
+    await this.#subscription.disconnect(ms);
+    this.#reopenedAt = now();
+    await sleep(deliveryMs, signal);
+  }
+
+  async #isStillStalled(signal: AbortSignal): Promise<boolean> {
+    await unlessAborted(this.#subscription.prepare(), signal);
+    const startedAt = now();
+    const hasResponded = await unlessAborted(this.#subscription.ping(signal), signal).then(
+      () => now() - startedAt <= maxPingMs,
+      () => false,
+    );
+    return hasResponded && !signal.aborted && this.#evidence.state() === "stalled";
+  }
+
+  #hasAttempted(): boolean {
+    return this.#attemptedAt > this.#evidence.silentSince();
+  }
+
+  #intervalMs(): number {
+    return this.#evidence.hasFullView() && this.#evidence.idleMs() < urgentMs ? shortIntervalMs : longIntervalMs;
+  }
+}
