@@ -1,3 +1,5 @@
+import type { LockstepSource } from "../lib/lockstep-stream.ts";
+import { inspectedCalls, isCalledByStream } from "../lib/stream-callers.ts";
 import { now } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
 import { LoopResult } from "./caller-context.ts";
@@ -13,11 +15,6 @@ import type { BatchOptions, ReadOptions } from "./subscription.ts";
  * immediately.
  */
 const quietMs = 25;
-/**
- * Matches the stack frames of callers that read ahead: `pipeline`, `Readable.from` and `ReadableStream.from`. Only the
- * stack trace distinguishes these callers from a `for await` loop.
- */
-const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm)/;
 
 /** See `Subscription.messages`. */
 export function messagesOf<T>(dispatcher: Dispatcher<T>, options: ReadOptions = {}): AsyncIterableIterator<Message<T>> {
@@ -56,11 +53,12 @@ type Gather = (batch: Delivery[], reader: Reader) => Promise<void>;
  * An async iterator over messages or batches. Yielded messages count as handled when the next value is requested, and
  * are requeued if the loop exits early.
  */
-class Loop<T, V> implements AsyncIterableIterator<V> {
+class Loop<T, V> implements AsyncIterableIterator<V>, LockstepSource<V> {
   readonly #dispatcher: Dispatcher<T>;
   readonly #iterator: AsyncGenerator<V, void>;
   readonly #given: { messages: InFlightMessage<T>[] } = { messages: [] };
   #reader: Reader | undefined;
+  #calls = 0;
 
   constructor(dispatcher: Dispatcher<T>, options: ReadOptions, gather?: Gather) {
     this.#dispatcher = dispatcher;
@@ -68,10 +66,8 @@ class Loop<T, V> implements AsyncIterableIterator<V> {
   }
 
   async next(): Promise<IteratorResult<V, void>> {
-    const { options, events } = this.#dispatcher.host;
-    if (!this.#reader && options.ack === "auto" && streamFrame.test(new Error().stack ?? "")) {
-      const words = `a stream is reading ahead on ${options.topic}, so messages are acknowledged before they are written`;
-      events.warn("STREAM_READS_AHEAD", `${words} and are lost if the stream fails; use subscription.readable()`);
+    if (this.#calls++ < inspectedCalls && isCalledByStream(new Error())) {
+      this.onReadAhead();
     }
     const result = await this.#iterator.next();
     return result.done ? result : new LoopResult(this.#given, result.value);
@@ -85,6 +81,15 @@ class Loop<T, V> implements AsyncIterableIterator<V> {
 
   throw(error: unknown): Promise<IteratorResult<V, void>> {
     return this.#iterator.throw(error);
+  }
+
+  onReadAhead(): void {
+    const { options, events } = this.#dispatcher.host;
+    if (options.ack === "auto") {
+      const problem = `a stream may acknowledge messages of ${options.topic} before they are written, and lose them if it fails`;
+      const fix = `write them in a for await loop, pipe readable() directly to the destination, or set ack: "manual" and call ack() after each write`;
+      events.warn("STREAM_READS_AHEAD", `${problem}; ${fix}`);
+    }
   }
 
   [Symbol.asyncIterator](): this {

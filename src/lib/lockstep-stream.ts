@@ -1,16 +1,16 @@
+// Requesting the next message acknowledges the previous one, but streams read ahead to fill their buffers, and never
+// tell their source what was written. This file therefore replaces the methods that consume a stream. Delete it when
+// web and Node streams report completed writes to their source.
+
 import { endOfTurn } from "./end-of-turn.ts";
 import { unlessAborted } from "./single-flight.ts";
-import { sleep } from "./sleep.ts";
+import { inspectedCalls, isCalledByLastStage, isCalledByStream } from "./stream-callers.ts";
+import { type NodeWritable, writeThrough } from "./write-through.ts";
 
-/** The subset of Node's `Writable` used here. `_readableState` is the only way to find a `Transform`'s destinations. */
-interface NodeWritable {
-  write(value: unknown, done: (error?: unknown) => void): unknown;
-  end(): unknown;
-  once(event: "close", listener: () => void): unknown;
-  readonly destroyed?: boolean;
-  readonly errored?: unknown;
-  readonly writableLength?: number;
-  readonly _readableState?: { length: number; pipes: NodeWritable[] };
+/** An iterator that treats a value as written when the next value is requested. */
+export interface LockstepSource<V> extends AsyncIterator<V> {
+  /** Called if the next value may be requested before the previous one is written. Can be called repeatedly. */
+  onReadAhead?(): void;
 }
 
 type Listener = (error?: unknown) => void;
@@ -19,19 +19,31 @@ type Listener = (error?: unknown) => void;
  * Returns a web stream that pulls the next value only after the previous value has been written, regardless of the
  * destination's buffer size. Node's `pipeline` would read ahead from a web stream to fill that buffer. To prevent this,
  * the stream also has the methods of a Node stream, which makes `pipeline` call its `pipe` method.
+ *
+ * A value is known to be written if a pipe has followed it to the destination, or if a `for await` loop has finished
+ * with it. In every other case, the stream calls `onReadAhead` before it continues.
  */
-export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
+export function lockstepStream<V>(values: LockstepSource<V>): ReadableStream<V> {
   const listeners = new Map<string, Set<Listener>>();
   const destroyed = new AbortController();
+  const onReadAhead = () => values.onReadAhead?.();
   let isPiped = false;
+  /** Number of pending `next()` calls on the stream's async iterator. */
+  let iteratorReads = 0;
+  let latest: IteratorResult<V> | undefined;
   let isCanceled = false;
   let written: Promise<void> | undefined;
   let onWritten = () => {};
 
   const source: UnderlyingDefaultSource<V> = {
     async pull(controller) {
+      if (!isPiped && iteratorReads === 0) {
+        // The reader belongs to `getReader()`, `tee()` or `Readable.fromWeb`, for example.
+        onReadAhead();
+      }
       await written;
-      const { done, value } = await values.next();
+      latest = await values.next();
+      const { done, value } = latest;
       if (done && !isCanceled) {
         controller.close();
       } else if (!isCanceled) {
@@ -46,6 +58,32 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
   };
   const stream = new ReadableStream<V>(source, { highWaterMark: 0 });
   const nativePipeTo = stream.pipeTo.bind(stream);
+  const nativeValues = stream.values;
+
+  /** Wraps the stream's async iterator, to distinguish a `for await` loop from a stream that iterates. */
+  function iterate(options?: ReadableStreamIteratorOptions): AsyncIterableIterator<V> {
+    const native = nativeValues.call(stream, options);
+    let calls = 0;
+    const iterator: AsyncIterableIterator<V> = {
+      async next() {
+        if (calls++ < inspectedCalls) {
+          const trace = new Error();
+          // `pipeline` listens to its source, and passes it to function stages as an iterable.
+          const hasLaterStages = calls === 1 && listeners.size > 0 && !isCalledByLastStage(trace);
+          if (hasLaterStages || isCalledByStream(trace)) {
+            onReadAhead();
+          }
+        }
+        iteratorReads++;
+        const result = await unlessAborted(native.next(), destroyed.signal).finally(() => iteratorReads--);
+        // Return the source's own result, because reading its `value` enters the async context of the loop.
+        return latest && latest.value === result.value ? latest : result;
+      },
+      return: async (value) => (await native.return?.(value)) ?? { done: true, value },
+      [Symbol.asyncIterator]: () => iterator,
+    };
+    return iterator;
+  }
 
   function pipeInto(write: (value: V) => Promise<void>, sink: UnderlyingSink<V>, options?: StreamPipeOptions) {
     isPiped = true;
@@ -67,24 +105,39 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
     const reader = pair.readable.getReader();
     const canceled = new AbortController();
     let isAsked = false;
+    let onAsked = () => {};
+    let hasEmitted = false;
     async function passed(): Promise<void> {
+      // A read that is still pending at the end of the turn shows that the transform has no output left.
       await new Promise<void>(endOfTurn);
-      while (!isAsked && !canceled.signal.aborted) {
-        await sleep(1);
+      while (!isAsked) {
+        await unlessAborted(new Promise<void>((resolve) => (onAsked = resolve)), canceled.signal);
+        await new Promise<void>(endOfTurn);
       }
       canceled.signal.throwIfAborted();
+      if (!hasEmitted) {
+        // A transform that discarded the value is indistinguishable from one that keeps it.
+        onReadAhead();
+      }
+      hasEmitted = false;
     }
     // A failure also surfaces on the transform's readable side.
     const piped = pipeTo(pair.writable, options, passed).catch(() => {});
     return lockstepStream<R>({
+      onReadAhead,
       async next() {
         isAsked = true;
-        const result = await reader.read().catch((reason) => {
+        onAsked();
+        try {
+          const result = await reader.read();
+          isAsked = result.done;
+          hasEmitted ||= !result.done;
+          return result as IteratorResult<R>;
+        } catch (reason) {
           canceled.abort(reason);
-          return piped.then(() => Promise.reject(reason));
-        });
-        isAsked = result.done;
-        return result as IteratorResult<R>;
+          await piped;
+          throw reason;
+        }
       },
       async return() {
         canceled.abort();
@@ -101,7 +154,12 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
       }
     };
     destination.once("close", () => destroy(destination.errored));
-    pipeInto((value) => writeThrough(destination, value, destroyed.signal), {}, { signal: destroyed.signal }).then(
+    async function write(value: V): Promise<void> {
+      if (!(await writeThrough(destination, value, destroyed.signal))) {
+        onReadAhead();
+      }
+    }
+    pipeInto(write, {}, { signal: destroyed.signal }).then(
       () => {
         emit("end");
         return end && destination.end();
@@ -122,29 +180,6 @@ export function lockstepStream<V>(values: AsyncIterator<V>): ReadableStream<V> {
     // Cancel immediately, because `pipeline` does not wait for the pipe to abort.
     void source.cancel?.();
   };
-  return Object.assign(stream, { pipeTo, pipeThrough, pipe, on, once: on, removeListener, destroy });
-}
-
-/** Resolves when the value has left the buffers of the stream and of all downstream streams. */
-async function writeThrough(first: NodeWritable, value: unknown, signal: AbortSignal): Promise<void> {
-  const chainOf = (one: NodeWritable): NodeWritable[] => [one, ...(one._readableState?.pipes ?? []).flatMap(chainOf)];
-  // Collect the chain before writing, because a stream that fails is unpiped.
-  const chain = chainOf(first);
-  const write = new Promise<void>((resolve, reject) =>
-    first.write(value, (error) => (error ? reject(error) : resolve())),
-  );
-  await unlessAborted(write, signal);
-  for (;;) {
-    signal.throwIfAborted();
-    const failed = chain.find(({ destroyed, errored }) => destroyed || errored);
-    if (failed) {
-      throw failed.errored ?? new Error("the stream was closed before a message was written");
-    }
-    if (
-      !chain.some(({ writableLength, _readableState: read }) => writableLength || (read?.pipes.length && read.length))
-    ) {
-      return;
-    }
-    await sleep(1);
-  }
+  const webMethods = { pipeTo, pipeThrough, values: iterate, [Symbol.asyncIterator]: iterate };
+  return Object.assign(stream, webMethods, { pipe, on, once: on, removeListener, destroy });
 }

@@ -1,7 +1,7 @@
 import { canEnterContexts } from "../consumer/caller-context.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Handler, Subscription } from "../consumer/subscription.ts";
-import { lockstepStream } from "../lib/lockstep-stream.ts";
+import { type LockstepSource, lockstepStream } from "../lib/lockstep-stream.ts";
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
 import type { Running } from "./operations.ts";
@@ -66,7 +66,8 @@ export function instrumentSubscription<T, Context>(
     }
 
     // These methods are not async, because the subscription inspects the async context of its caller.
-    const watching: AsyncIterableIterator<V> = {
+    const watching: AsyncIterableIterator<V> & LockstepSource<V> = {
+      onReadAhead: () => (values as LockstepSource<V>).onReadAhead?.(),
       next() {
         over();
         around ??= api.context.active();

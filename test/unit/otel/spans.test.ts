@@ -191,6 +191,15 @@ describe("process and ack", () => {
     expect(sdk.ended("process", topic)).toMatchObject([{ parent: undefined, links, attributes }]);
   });
 
+  test("a traced stream warns if its reader cannot be followed", async () => {
+    const { topic, orders } = await subscribed("a");
+    const reader = orders.readable().getReader();
+    await reader.read();
+    await reader.cancel();
+    const warning = { code: "STREAM_READS_AHEAD", message: expect.stringContaining(topic) };
+    expect(danube.status().events).toContainEqual(expect.objectContaining(warning));
+  });
+
   test("a handler can close its own subscription", async () => {
     const { orders } = await subscribed("a");
     expect(await orders.run(() => orders.close())).toMatchObject({ handled: 1 });

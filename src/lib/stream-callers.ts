@@ -1,0 +1,26 @@
+// Identifies the caller of an async iterator's `next()`. A stream calls it exactly as a `for await` loop does, but
+// before the previous value has been written, so only the stack trace distinguishes the two. Delete this file when
+// runtimes tell a source whether its values were written.
+
+/** Matches the synchronous stack frames of `pipeline`, `Readable.from` and `ReadableStream.from`. */
+const streamFrame = /at (?!async ).*(pumpTo(Node|Web)\b|streams\/from\b|pullAlgorithm|CallPullIfNeeded)/;
+
+/**
+ * Number of `next()` calls whose stack trace is inspected. The first call is not enough: if a generator awaits
+ * something before its loop, the stream that reads the generator is on the stack only from the second call.
+ */
+export const inspectedCalls = 2;
+
+/** Returns whether a stream is among the callers. `trace` must be created in `next()`. */
+export function isCalledByStream(trace: Error): boolean {
+  return streamFrame.test(trace.stack ?? "");
+}
+
+/**
+ * Returns whether the caller is an async function at the end of Node's `pipeline`. `trace` must be created in `next()`.
+ * A generator stage never matches, because its body does not run when `pipeline` calls it.
+ */
+export function isCalledByLastStage(trace: Error): boolean {
+  const [_next, _caller, callerOfCaller] = trace.stack?.match(/^\s+at .*/gm) ?? [];
+  return callerOfCaller?.includes("pipelineImpl") ?? false;
+}
