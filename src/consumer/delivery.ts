@@ -13,7 +13,10 @@ export interface Delivery extends LinkedItem<Delivery> {
   readonly source: DeliverySource;
   /** The time of the most recent delivery. The broker's ack timeout starts at this time. */
   readonly sentAt: number;
+  /** Whether the message is, or will be, acknowledged. This includes dead-lettered and expired messages. */
   readonly isHandled: boolean;
+  /** Whether the application has handled the message successfully. */
+  hasSucceeded: boolean;
   /** Whether the message has been, or will be, reassigned to another consumer. */
   readonly isLost: boolean;
   /** Number of times the dispatcher has passed the message to the application. */

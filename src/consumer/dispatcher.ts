@@ -35,6 +35,10 @@ export interface DispatcherHost<T> {
    * allowed.
    */
   onBegin(isAgain: boolean): void;
+  /** Called when `run` parks a message. */
+  onParked(delivery: Delivery): void;
+  /** Requeues a parked message for the next reader. */
+  unpark(delivery: Delivery): void;
 }
 
 /** Passes a subscription's messages to its single reader (a loop or `run`) and tracks those in flight. */
@@ -220,6 +224,7 @@ export class Dispatcher<T> implements InFlightListener<T> {
   onAck({ delivery, message }: InFlightMessage<T>, as: "handled" | "deadLettered" = "handled"): void {
     if (!delivery.isHandled) {
       this.counts[as]++;
+      delivery.hasSucceeded = as === "handled";
       // `Telemetry` recognizes the acknowledged message by the identity of its attributes object.
       delivery.message.attributes = message.attributes;
       delivery.source.handled(delivery);

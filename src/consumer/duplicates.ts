@@ -13,14 +13,17 @@ const claims = new Map<string, { delivery: Delivery; by: Duplicates; waiting: Du
 /**
  * Filters duplicates of messages sent with `deduplicate` or a `deduplicationId`, across all subscriptions of the same
  * name in this process. A duplicate of a handled message is acknowledged. If the original is still being handled, the
- * duplicate is held until the outcome is known.
+ * duplicate is held until the outcome is known. A duplicate of a parked message is delivered, and supersedes it.
  */
 export class Duplicates {
   /** Number of duplicates discarded. */
   count = 0;
   readonly waiting: Delivery[] = [];
-  /** Whether the application has stopped reading. A paused subscription claims no messages. */
+  /** Whether the application has stopped reading. A paused subscription claims no new messages. */
   isPaused = false;
+  #isClosed = false;
+  /** Parked messages by deduplication key. They hold no claim, because their duplicates would fill the window. */
+  #parked: Map<string, Delivery> | undefined;
   readonly #options: ResolvedSubscribeOptions;
   readonly #handled: HandledIds;
   readonly #deliver: (delivery: Delivery) => void;
@@ -45,14 +48,16 @@ export class Duplicates {
     if (attribute.givenId in message.attributes) {
       delete message.attributes[attribute.givenId];
     }
-    const id = this.isPaused ? undefined : this.#handled.keyOf(delivery);
+    const isNew = delivery.attempts === 0;
+    const id = this.#isClosed || (this.isPaused && isNew) ? undefined : this.#handled.keyOf(delivery);
     const claim = id && claims.get(id);
     if (delivery.isLost) {
       source.forget(delivery);
     } else if (this.#blocked.includes(source)) {
       this.waiting.push(delivery);
     } else if (id && this.#handled.has(delivery, id)) {
-      this.count++;
+      // A message that was parked has been counted as received.
+      this.count += isNew ? 1 : 0;
       source.handled(delivery);
     } else if (claim) {
       claim.waiting = [...new Set(claim.waiting).add(this)];
@@ -74,16 +79,40 @@ export class Duplicates {
    */
   settle(delivery: Delivery): void {
     const id = this.#handled.keyOf(delivery);
-    if (id && delivery.isHandled) {
+    if (!id) {
+      return;
+    }
+    // An application resends an event in order to have it handled, even after a dead letter or an expiry. In contrast,
+    // a producer's retry is the same message, and shares the outcome of the original.
+    if (delivery.givenId === undefined ? delivery.isHandled : delivery.hasSucceeded) {
       this.#handled.add(delivery, id);
+      this.#supersede(id, delivery);
     }
-    const claim = id ? claims.get(id) : undefined;
-    if (id && claim?.delivery === delivery) {
-      claims.delete(id);
-      for (const other of claim.waiting) {
-        other.#admitWaiting();
-      }
+    this.#release(id, delivery);
+  }
+
+  /** Releases the claim on a message that `run` has parked. */
+  park(delivery: Delivery): void {
+    const id = this.#handled.keyOf(delivery);
+    if (!id) {
+      return;
     }
+    // Another consumer may acknowledge a lost message, so it cannot stand in for the older one.
+    if (!delivery.isLost) {
+      this.#supersede(id, delivery);
+      this.#parked ??= new Map();
+      this.#parked.set(id, delivery);
+    }
+    this.#release(id, delivery);
+  }
+
+  /** Admits a parked message again, because a duplicate may have claimed its ID in the meantime. */
+  unpark(delivery: Delivery): void {
+    const id = this.#handled.keyOf(delivery);
+    if (id && this.#parked?.get(id) === delivery) {
+      this.#parked.delete(id);
+    }
+    this.admit(delivery);
   }
 
   /**
@@ -92,10 +121,31 @@ export class Duplicates {
    */
   pause(isClosed: boolean): void {
     this.isPaused = true;
+    this.#isClosed ||= isClosed;
     this.#admitWaiting();
     for (const { by, delivery } of claims.values()) {
       if (by === this && (isClosed || delivery.attempts === 0)) {
         this.settle(delivery);
+      }
+    }
+  }
+
+  /** Acknowledges the parked message with this ID, if any. `successor` must be handled or parked. */
+  #supersede(id: string, successor: Delivery): void {
+    const parked = this.#parked?.get(id);
+    this.#parked?.delete(id);
+    // A lost message belongs to another consumer. If the successor is a redelivery, the Ack would apply to both.
+    if (parked && !parked.isLost && parked.id !== successor.id) {
+      parked.source.handled(parked);
+    }
+  }
+
+  #release(id: string, delivery: Delivery): void {
+    const claim = claims.get(id);
+    if (claim?.delivery === delivery) {
+      claims.delete(id);
+      for (const other of claim.waiting) {
+        other.#admitWaiting();
       }
     }
   }

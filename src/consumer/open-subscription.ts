@@ -251,12 +251,21 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     }
   }
 
+  onParked(delivery: Delivery): void {
+    this.#withDuplicates().park(delivery);
+  }
+
+  unpark(delivery: Delivery): void {
+    this.#withDuplicates().unpark(delivery);
+  }
+
   status(): SubscriptionStatus {
     const { topic, subscription, name, type } = this.options;
     const partitions = this.#consumers.all().map((consumer) => consumer.status());
     const ready = partitions.every(({ state }) => state === "attached");
     const { count: duplicates = 0, waiting = [] } = this.#duplicates ?? {};
-    const counts = { received: this.#arrived - duplicates - waiting.length, ...this.#dispatcher.counts };
+    const unseen = waiting.filter(({ attempts }) => attempts === 0).length;
+    const counts = { received: this.#arrived - duplicates - unseen, ...this.#dispatcher.counts };
     return { topic, subscription, name, type, ready, partitions, ...counts, missed: this.#missed, duplicates };
   }
 
@@ -295,7 +304,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   /** Returns the duplicate filter. Created lazily, because applications may have thousands of idle subscriptions. */
   #withDuplicates(): Duplicates {
     this.#duplicates ??= new Duplicates(this.options, this.context.clusterName, (delivery) =>
-      this.#dispatcher.push(delivery),
+      delivery.attempts === 0 ? this.#dispatcher.push(delivery) : this.#dispatcher.queue.putBack(delivery),
     );
     return this.#duplicates;
   }

@@ -15,6 +15,8 @@ export class Reader {
    * only by `run`.
    */
   waitingForKey: (() => Delivery[]) | undefined;
+  /** Returns the parked messages that are still unacknowledged. Set only by `run`. */
+  parked: (() => Delivery[]) | undefined;
   readonly #onEnd: () => void;
 
   constructor({ forMs, signal }: ReadOptions, onEnd: () => void) {

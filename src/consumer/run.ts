@@ -43,11 +43,13 @@ export async function run<T>(
   const { queue, host } = dispatcher;
   const over = new AbortController();
   const waiting = new Set<Task>();
-  const setAside: Delivery[] = [];
+  let parked: Delivery[] = [];
+  // A parked message is acknowledged once a duplicate has superseded it.
+  const stillParked = () => parked.filter(({ isHandled }) => !isHandled);
   let taken = 0;
   let running = 0;
   let handled = 0;
-  let givenUp = 0;
+  let failed = 0;
   let failure: unknown;
   let whenDone: (() => void) | undefined;
   const oneDone = () => new Promise<void>((resolve) => (whenDone = resolve));
@@ -94,7 +96,8 @@ export async function run<T>(
         if (outcome === "aborted") {
           break;
         }
-        return outcome === "settled" ? void givenUp++ : putAside(delivery, error);
+        failed++;
+        return outcome === "settled" ? undefined : park(delivery, error);
       }
       await sleep(nack?.delayMs ?? delayMs, over.signal);
     }
@@ -105,14 +108,15 @@ export async function run<T>(
    * Parks a message so that other messages can be processed. The parked message stays unacknowledged and is redelivered
    * after a restart.
    */
-  function putAside(delivery: Delivery, cause: unknown): void {
+  function park(delivery: Delivery, cause: unknown): void {
     const { source, attempts } = delivery;
-    setAside.push(delivery);
+    host.onParked(delivery);
+    parked = [...stillParked(), delivery];
     dispatcher.counts.setAside++;
     const remedy = host.deadLetters ? "" : '; set "deadLetter" in subscribe() to send failed messages to another topic';
     const words = `message ${publicId(delivery)} failed after ${attempts} attempt(s) and is parked until the next run`;
     host.events.warn("MESSAGE_SET_ASIDE", `${words}: ${errorText(cause)}${remedy}`);
-    const count = setAside.filter((one) => one.source === source).length;
+    const count = parked.filter((one) => one.source === source).length;
     if (count >= source.window() / 2) {
       const message = `${count} messages from ${source.topic} failed and are parked, filling at least half of the delivery window`;
       failure ??= new DanubeError("HANDLER_FAILED", `${message}: ${errorText(cause)}`, { cause });
@@ -131,6 +135,7 @@ export async function run<T>(
   });
   reader.waitingForKey = () =>
     order === "key" && running < concurrency ? Array.from(waiting, ({ delivery }) => delivery) : [];
+  reader.parked = stillParked;
   try {
     while ((taken < limit || running > 0) && !reader.reason) {
       const delivery = taken < limit && waiting.size < maxWaiting ? await dispatcher.take() : undefined;
@@ -155,15 +160,15 @@ export async function run<T>(
   while (running > 0) {
     await oneDone();
   }
-  for (const delivery of setAside) {
-    queue.putBack(delivery);
+  for (const delivery of stillParked()) {
+    host.unpark(delivery);
   }
   dispatcher.end(failure !== undefined);
   if (failure) {
     dispatcher.runFailure = { error: failure, at: now() };
     throw failure;
   }
-  return { handled, failed: setAside.length + givenUp, reason: reader.reason ?? "limit" };
+  return { handled, failed, reason: reader.reason ?? "limit" };
 }
 
 function delayOf(retries: NonNullable<RunOptions["retries"]>, error: unknown, attempt: number): number | false {

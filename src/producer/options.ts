@@ -212,9 +212,9 @@ export interface SendOptions {
   /** Timeout for this call, in milliseconds. Default: the producer's `sendTimeoutMs`. */
   timeoutMs?: number | undefined;
   /**
-   * Idempotency key, such as the ID of an outbox row. Must be 1 to 256 characters long and unique within the topic.
-   * Consumers receive the key as `message.id`. A consumer process discards the message if it has already handled that
-   * ID for the same subscription. Each process remembers at least the last 50,000 IDs.
+   * Idempotency key of one event, such as the ID of an outbox row. Must be 1 to 256 characters long and unique among
+   * all producers of the topic. Consumers receive the key as `message.id`. A consumer process discards the message if a
+   * handler of the same subscription has succeeded for that ID. Each process remembers at least the last 50,000 IDs.
    */
   deduplicationId?: string | undefined;
   /** Time to live in milliseconds, measured from this call. Consumers skip expired messages. Default: no expiry. */

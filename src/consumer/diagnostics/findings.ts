@@ -18,7 +18,7 @@ export function findingsOf<T>(
   consumers: readonly PartitionConsumer[],
   stuckAfterMs: number = Number.POSITIVE_INFINITY,
 ): Finding[] {
-  const { failure, reader, queue, inFlight, counts } = dispatcher;
+  const { failure, reader, queue, inFlight } = dispatcher;
   if (failure) {
     return [{ level: "dead", text: `the subscription failed: ${failure.message}; subscribe again` }];
   }
@@ -57,7 +57,7 @@ export function findingsOf<T>(
       `${unanswered} message(s) waiting for message.ack(); call ack() or nack() for every message, including skipped ones`,
     );
   }
-  if (reader && waiting > 0 && counts.setAside > 0) {
+  if (waiting > 0 && reader?.parked?.().length) {
     add("note", 'messages were parked after repeated handler failures; call run() again or set "deadLetter"');
   } else if (reader && waiting > 0 && inFlight.size === 0) {
     add("note", `${waiting} message(s) waiting for a retry; see the "handler-failed" event for the errors`);

@@ -33,6 +33,7 @@ class Entry implements Delivery {
   readonly source: DeliverySource;
   sentAt: number = Number.NaN;
   isHandled = false;
+  hasSucceeded = false;
   isLost = false;
   /**
    * Whether the message arrived on the current stream. For other messages, the broker runs no ack timeout and ignores

@@ -78,6 +78,8 @@ export function readingTrial({ isManual = false }: { isManual?: boolean } = {}):
     events: createEventLog((event) => events.push(event)),
     options: { topic: "/default/t", ack: isManual ? "manual" : "auto" },
     onBegin() {},
+    onParked() {},
+    unpark: (delivery): void => dispatcher.queue.putBack(delivery),
   });
   dispatcher.decode = (_id, _message, bytes) => new TextDecoder().decode(bytes);
   return {
