@@ -1,9 +1,11 @@
 import { jsonable } from "../lib/bigint-json.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { deadLetterAttribute as names, originalAttributes } from "../wire/attributes.ts";
+import { attribute, deadLetterAttribute as names } from "../wire/attributes.ts";
 import { attributesOn } from "../wire/control-attributes.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
+import { replayAttributes } from "../wire/replay-attributes.ts";
 import { type Delivery, offsetOf } from "./delivery.ts";
+import { hasForeignCheckpoint } from "./tasks/checkpoint.ts";
 
 /** The origin of a dead-lettered message and the reason it failed. */
 export interface DeadLetter {
@@ -35,8 +37,13 @@ const maxReasonLength = 1_000;
 export function deadLetterAttributes(delivery: Delivery, subscription: string, error: unknown): Record<string, string> {
   const { message, attempts } = delivery;
   const { topicName = "", producerId = 0n } = message.msgId ?? {};
+  const attributes = attributesOn("deadLetter", message.attributes);
+  if (!hasForeignCheckpoint(delivery)) {
+    // The dead letter's origin identifies the owner, and readers of the dead letter can inspect the checkpoint.
+    delete attributes[attribute.checkpointOwner];
+  }
   return {
-    ...attributesOn("deadLetter", message.attributes),
+    ...attributes,
     ...(message.schemaId !== undefined && { [names.schema]: `${message.schemaId}:${message.schemaVersion ?? 0}` }),
     [names.topic]: topicName,
     [names.subscription]: subscription,
@@ -62,7 +69,7 @@ export function readDeadLetter({ attributes, schemaId, schemaVersion = 0 }: Deli
     subscription,
     attempts: numberIn(attributes[names.attempts]) ?? 1,
     reason,
-    attributes: attributesOn("replay", originalAttributes(attributes)),
+    attributes: replayAttributes(attributes),
     ...(schemaId !== undefined && { schema: jsonable({ schemaId, version: schemaVersion }) }),
   };
 }

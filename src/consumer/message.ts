@@ -60,7 +60,10 @@ export interface Message<T = Uint8Array> {
   readonly attempt: number;
   /** The origin and failure reason of a dead-lettered message. See {@link SubscribeOptions.deadLetter}. */
   readonly deadLetter?: DeadLetter | undefined;
-  /** The last value saved with `checkpoint()` by an earlier attempt. That attempt may have run in another process. */
+  /**
+   * The last value saved with `checkpoint()` by an earlier attempt of this subscription. That attempt may have run in
+   * another process.
+   */
   readonly checkpoint?: Contents | undefined;
   /**
    * Sends a reply to this request. If the request's deadline has passed, the call resolves without sending the reply.

@@ -1,6 +1,7 @@
 import { toBase64 } from "../lib/base64.ts";
 import { checkInteger, checkOptions, checkString } from "../lib/check.ts";
 import { parseJson } from "../lib/json.ts";
+import { attribute } from "../wire/attributes.ts";
 import { attributesOn } from "../wire/control-attributes.ts";
 import { type DeadLetter, readDeadLetter } from "./dead-letter.ts";
 import type { DecodePayload } from "./decoding/payload-decoder.ts";
@@ -68,8 +69,10 @@ export class ReceivedMessage<T> implements Message<T> {
     this.bytes = message.payload.slice();
     const checkpoint = checkpointOf(delivery);
     if (checkpoint) {
-      // Remove the checkpoint attribute, so that forwarding the attributes does not attach it to another message.
       this.checkpoint = checkpoint;
+    }
+    if (attribute.checkpoint in message.attributes) {
+      // Remove the checkpoint attribute, so that forwarding the attributes does not attach it to another message.
       this.attributes = attributesOn("forward", this.attributes);
     }
     try {

@@ -5,6 +5,8 @@ export const attribute = {
   root: "x-danube-root-msg-id",
   parent: "x-danube-parent-msg-id",
   checkpoint: "x-danube-checkpoint-b64",
+  /** Identifies the subscription that wrote the checkpoint of a replayed dead letter. Only this client reads it. */
+  checkpointOwner: "x-danube-js-checkpoint-owner",
   correlation: "x-danube-correlation-id",
   replyTo: "x-danube-reply-to",
   /** Set on requests that accept an error reply. Other clients would mistake an error for a normal reply. */

@@ -17,7 +17,7 @@ const names: Readonly<Record<ControlKind, readonly string[]>> = {
   replyAddress: [attribute.replyTo, attribute.acceptsError],
   correlation: [attribute.correlation, attribute.error],
   task: [attribute.root, attribute.parent],
-  checkpoint: [attribute.checkpoint],
+  checkpoint: [attribute.checkpoint, attribute.checkpointOwner],
   deduplication: [attribute.sentId, attribute.givenId],
   trace: ["traceparent", "tracestate"],
 };

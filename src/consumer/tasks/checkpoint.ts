@@ -15,6 +15,7 @@ import { extendLease } from "../../protocol/extend-visibility.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { epochOf } from "../../protocol/subscription-epochs.ts";
 import { attribute } from "../../wire/attributes.ts";
+import { checkpointAttributes, checkpointOwner, ownerName } from "../../wire/checkpoint-owner.ts";
 import { type Delivery, offsetOf, publicId } from "../delivery.ts";
 import { bytesOf, type Contents, contentsOf } from "./contents.ts";
 import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
@@ -37,10 +38,17 @@ const lookMs = 50;
 const inProcess = new Map<string, string>();
 const maxInProcess = 1_000;
 const keyOf = ({ id, source }: Delivery) => `${epochOf(source.topic, source.subscription)} ${id}`;
+const ownerOf = ({ source }: Delivery) => ownerName(source.topic, source.subscription);
+
+/** Whether the message carries the checkpoint of another subscription. */
+export function hasForeignCheckpoint(delivery: Delivery): boolean {
+  const owner = checkpointOwner(delivery.message.attributes);
+  return owner !== undefined && owner !== ownerOf(delivery);
+}
 
 export function checkpointOf(delivery: Delivery): Contents | undefined {
   const text =
-    delivery.message.attributes[attribute.checkpoint] ??
+    (hasForeignCheckpoint(delivery) ? undefined : delivery.message.attributes[attribute.checkpoint]) ??
     (inProcess.size > 0 ? inProcess.get(keyOf(delivery)) : undefined);
   try {
     return text === undefined ? undefined : contentsOf(fromBase64(text));
@@ -181,7 +189,7 @@ export function createCheckpoints({
     const unkept = await withinTime(cluster, limits, (signal) =>
       inOrder(key, signal, () => report(delivery, bytes, signal)),
     );
-    delivery.message.attributes = { ...delivery.message.attributes, [attribute.checkpoint]: text };
+    delivery.message.attributes = { ...delivery.message.attributes, ...checkpointAttributes(text, ownerOf(delivery)) };
     inProcess.delete(key);
     if (unkept) {
       setNewest(inProcess, key, text, maxInProcess);
