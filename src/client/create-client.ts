@@ -51,13 +51,15 @@ export function createClient(setup: ClientSetup): Client {
 
   const createTracedProducer = telemetry?.createProducer ?? createProducer;
   const producers = createProducers(context, { cache, known: knownProducers, onSendAttempt: telemetry?.onSendAttempt });
+  // The consumers that the client opens for itself: for replies, and to create dead-letter subscriptions.
+  const internalConsumers = build.createConsumers(context, { producers, createTracedProducer, isDisposable: true });
   const consumers = build.createConsumers(context, {
     producers,
     createTracedProducer,
+    subscribeInternally: internalConsumers.subscribe,
     onAcknowledge: telemetry?.onAcknowledge,
   });
-  const replyConsumers = build.createConsumers(context, { producers, createTracedProducer, isDisposable: true });
-  const requesters = build.createRequesters(context, createTracedProducer, replyConsumers.subscribe);
+  const requesters = build.createRequesters(context, createTracedProducer, internalConsumers.subscribe);
 
   function createProducerHandle<T>(producerOptions: ProducerOptions<T>): Promise<ProducerHandle<T>> {
     return producers.create(producerOptions, consumers.subscriptionHooks);
@@ -69,14 +71,14 @@ export function createClient(setup: ClientSetup): Client {
     return producer;
   }
 
-  /** Closes the client. Consumers close first, because their handlers may still make requests and publish. */
+  /** Closes the client. Consumers close first, because their handlers may still request, publish and dead-letter. */
   async function close(closeOptions: CloseOptions = {}): Promise<void> {
     checkCloseOptions(closeOptions);
     const remainingMs = countdown(closeOptions.timeoutMs);
     if (state === "open") {
       state = "closing";
     }
-    for (const part of [consumers, requesters, replyConsumers]) {
+    for (const part of [consumers, requesters, internalConsumers]) {
       const pending = part.close({ timeoutMs: remainingMs() });
       // Avoid an unnecessary await, so that a client without subscriptions rejects `send` immediately after `close()`.
       if (pending) {
@@ -106,14 +108,16 @@ export function createClient(setup: ClientSetup): Client {
       connections: brokers.status(),
       owners: cluster.ownership.status().map(({ topic, target, brokerUrl }) => ({ topic, url: target.url, brokerUrl })),
       producers: producers.status(),
-      subscriptions: [...consumers.open, ...replyConsumers.open].map((subscription) => subscription.status()),
+      subscriptions: [...consumers.open, ...internalConsumers.open].map((subscription) => subscription.status()),
       ...(stalls.length > 0 && { stalls }),
       ...historyOf(events),
     };
   }
 
   function isBusy(): boolean {
-    const hasSubscriptions = [consumers, replyConsumers].some(({ open, opening }) => [...open, ...opening].length > 0);
+    const hasSubscriptions = [consumers, internalConsumers].some(
+      ({ open, opening }) => [...open, ...opening].length > 0,
+    );
     return hasSubscriptions || producers.status().some(({ queuedMessages }) => queuedMessages > 0);
   }
 

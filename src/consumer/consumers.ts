@@ -38,6 +38,11 @@ export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposabl
   readonly producers: Producers;
   /** Creates reply producers, so that telemetry records replies like the application's other messages. */
   readonly createTracedProducer: CreateProducer;
+  /**
+   * Subscribes on behalf of the client itself. Unlike the application's subscriptions, these do not affect readiness and
+   * can be opened while the application's are closing. Default: `subscribe`.
+   */
+  readonly subscribeInternally?: Subscribe;
   readonly onAcknowledge?: AcknowledgeHook | undefined;
   /** Whether the first message to a new topic without subscriptions raises `SUBSCRIPTION_MISSING`. */
   readonly warnsOfUnsubscribedTopics?: boolean;
@@ -62,7 +67,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     clientClosing: closing.signal,
     lock: createKeyedLock(),
     producers,
-    subscribe,
+    subscribe: options.subscribeInternally ?? subscribe,
     open,
     keepOpenUntil,
     onAcknowledge,

@@ -1,5 +1,6 @@
 import { closedError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
+import { EndSignal } from "../lib/end-signal.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
 import { delay } from "../lib/sleep.ts";
 import { errorText } from "../lib/user-callbacks.ts";
@@ -45,18 +46,23 @@ export function createDeadLetters<T>(
   // One producer per schema version, so that each dead letter keeps the schema ID and version of its payload.
   const producers = new Map<string, Promise<Producer<Uint8Array>>>();
   let prepared: Promise<void> | undefined;
-  let isClosed = false;
+  const closing = new EndSignal();
   let total = 0;
   let told = 1;
   let stopCounting: (() => void) | undefined;
 
-  async function createProducer(key: string, message: DeliveredMessage): Promise<Producer<Uint8Array>> {
+  async function createProducer(
+    key: string,
+    message: DeliveredMessage,
+    signal: AbortSignal,
+  ): Promise<Producer<Uint8Array>> {
     try {
       const options = { topic, subscription: readers, name: keeper, create: { dispatch: "reliable" } } as const;
-      prepared ??= client.subscribe(options).then((kept) => kept.close());
+      prepared ??= client.subscribe({ ...options, signal }).then((kept) => kept.close());
       await prepared;
       const name = `${keeper}-${readers}`;
-      const { producer } = await client.producers.create({ topic, name, schema: asWritten(message), order: "none" });
+      const schema = asWritten(message);
+      const { producer } = await client.producers.create({ topic, name, schema, order: "none", signal });
       return producer;
     } catch (error) {
       prepared = undefined;
@@ -67,7 +73,7 @@ export function createDeadLetters<T>(
 
   function count(): void {
     stopCounting?.();
-    stopCounting = total > told && !isClosed ? delay(count, countEveryMs) : undefined;
+    stopCounting = total > told && !closing.isOver ? delay(count, countEveryMs) : undefined;
     if (total > told) {
       const message = `${total - told} more message(s) from ${from} were dead-lettered to ${topic} (${total} in total)`;
       events.warn("DEAD_LETTERED", message);
@@ -77,12 +83,12 @@ export function createDeadLetters<T>(
 
   return {
     async take(_, delivery, error, signal) {
-      if (isClosed) {
+      if (closing.isOver) {
         throw closedError(`the subscription ${subscription}`);
       }
       const { message } = delivery;
       const key = `${message.schemaId} ${message.schemaVersion}`;
-      const producer = producers.get(key) ?? createProducer(key, message);
+      const producer = producers.get(key) ?? closing.during((closed) => createProducer(key, message, closed));
       producers.set(key, producer);
       const attributes = deadLetterAttributes(delivery, subscription, error);
       const { send } = await unlessAborted(producer, signal);
@@ -95,7 +101,8 @@ export function createDeadLetters<T>(
       }
     },
     async close() {
-      isClosed = true;
+      // The subscription has stopped waiting for its dead letters, so a setup that is still running is of no use.
+      closing.end();
       await Promise.allSettled([...producers.values()].map(async (producer) => (await producer).close()));
       count();
     },

@@ -49,6 +49,7 @@ export interface SubscriptionContext
   readonly clusterName: string;
   readonly tasks: Tasks;
   readonly producers: Producers;
+  /** Creates the subscription that retains dead letters. See `ConsumersOptions.subscribeInternally`. */
   readonly subscribe: Subscribe;
   readonly open: Set<TrackedSubscription>;
   /** Keeps the client's connections open until `work` has settled. */
