@@ -273,8 +273,9 @@ export interface AdminSubscriptions {
    * Republishes a subscription's dead-lettered messages to `topic`. The messages keep their keys and schemas. Every
    * subscription of `topic` receives the republished messages. Requires Danube 0.17 or later.
    *
-   * The messages also remain in the dead-letter topic. To avoid replaying them twice, pass the returned `next` offset
-   * as the `from` option of the next call.
+   * Dead letters of other topics and subscriptions are skipped. All messages remain in the dead-letter topic. To avoid
+   * replaying them twice, pass the returned `next` offset as the `from` option of the next call for the same partition
+   * and subscription.
    *
    * @example
    * ```ts
@@ -292,7 +293,10 @@ export interface ReplayOptions {
   deadLetterTopic?: string | undefined;
   /** Offset in the dead-letter topic at which the replay starts. Default: the offset of the oldest stored message. */
   from?: number | undefined;
-  /** Maximum number of messages to replay per partition. Default: all messages that exist when the call starts. */
+  /**
+   * Maximum number of messages to replay per partition. Skipped messages do not count. Default: all messages that exist
+   * when the call starts.
+   */
   limit?: number | undefined;
 }
 

@@ -1,68 +1,105 @@
 import { createProducer, DispatchStrategy, sendMessage } from "../../gen/danube/danube_api_wire.ts";
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import type { PeekedMessage } from "../../gen/danube_admin/danube_admin_wire.ts";
-import { getTopicSchemaConfig, listVersions } from "../../gen/danube_schema/schema_registry_wire.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
+import { safeText } from "../lib/safe-text.ts";
 import { readStored, storedRangeOf } from "../protocol/stored-log.ts";
-import type { SchemaMark } from "../schema/encode.ts";
-import { attribute, deadLetterAttribute, originalAttributes } from "../wire/attributes.ts";
-import { attributesOn } from "../wire/control-attributes.ts";
+import { attribute, deadLetterAttribute } from "../wire/attributes.ts";
+import { replayAttributes } from "../wire/replay-attributes.ts";
 import type { ReplayResult } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import type { OwnedPart } from "./owners.ts";
+import { createLetterRestorer, type Letter } from "./restore-letter.ts";
 
-// The broker's ReplayDlq call drops the key and schema of a dead letter, and keeps its deadline (known issue
-// `replay-drops-key-and-schema`). ReplayDlq does not require the permission to publish, so it is used for every dead
-// letter that has no key, schema or deadline. The client republishes all other dead letters itself.
+// The broker's ReplayDlq call republishes a range of offsets, whatever their origin. It drops the key and schema of a
+// dead letter, and keeps its deadline (known issue `replay-drops-key-and-schema`). ReplayDlq does not require the
+// permission to publish, so it is used for every dead letter that has no key, schema, deadline or checkpoint. The
+// client republishes all other dead letters itself.
 
 const pageSize = 100;
 const producerName = "danube-js-replay";
 
 interface ReplayRequest {
-  subscription: string;
-  from: number;
-  limit: number;
+  readonly subscription: string;
+  readonly from: number;
+  readonly limit: number;
   /** Whether the dead letters were written by brokers under a failure policy, rather than by a client. */
-  isOfBrokers: boolean;
+  readonly isOfBrokers: boolean;
 }
 
-/** A dead letter, with the key and schema of the original message. */
-interface Letter {
-  readonly stored: PeekedMessage;
-  readonly key: string | undefined;
-  readonly schema: SchemaMark | undefined;
+/** A topic or partition, and its dead-letter topic if that exists. */
+interface Route {
+  readonly target: OwnedPart;
+  readonly source: OwnedPart | undefined;
 }
 
-/** Republishes the dead letters in `source` to `target`, in order. */
+/** The replay to one topic or partition. */
+interface PartReplay extends ReplayRequest {
+  readonly target: OwnedPart;
+  readonly source: OwnedPart;
+  /** Whether the same call replays `source` to other partitions too. */
+  readonly isSourceShared: boolean;
+  /** Updated after every step, so that a failed replay can be resumed. */
+  readonly result: ReplayResult;
+  warn(message: string): void;
+}
+
+/** Republishes the dead letters of a subscription to each of its partitions, in order. */
 export async function replay(
   calls: AdminCalls,
-  source: OwnedPart,
-  target: OwnedPart,
+  routes: readonly Route[],
   request: ReplayRequest,
-): Promise<ReplayResult> {
-  const { subscription, from, limit, isOfBrokers } = request;
+): Promise<ReplayResult[]> {
+  const warned = new Set<string>();
+  const results: ReplayResult[] = [];
+
+  /** The admin client has no event listener, so it logs warnings like a client without `onEvent`. */
+  function warn(message: string): void {
+    if (!warned.has(message)) {
+      warned.add(message);
+      console.warn(`danube: ${safeText(message)}`);
+    }
+  }
+
+  // Wait for all partitions, so that the offsets in an error are final.
+  const outcomes = await Promise.allSettled(
+    routes.map(({ target, source }) => {
+      const result = { topic: target.topic, replayed: 0, next: request.from };
+      results.push(result);
+      const isSourceShared = routes.some((other) => other.target !== target && other.source?.topic === source?.topic);
+      return source && replayPart(calls, { ...request, target, source, isSourceShared, result, warn });
+    }),
+  );
+  const failure = outcomes.find((outcome) => outcome.status === "rejected");
+  if (failure) {
+    throw withProgress(failure.reason, results);
+  }
+  return results;
+}
+
+async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
+  const { source, target, subscription, limit, isOfBrokers, result, warn } = part;
   const { topic } = target;
   // Capture the end offset now, because messages that fail again are appended during the replay.
   const { first, end } = await storedRangeOf(source.ask, source.topic);
-  const result = { topic, replayed: 0, next: Math.max(from, first) };
-  let topicSchema: Promise<SchemaMark | undefined> | undefined;
+  result.next = Math.max(result.next, first);
+  const restore = createLetterRestorer(target, isOfBrokers);
   let producer: Promise<{ producerId: bigint }> | undefined;
 
-  async function byBroker(maxMessages: number): Promise<void> {
-    const page = { topic, subscription, dlqTopic: source.topic, maxMessages, startOffset: BigInt(result.next) };
-    const about = `${source.topic} from offset ${result.next}`;
-    const { replayedCount, lastReplayedOffset } = await calls.call(
-      TopicAdmin.method.replayDlq,
-      page,
-      about,
-      source.url,
-    );
-    if (replayedCount === 0) {
-      throw new DanubeError("UNAVAILABLE", `the broker could not read ${about}`);
+  /** Has the broker republish the next `count` dead letters. */
+  async function byBroker(count: number): Promise<void> {
+    for (const total = result.replayed + count; result.replayed < total && result.next < end; ) {
+      const maxMessages = total - result.replayed;
+      const page = { topic, subscription, dlqTopic: source.topic, maxMessages, startOffset: BigInt(result.next) };
+      const about = `${source.topic} from offset ${result.next}`;
+      const response = await calls.call(TopicAdmin.method.replayDlq, page, about, source.url);
+      if (response.replayedCount === 0) {
+        throw new DanubeError("UNAVAILABLE", `the broker could not read ${about}`);
+      }
+      result.replayed += response.replayedCount;
+      result.next = Number(response.lastReplayedOffset) + 1;
     }
-    result.replayed += replayedCount;
-    result.next = Number(lastReplayedOffset) + 1;
   }
 
   async function byClient({ stored, key, schema }: Letter): Promise<void> {
@@ -78,94 +115,106 @@ export async function replay(
       publishTime: BigInt(Date.now()),
       producerName,
       attributes: {
-        ...attributesOn("replay", originalAttributes(stored.attributes)),
+        ...replayAttributes(stored.attributes),
         "x-danube-replayed-from-dlq": source.topic,
         "x-danube-replayed-subscription": subscription,
       },
       ...(key !== undefined && { routingKey: key }),
-      ...(schema && { schemaId: schema.schemaId, schemaVersion: schema.version }),
+      ...(typeof schema === "object" && { schemaId: schema.schemaId, schemaVersion: schema.version }),
     });
     result.replayed++;
     result.next = Number(stored.offset) + 1;
   }
 
-  async function letterOf(stored: PeekedMessage): Promise<Letter> {
-    const key = stored.routingKey || (isOfBrokers ? await keyOfOriginal(target, stored) : undefined);
-    const [, id, version] = /^(\d+):(\d+)$/.exec(stored.attributes[deadLetterAttribute.schema] ?? "") ?? [];
-    if (id !== undefined) {
-      return { stored, key, schema: { schemaId: BigInt(id), version: Number(version) } };
+  async function byClientOrBroker(letter: Letter): Promise<void> {
+    try {
+      await byClient(letter);
+    } catch (error) {
+      // A topic that enforces its schema rejects a client's message without a schema ID.
+      const mayFallBack =
+        letter.schema === "unknown"
+          ? has(error, "PERMISSION_DENIED") || has(error, "SCHEMA_REJECTED")
+          : has(error, "PERMISSION_DENIED") && !needsClient(letter);
+      if (!mayFallBack) {
+        throw error;
+      }
+      const effect = "they may lose their keys and keep their deadlines, and every subscription sees their checkpoints";
+      warn(
+        `the broker is replaying dead letters of ${source.topic} that the client cannot publish (${error.message}); ${effect}`,
+      );
+      await byBroker(1);
     }
-    topicSchema ??= onlySchemaOf(target);
-    return { stored, key, schema: await topicSchema };
   }
 
-  async function replayPage(count: number): Promise<void> {
-    const page = await readStored(source.ask, source.topic, result.next, count).catch((error) => {
-      // If reading is not permitted, fall back to ReplayDlq: broker-written dead letters have no key or schema.
-      return isOfBrokers && has(error, "PERMISSION_DENIED") ? undefined : Promise.reject(error);
-    });
-    if (!page) {
-      return byBroker(count);
-    }
+  async function replayPage(page: readonly PeekedMessage[]): Promise<void> {
+    // Number of consecutive dead letters, starting at `result.next`, that are left to one ReplayDlq call.
     let plain = 0;
     for (const stored of page) {
-      const letter = await letterOf(stored);
-      if (letter.key === undefined && !letter.schema && !(attribute.deadline in stored.attributes)) {
-        plain++;
-      } else if (plain > 0) {
+      if (stored.offset >= end || result.replayed + plain >= limit) {
         break;
+      }
+      const letter = isOwn(part, stored) ? await restore(stored) : undefined;
+      if (letter?.schema === "unknown") {
+        const problem = `dead letters of ${source.topic} are replayed without a schema ID: they do not specify one, and the subject has several versions`;
+        warn(`${problem}; check that the consumers can decode them`);
+      }
+      if (letter && !needsClient(letter) && !(attribute.checkpoint in stored.attributes)) {
+        plain++;
+        continue;
+      }
+      await byBroker(plain);
+      plain = 0;
+      if (letter) {
+        await byClientOrBroker(letter);
       } else {
-        await byClient(letter);
+        result.next = Number(stored.offset) + 1;
       }
     }
-    return plain > 0 ? byBroker(plain) : undefined;
+    await byBroker(plain);
   }
 
-  try {
-    while (result.next < end && result.replayed < limit) {
-      await replayPage(Math.min(pageSize, limit - result.replayed, end - result.next));
-    }
-    return result;
-  } catch (cause) {
-    const progress = `replayed ${result.replayed} dead letters, next offset is ${result.next}`;
-    throw isDanubeError(cause)
-      ? new DanubeError(cause.code, `${cause.message}; ${progress}`, { cause, retryable: cause.retryable })
-      : cause;
-  }
-}
-
-/** Reads a dead letter's key from the original message, if it is still stored. Brokers omit keys from dead letters. */
-async function keyOfOriginal(
-  { topic, ask }: OwnedPart,
-  { attributes, payload }: PeekedMessage,
-): Promise<string | undefined> {
-  const offset = attributes[deadLetterAttribute.offset] ?? "";
-  if (!/^\d+$/.test(offset)) {
-    return undefined;
-  }
-  const { first, end } = await storedRangeOf(ask, topic);
-  if (Number(offset) < first || Number(offset) >= end) {
-    return undefined;
-  }
-  const [original] = await readStored(ask, topic, Number(offset), 1);
-  // After a failover, the offset may refer to a different message.
-  const isSame = original.payload.length === payload.length && original.payload.every((byte, i) => byte === payload[i]);
-  return (isSame && original.routingKey) || undefined;
-}
-
-/**
- * Returns the topic's schema, for use with dead letters that do not specify a schema. Throws if the schema subject has
- * more than one version.
- */
-async function onlySchemaOf({ topic, ask }: OwnedPart): Promise<SchemaMark | undefined> {
-  const { schemaSubject: subject } = await ask(getTopicSchemaConfig, { topicName: topic });
-  const { versions } = subject === "" ? { versions: [] } : await ask(listVersions, { subject });
-  if (versions.length > 1) {
-    const problem = `cannot determine which version of schema ${subject} a dead letter of ${topic} uses`;
-    throw new DanubeError(
-      "SCHEMA_MISMATCH",
-      `${problem}; read the dead letters with a subscription and republish them with a producer`,
+  while (result.next < end && result.replayed < limit) {
+    const count = Math.min(pageSize, end - result.next);
+    // Unread dead letters cannot be filtered. Only the broker's default dead-letter topic is known to belong to `topic`.
+    const page = await readStored(source.ask, source.topic, result.next, count).catch((error) =>
+      isOfBrokers && source.topic === `${topic}-dlq` && has(error, "PERMISSION_DENIED")
+        ? undefined
+        : Promise.reject(error),
     );
+    if (page) {
+      // Retention may have removed the messages before this page.
+      result.next = Math.max(result.next, Number(page[0].offset));
+      await replayPage(page);
+    } else {
+      const problem = `cannot read ${source.topic}, so the dead letters of all subscriptions are replayed unchanged`;
+      warn(`${problem}; grant ReadPayload to replay only those of ${subscription}`);
+      await byBroker(Math.min(count, limit - result.replayed));
+    }
   }
-  return versions[0] && { schemaId: versions[0].schemaId, version: versions[0].version };
+}
+
+/** Whether a dead letter belongs to this replay. If it does not specify its origin, the caller's choice applies. */
+function isOwn({ source, target, subscription, isSourceShared }: PartReplay, stored: PeekedMessage): boolean {
+  const { [deadLetterAttribute.topic]: topic, [deadLetterAttribute.subscription]: name = subscription } =
+    stored.attributes;
+  if (!topic && isSourceShared && name === subscription) {
+    const problem = `the message at offset ${stored.offset} of ${source.topic} does not specify its origin, so it would be replayed to every partition`;
+    throw new DanubeError("TOPIC_CONFLICT", `${problem}; specify one partition, or republish with a producer`);
+  }
+  return (!topic || topic === target.topic) && name === subscription;
+}
+
+/** Whether ReplayDlq would lose the dead letter's key or schema, or keep its deadline. */
+function needsClient({ stored, key, schema }: Letter): boolean {
+  return key !== undefined || typeof schema === "object" || attribute.deadline in stored.attributes;
+}
+
+function withProgress(cause: unknown, results: readonly ReplayResult[]): unknown {
+  const progress = results.map(
+    ({ topic, replayed, next }) =>
+      `${results.length > 1 ? `${topic}: ` : ""}replayed ${replayed} dead letters, next offset is ${next}`,
+  );
+  return isDanubeError(cause)
+    ? new DanubeError(cause.code, [cause.message, ...progress].join("; "), { cause, retryable: cause.retryable })
+    : cause;
 }

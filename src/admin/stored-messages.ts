@@ -159,22 +159,18 @@ export function createSubscriptionMoves(
       const sources = await Promise.all(
         parts.map(({ topic }) => deadLetterTopic ?? deadLettersOf(topic, subscription)),
       );
-      if (new Set(sources).size < parts.length) {
-        const words = `all partitions share the dead-letter topic ${sources[0]}, so each message would be replayed to every partition`;
-        throw new DanubeError("TOPIC_CONFLICT", `${words}; specify one partition, or republish with a producer`);
-      }
-      const results = parts.map(async (target, i) => {
-        const [letters] = await logsOf(calls, sources[i] as string, from).catch((error) => {
+      const routes = parts.map(async (target, i) => {
+        const [source] = await logsOf(calls, sources[i] as string, from).catch((error) => {
           // Brokers create the topic only when they write the first dead letter.
           if (has(error, "TOPIC_NOT_FOUND") && !deadLetterTopic) {
             return [];
           }
           throw error;
         });
-        const request = { subscription, from, limit, isOfBrokers: deadLetterTopic === undefined };
-        return letters ? replay(calls, letters, target, request) : { topic: target.topic, replayed: 0, next: from };
+        return { target, source };
       });
-      return Promise.all(results);
+      const request = { subscription, from, limit, isOfBrokers: deadLetterTopic === undefined };
+      return replay(calls, await Promise.all(routes), request);
     },
   };
 }

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
 import type { Message, SendOptions } from "../../../src/entries/main.ts";
 import { type ControlKind, type ControlOperation, keptOn } from "../../../src/wire/control-attributes.ts";
@@ -218,7 +218,10 @@ describe("replayDeadLetters on a broker that drops keys and schemas", () => {
     const replay = () => admin.subscriptions.replayDeadLetters(topic, "service", { deadLetterTopic: dead });
     await replay();
     await danube.createProducer({ topic, name: "new", schema: schemaOf("b", "a") });
-    await expect(replay()).rejects.toMatchObject(failure("SCHEMA_MISMATCH", /replayed 0 dead letters/));
-    expect(broker.messages(topic)).toMatchObject([{ schemaVersion: 1 }]);
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    await replay();
+    expect(broker.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, undefined]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("without a schema ID")]]);
   });
 });

@@ -1,0 +1,115 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import { json } from "../../../src/entries/main.ts";
+import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/released.ts";
+import { denied, failure, world } from "../support/world.ts";
+
+const [orders, refunds, deadLetterTopic] = ["/default/orders", "/default/refunds", "/default/failed"];
+const origin = (topic: string, subscription = "billing") => ({
+  "x-original-topic": topic,
+  "x-original-subscription": subscription,
+});
+
+async function start() {
+  const context = await world({ faults: ["replay-drops-key-and-schema"] });
+  const { broker, admin } = context;
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await broker.createTopic(deadLetterTopic);
+  return {
+    ...context,
+    warnings: () => warn.mock.calls.flat(),
+    textsOf: (topic: string) => broker.messages(topic).map(({ text }) => text),
+    replay: (topic: string, options: { from?: number; limit?: number } = {}, subscription = "billing") =>
+      admin.subscriptions.replayDeadLetters(topic, subscription, { deadLetterTopic, ...options }),
+  };
+}
+
+test.each([undefined, "ada"])("replays only the dead letters of its topic and subscription (key %s)", async (key) => {
+  const { broker, replay, textsOf, warnings } = await start();
+  await Promise.all([orders, refunds].map((topic) => broker.createTopic(topic)));
+  const publish = (text: string, attributes: Record<string, string>) =>
+    broker.publish(deadLetterTopic, text, { key, attributes });
+  await publish("order 1", origin(orders));
+  for (let i = 0; i < 120; i++) {
+    await publish("refund", origin(refunds));
+  }
+  await publish("order 2", origin(orders));
+  await publish("order 3", origin(orders));
+  await publish("audit", origin(orders, "audit"));
+  await publish("order 4", origin(orders));
+  await publish("refund", origin(refunds));
+
+  expect(await replay(orders, { limit: 2 })).toEqual([{ topic: orders, replayed: 2, next: 122 }]);
+  expect(await replay(orders, { from: 122 })).toEqual([{ topic: orders, replayed: 2, next: 126 }]);
+  expect(await replay(orders, { from: 126 })).toEqual([{ topic: orders, replayed: 0, next: 126 }]);
+  await replay(orders, {}, "audit");
+  await replay(refunds);
+  expect(textsOf(orders)).toEqual(["order 1", "order 2", "order 3", "order 4", "audit"]);
+  expect(textsOf(refunds)).toEqual(Array(121).fill("refund"));
+  expect(warnings()).toEqual([]);
+});
+
+test("replays each dead letter to its own partition, and reports every partition's offset on failure", async () => {
+  const { broker, danube, replay, textsOf } = await start();
+  await danube.createProducer({ topic: orders, dispatch: "reliable", partitions: 2 });
+  const parts = [`${orders}-part-0`, `${orders}-part-1`] as const;
+  for (const [i, topic] of [parts[1], parts[0], parts[1]].entries()) {
+    await broker.publish(deadLetterTopic, `order ${i}`, { attributes: origin(topic) });
+  }
+  expect(await replay(orders)).toEqual(parts.map((topic, i) => ({ topic, replayed: i + 1, next: 3 })));
+  expect(parts.map(textsOf)).toEqual([["order 1"], ["order 0", "order 2"]]);
+
+  await broker.publish(deadLetterTopic, "no origin");
+  await expect(replay(orders)).rejects.toMatchObject(failure("TOPIC_CONFLICT", /part-0: replayed 1.*part-1: replayed/));
+  expect(parts.flatMap(textsOf)).not.toContain("no origin");
+});
+
+test.each([
+  [`${orders}-dlq`, ["order"]],
+  [deadLetterTopic, []],
+])("without ReadPayload, replays only the broker's default dead-letter topic (%s)", async (letters, expected) => {
+  const { broker, admin, textsOf, warnings } = await start();
+  await broker.createTopic(orders);
+  await broker.createTopic(`${orders}-dlq`);
+  const policy = { poisonPolicy: "dead-letter", deadLetterTopic: letters } as const;
+  await admin.subscriptions.setFailurePolicy(orders, "billing", policy);
+  await broker.publish(letters, "order", { attributes: origin(orders) });
+  broker.fault({ rpc: "PeekMessages", ...denied });
+  const error = await admin.subscriptions.replayDeadLetters(orders, "billing").then(
+    () => undefined,
+    ({ code }) => code,
+  );
+  expect([textsOf(orders), error]).toEqual([expected, expected.length > 0 ? undefined : "PERMISSION_DENIED"]);
+  expect(warnings()).toHaveLength(expected.length);
+});
+
+test("without Produce, has the broker replay a dead letter with a checkpoint, and warns", async () => {
+  const { broker, replay, textsOf, warnings } = await start();
+  await broker.createTopic(orders);
+  const attributes = { ...origin(orders), "x-danube-checkpoint-b64": btoa("70") };
+  await Promise.all([1, 2].map(() => broker.publish(deadLetterTopic, "job", { attributes })));
+  broker.fault({ rpc: "CreateProducer", ...denied });
+  await replay(orders);
+  expect([textsOf(orders), warnings()]).toEqual([["job", "job"], [expect.stringContaining("checkpoints")]]);
+});
+
+test.each(["none", "enforce"] as const)(
+  "replays a dead letter of 1631781 if the subject has two versions (validation: %s)",
+  async (validation) => {
+    const { broker, danube, replay, warnings } = await start();
+    const { schemas, messages } = stored<StoredTopic>("1631781", "dead-letters.json");
+    await restoreSchemas(danube, schemas);
+    const definition = { type: "object", properties: { note: { type: "string" } } };
+    await danube.schemas.register("documents", { type: "json_schema", definition });
+    const [topic, schema] = ["/default/documents", json("documents")];
+    await danube.createProducer({ topic, schema, dispatch: "reliable" });
+    await danube.schemas.configureTopic(topic, { subject: "documents", policy: validation });
+    const render = await danube.subscribe({ topic, subscription: "render", schema });
+    await restore(broker, ...messages);
+    await replay(topic, {}, "render");
+    const [message] = await take(render, 1);
+    expect([message?.payload, message?.checkpoint?.json()]).toEqual([{ id: 1 }, { page: 70 }]);
+    expect(message?.key).toBe(validation === "none" ? "ada" : undefined);
+    expect(warnings()[0]).toContain("without a schema ID");
+  },
+);
