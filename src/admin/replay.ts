@@ -11,6 +11,7 @@ import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 import type { OwnedPart } from "./owners.ts";
 import { createLetterRestorer, type Letter } from "./restore-letter.ts";
+import { otherTopicUsing } from "./shared-dead-letters.ts";
 
 // The broker's ReplayDlq call republishes a range of offsets, whatever their origin. It drops the key and schema of a
 // dead letter, and keeps its deadline (known issue `replay-drops-key-and-schema`). ReplayDlq does not require the
@@ -173,23 +174,31 @@ async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
     await byBroker(plain);
   }
 
+  /** Replays the remaining dead letters without reading them, which also means without filtering them. */
+  async function replayUnread(): Promise<void> {
+    const other = await otherTopicUsing(calls, source.topic, topic);
+    const fix = `grant ReadPayload to replay only the dead letters of subscription ${subscription}`;
+    if (other !== undefined) {
+      throw new DanubeError("PERMISSION_DENIED", `cannot read ${source.topic}, which ${other} also uses; ${fix}`);
+    }
+    warn(`cannot read ${source.topic}, so all of its messages are replayed unchanged; ${fix}`);
+    while (result.next < end && result.replayed < limit) {
+      await byBroker(Math.min(pageSize, limit - result.replayed, end - result.next));
+    }
+  }
+
   while (result.next < end && result.replayed < limit) {
     const count = Math.min(pageSize, end - result.next);
-    // Unread dead letters cannot be filtered. Only the broker's default dead-letter topic is known to belong to `topic`.
-    const page = await readStored(source.ask, source.topic, result.next, count).catch((error) =>
-      isOfBrokers && source.topic === `${topic}-dlq` && has(error, "PERMISSION_DENIED")
-        ? undefined
-        : Promise.reject(error),
-    );
-    if (page) {
-      // Retention may have removed the messages before this page.
-      result.next = Math.max(result.next, Number(page[0].offset));
-      await replayPage(page);
-    } else {
-      const problem = `cannot read ${source.topic}, so the dead letters of all subscriptions are replayed unchanged`;
-      warn(`${problem}; grant ReadPayload to replay only those of ${subscription}`);
-      await byBroker(Math.min(count, limit - result.replayed));
+    const page = await readStored(source.ask, source.topic, result.next, count).catch((error) => {
+      // If reading is not permitted, fall back to ReplayDlq: broker-written dead letters have no key or schema.
+      return isOfBrokers && has(error, "PERMISSION_DENIED") ? undefined : Promise.reject(error);
+    });
+    if (!page) {
+      return replayUnread();
     }
+    // Retention may have removed the messages before this page.
+    result.next = Math.max(result.next, Number(page[0].offset));
+    await replayPage(page);
   }
 }
 

@@ -64,23 +64,18 @@ test("replays each dead letter to its own partition, and reports every partition
   expect(parts.flatMap(textsOf)).not.toContain("no origin");
 });
 
-test.each([
-  [`${orders}-dlq`, ["order"]],
-  [deadLetterTopic, []],
-])("without ReadPayload, replays only the broker's default dead-letter topic (%s)", async (letters, expected) => {
+test("without ReadPayload, replays a policy's dead-letter topic only if no other topic uses it", async () => {
   const { broker, admin, textsOf, warnings } = await start();
-  await broker.createTopic(orders);
-  await broker.createTopic(`${orders}-dlq`);
-  const policy = { poisonPolicy: "dead-letter", deadLetterTopic: letters } as const;
+  await Promise.all([orders, refunds].map((topic) => broker.createTopic(topic)));
+  const policy = { poisonPolicy: "dead-letter", deadLetterTopic } as const;
   await admin.subscriptions.setFailurePolicy(orders, "billing", policy);
-  await broker.publish(letters, "order", { attributes: origin(orders) });
+  await broker.publish(deadLetterTopic, "order", { attributes: origin(orders) });
   broker.fault({ rpc: "PeekMessages", ...denied });
-  const error = await admin.subscriptions.replayDeadLetters(orders, "billing").then(
-    () => undefined,
-    ({ code }) => code,
-  );
-  expect([textsOf(orders), error]).toEqual([expected, expected.length > 0 ? undefined : "PERMISSION_DENIED"]);
-  expect(warnings()).toHaveLength(expected.length);
+  const replay = () => admin.subscriptions.replayDeadLetters(orders, "billing");
+  await replay();
+  await admin.subscriptions.setFailurePolicy(refunds, "billing", policy);
+  await expect(replay()).rejects.toMatchObject(failure("PERMISSION_DENIED", /refunds also uses/));
+  expect([textsOf(orders), warnings()]).toEqual([["order"], [expect.stringContaining("grant ReadPayload")]]);
 });
 
 test("without Produce, has the broker replay a dead letter with a checkpoint, and warns", async () => {
