@@ -3,6 +3,7 @@ import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import type { PeekedMessage } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { safeText } from "../lib/safe-text.ts";
+import { errorMessage } from "../lib/user-callbacks.ts";
 import { readStored, storedRangeOf } from "../protocol/stored-log.ts";
 import { attribute, deadLetterAttribute } from "../wire/attributes.ts";
 import { replayAttributes } from "../wire/replay-attributes.ts";
@@ -141,7 +142,7 @@ async function replayPart(calls: AdminCalls, part: PartReplay): Promise<void> {
       }
       const effect = "they may lose their keys and keep their deadlines, and every subscription sees their checkpoints";
       warn(
-        `the broker is replaying dead letters of ${source.topic} that the client cannot publish (${error.message}); ${effect}`,
+        `the broker is replaying dead letters of ${source.topic} that the client cannot publish (${errorMessage(error)}); ${effect}`,
       );
       await byBroker(1);
     }

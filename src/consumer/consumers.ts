@@ -39,8 +39,8 @@ export interface ConsumersOptions extends Pick<SubscriptionContext, "isDisposabl
   /** Creates reply producers, so that telemetry records replies like the application's other messages. */
   readonly createTracedProducer: CreateProducer;
   /**
-   * Subscribes on behalf of the client itself. Unlike the application's subscriptions, these do not affect readiness and
-   * can be opened while the application's are closing. Default: `subscribe`.
+   * Subscribes on behalf of the client itself. Unlike the application's subscriptions, these do not affect readiness
+   * and can be opened while the application's are closing. Default: `subscribe`.
    */
   readonly subscribeInternally?: Subscribe;
   readonly onAcknowledge?: AcknowledgeHook | undefined;
