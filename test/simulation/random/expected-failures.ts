@@ -9,13 +9,6 @@ type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
     kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
-  "resend-of-failed-message-is-discarded": ({ kind, send, subscription }, { sendsById, services }) =>
-    kind === "message lost" &&
-    send?.id !== send?.eventId &&
-    (sendsById.get(send?.eventId ?? "")?.expiresAt !== undefined ||
-      services.some(
-        (service) => service.subscription === subscription && service.deadLetterIds.has(send?.eventId ?? ""),
-      )),
   "slow-uplink-looks-like-outage": ({ kind, process, send }, { history }) =>
     /healthy (send failed|application (not ready|warned (NO_BROKER_ANSWERS|SEND_STALLED)))|duplicate publish/.test(
       kind,
@@ -35,6 +28,4 @@ export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "silent-broker-is-not-reported": ({ kind }) => kind === "consumer stall not reported",
   "long-jobs-make-service-unready": ({ kind, message }) =>
     kind === "healthy application not ready" && message.includes("fill its delivery window"),
-  "first-dead-letter-makes-service-unready": ({ kind, message }) =>
-    kind === "healthy application not ready" && message.includes("/default/failed"),
 };
