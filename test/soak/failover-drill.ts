@@ -2,7 +2,7 @@ import type { Order, OrderPipeline } from "./order-pipeline.ts";
 
 /** A real cluster in real time, or a simulated one in virtual time. */
 export interface DrillOptions {
-  /** The URL of every broker. The first broker serves the admin API, and is never disrupted. */
+  /** The URL of every broker. */
   urls: readonly string[];
   disrupt(how: "kill" | "restart", broker: number): Promise<unknown>;
   /** Whether a pipeline that does not recover passes, provided that `health()` reports a reason. */
@@ -16,7 +16,7 @@ export interface DrillOptions {
 const earlierOrders = 3_200;
 /** Brokers store a cursor every 10 s. */
 const warmUpMs = 12_000;
-const recoveryMs = 90_000;
+const recoveryMs = 60_000;
 /** Number of consecutive orders that must complete, which exercises every partition. */
 const proofOrders = 100;
 const customers = 40;
@@ -84,7 +84,7 @@ export async function runDrill(
 
   function busiestBroker(): number {
     const load = (i: number) => pipeline.topicsAt(urls[i]).length;
-    return [...urls.keys()].slice(1).sort((a, b) => load(b) - load(a))[0] as number;
+    return [...urls.keys()].sort((a, b) => load(b) - load(a))[0] as number;
   }
 
   await warmUp();

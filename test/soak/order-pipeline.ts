@@ -3,6 +3,7 @@ import type { Danube, DanubeEvent, Message } from "../../src/entries/main.ts";
 
 const partitions = 4;
 const workers = 2;
+const pricingReplicas = 3;
 
 export interface Order {
   readonly id: number;
@@ -11,7 +12,7 @@ export interface Order {
   readonly isInvalid: boolean;
 }
 
-/** A producer, a keyed topic, two workers that call a pricing service, and dead letters, each with its own client. */
+/** A producer, a keyed topic, two workers that call a replicated pricing service, and dead letters. */
 export interface OrderPipeline {
   /** Publishes an order. Never rejects. */
   post(order: Order): Promise<unknown>;
@@ -65,11 +66,13 @@ export async function startPipeline({ name, connect }: PipelineOptions): Promise
     subscriptions: [],
   });
 
-  const quotes = await subscribe("pricing", pricing, "pricing");
   const price = ({ json, reply }: Message) =>
     (json() as Order).isInvalid ? Promise.reject(new Error("no such product")) : reply("9.99");
-  // A failed run is reported by health().
-  quotes.run(price, { concurrency: 8, order: "none", retries: 0, handlerTimeoutMs: 5_000 }).catch(() => {});
+  for (let i = 0; i < pricingReplicas; i++) {
+    const quotes = await subscribe(`pricing ${i}`, pricing, "pricing");
+    // A failed run is reported by health().
+    quotes.run(price, { concurrency: 8, order: "none", retries: 0, handlerTimeoutMs: 5_000 }).catch(() => {});
+  }
 
   const letters = await subscribe("audit", failed, "dead-letters");
   letters.run(({ json }) => deadLettered.add((json() as Order).id)).catch(() => {});
