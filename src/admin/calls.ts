@@ -14,6 +14,7 @@ import { directTarget } from "../cluster/connection-pool.ts";
 import { createCredentials, tokensOf } from "../cluster/credentials.ts";
 import { closedError, type DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
 import { createSweeper } from "../lib/sweeper.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -42,7 +43,7 @@ export interface AdminCalls {
   ask(about: string, url?: string): Ask;
   /** Resolves a broker's advertised admin address to the URL to connect to. */
   urlOf(adminAddress: string): Promise<string>;
-  close(): void;
+  close(): Promise<void>;
 }
 
 /** Interval between checks for idle connections, in milliseconds. */
@@ -77,7 +78,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 
   async function call<I, O>(rpc: RpcMethod<I, O>, request: I, about: string, url: string): Promise<O> {
     try {
-      return await brokers.unary(directTarget(url), rpc, request, { timeoutMs, signal: closing.signal });
+      const limits = { timeoutMs, signal: closing.signal, mayCreateTopic: rpc.name === "CreateTopic" };
+      return await unlessAborted(brokers.unary(directTarget(url), rpc, request, limits), closing.signal);
     } catch (reason) {
       throw closing.signal.aborted ? closedError("the admin client") : judgeAdmin(rpc.name, reason, about).error;
     }
@@ -182,8 +184,9 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
         throw judgeAdmin("ListBrokers", reason, "the cluster").error;
       }
     },
-    close() {
+    async close() {
       closing.abort();
+      await brokers.finishCreations();
       brokers.close();
       sweeper.close();
     },

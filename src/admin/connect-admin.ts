@@ -28,7 +28,7 @@ export function connectAdmin(options: AdminOptions<TlsSource> | string): Admin {
   const resolved = resolveAdminOptions(options);
   const createTransport = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
   const calls = createAdminCalls(resolved, createTransport);
-  const close = async () => calls.close();
+  const { close } = calls;
   return {
     topics: createAdminTopics(calls),
     subscriptions: createAdminSubscriptions(calls),

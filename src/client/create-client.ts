@@ -87,6 +87,7 @@ export function createClient(setup: ClientSetup): Client {
     }
     closing.abort();
     await producers.close({ timeoutMs: remainingMs() });
+    await brokers.finishCreations(remainingMs());
     cluster.close();
     state = "closed";
   }

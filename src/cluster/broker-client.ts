@@ -11,6 +11,7 @@ import {
   type Target,
 } from "./connection-pool.ts";
 import type { Credentials } from "./credentials.ts";
+import { createUninterruptedCalls, type UninterruptedCalls } from "./uninterrupted-calls.ts";
 
 export interface CallOptions {
   /** Timeout of this attempt, in milliseconds. */
@@ -18,6 +19,8 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
   /** Whether to send the call without a token. Set for the call that obtains the token. */
   withoutToken?: boolean | undefined;
+  /** Whether the call may create a topic. Such a call is not cancelled; see {@link UninterruptedCalls.run}. */
+  mayCreateTopic?: boolean | undefined;
 }
 
 /**
@@ -29,6 +32,8 @@ export interface BrokerClient {
   /** Creates a unary or streaming call without starting it. The result is passed to the callbacks of `request`. */
   call<A>(request: BrokerCallRequest<A>): Pick<BrokerCall<A>, "begin" | "cancel">;
   status(): ConnectionStatus[];
+  /** Waits for the calls that may be creating a topic. Call this before `close`, which resets them. */
+  finishCreations: UninterruptedCalls["finish"];
   close(): void;
 }
 
@@ -40,40 +45,48 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
   const pool = createConnectionPool(options);
   let closed = false;
   const context: CallContext = { pool, credentials, headers: createHeaders(), closed: () => closed };
+  const creations = createUninterruptedCalls();
+
+  function unary<I, O>(
+    target: Target,
+    rpc: RpcMethod<I, O>,
+    request: Partial<I>,
+    { signal, ...limits }: CallOptions,
+    onSending: () => void = () => {},
+  ): Promise<O> {
+    const timeoutMs = Math.min(maxTimeoutMs, limits.timeoutMs);
+    const encoded = prefixed(rpc.input.encode(request));
+    return abortable(
+      signal,
+      (resolve, reject) =>
+        new BrokerCall<Uint8Array>(context, {
+          ...limits,
+          target,
+          send: (transport, header, call) => transport.unary({ rpc, request: encoded, header, timeoutMs }, call),
+          onSending,
+          onAnswer(answer, lease) {
+            try {
+              resolve(rpc.output.decode(answer.subarray(prefixBytes)));
+              lease.done();
+            } catch (cause) {
+              const words = `invalid ${rpc.name} response from ${target.url}`;
+              const failure = new CallFailure("garbled", words, { cause });
+              lease.done(failure);
+              reject(failure);
+            }
+          },
+          onFailure: reject,
+        }),
+    );
+  }
 
   return {
     call: (request) => new BrokerCall(context, request),
-    unary<I, O>(
-      target: Target,
-      rpc: RpcMethod<I, O>,
-      request: Partial<I>,
-      { signal, ...limits }: CallOptions,
-    ): Promise<O> {
-      const timeoutMs = Math.min(maxTimeoutMs, limits.timeoutMs);
-      const encoded = prefixed(rpc.input.encode(request));
-      return abortable(
-        signal,
-        (resolve, reject) =>
-          new BrokerCall<Uint8Array>(context, {
-            ...limits,
-            target,
-            send: (transport, header, call) => transport.unary({ rpc, request: encoded, header, timeoutMs }, call),
-            onSending() {},
-            onAnswer(answer, lease) {
-              try {
-                resolve(rpc.output.decode(answer.subarray(prefixBytes)));
-                lease.done();
-              } catch (cause) {
-                const words = `invalid ${rpc.name} response from ${target.url}`;
-                const failure = new CallFailure("garbled", words, { cause });
-                lease.done(failure);
-                reject(failure);
-              }
-            },
-            onFailure: reject,
-          }),
-      );
-    },
+    unary: (target, rpc, request, options) =>
+      options.mayCreateTopic
+        ? creations.run(target.url, options, (limits, onSending) => unary(target, rpc, request, limits, onSending))
+        : unary(target, rpc, request, options),
+    finishCreations: creations.finish,
     status: pool.status,
     close() {
       closed = true;

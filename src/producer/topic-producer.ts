@@ -112,7 +112,7 @@ export function createTopicProducer(
       dispatchIsKnown: state.last?.dispatchIsSure ?? likely !== undefined,
       isNew: !owner.assigned,
     };
-    const limits = { timeoutMs: attemptTimeoutMs, signal };
+    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: wanted.isNew };
     const { producerId, mark, codec, dispatch } = await createOnBroker(owner.target, wanted, limits);
     if (dispatch && dispatch !== state.dispatch) {
       if (!adopting) {

@@ -31,7 +31,7 @@ export function registryDialect({ brokers, events }: RegistryDialectOptions): Di
       };
       const wantsReliable = dispatch === "reliable";
       // Probe the broker concurrently with CreateProducer, so that the probe does not delay the first send.
-      const isTold = wantsReliable || dispatchIsKnown || isStrict(target, limits);
+      const isTold = wantsReliable || dispatchIsKnown || isStrict(target, { ...limits, mayCreateTopic: false });
       const { producerId } = await ask(wantsReliable);
       warnOfRetention(retention, events);
       // The topic exists by now, so this call cannot create it.

@@ -1,0 +1,54 @@
+import { expireAfter } from "../lib/expiry.ts";
+import { onAbort } from "../lib/on-abort.ts";
+import { waitFor } from "../lib/wait-for.ts";
+import { CallFailure } from "../transport/call-failure.ts";
+
+// A workaround for `canceled-creation-orphans-topic`. A broker creates a topic with several metadata writes, and stops
+// between two of them if the call is reset or its deadline expires. The topic then exists, but no broker serves it.
+
+/** The deadline that the broker receives. Longer than a leader election, which delays metadata writes. */
+const brokerDeadlineMs = 30_000;
+/** How long a closing client waits for the calls. */
+const closeMs = 5_000;
+
+/** Starts a call, and calls `onSending` when the request may reach the broker. */
+type Start<T> = (limits: { timeoutMs: number; signal: AbortSignal }, onSending: () => void) => Promise<T>;
+
+/** The calls that are not cancelled once they have been sent. */
+export interface UninterruptedCalls {
+  /**
+   * Runs a call that `signal` cancels only until it is sent. After `timeoutMs`, the promise rejects and the call
+   * continues.
+   */
+  run<T>(url: string, limits: { timeoutMs: number; signal?: AbortSignal | undefined }, start: Start<T>): Promise<T>;
+  /** Waits for the calls in flight, for a few seconds at most. Returns a promise only if there are any. */
+  finish(timeoutMs?: number): Promise<void> | undefined;
+}
+
+export function createUninterruptedCalls(): UninterruptedCalls {
+  const inFlight = new Set<Promise<unknown>>();
+  return {
+    run: (url, { timeoutMs, signal }, start) =>
+      new Promise((resolve, reject) => {
+        const unsent = new AbortController();
+        let isSent = false;
+        const cancelUnsent = () => isSent || unsent.abort();
+        const stopListening = onAbort(signal, cancelUnsent);
+        const stopTimer = expireAfter(timeoutMs, () => {
+          reject(new CallFailure("deadline", `${url} did not respond in time`));
+          cancelUnsent();
+        });
+        const limits = { timeoutMs: Math.max(timeoutMs, brokerDeadlineMs), signal: unsent.signal };
+        const call: Promise<unknown> = start(limits, () => (isSent = true))
+          .then(resolve, reject)
+          .finally(() => {
+            inFlight.delete(call);
+            stopListening?.();
+            stopTimer();
+          });
+        inFlight.add(call);
+      }),
+    finish: (timeoutMs = closeMs) =>
+      inFlight.size > 0 && timeoutMs > 0 ? waitFor(Promise.all(inFlight), Math.min(closeMs, timeoutMs)) : undefined,
+  };
+}
