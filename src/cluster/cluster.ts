@@ -87,7 +87,9 @@ export function createCluster(
     }
     return token === undefined ? undefined : tokensOf(token);
   }
-  const ownership = createOwnership(createLookup({ ...options, seeds, addressing, brokers, events }), events, sweeper);
+  const creations = createTopicCreations(creationState);
+  const lookup = createLookup({ ...options, seeds, addressing, brokers, events, isJustCreated: creations.isRecent });
+  const ownership = createOwnership(lookup, events, sweeper);
   const shape = createShapeLookup({ ...options, seeds, brokers });
   const stalls = createStallMonitor(events);
   const closed = new AbortController();
@@ -97,7 +99,7 @@ export function createCluster(
     stalls,
     ownership,
     shape,
-    creations: createTopicCreations(creationState),
+    creations,
     brokers,
     events,
     sweeper,

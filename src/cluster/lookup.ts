@@ -25,6 +25,8 @@ export interface LookupOptions extends Omit<AddressResolverOptions, "seeds"> {
   attemptTimeoutMs: number;
   /** Converts advertised addresses into targets. Default: a new resolver. */
   addressing?: AddressResolver | undefined;
+  /** Whether this client has just created the topic. The lookup then does not wait for the owner to load the topic. */
+  isJustCreated?(topic: string): boolean;
 }
 
 export function createLookup(options: LookupOptions): Lookup {
@@ -70,6 +72,7 @@ export function createLookup(options: LookupOptions): Lookup {
     }
     const inquiry: Inquiry = {
       topic,
+      isJustCreated: options.isJustCreated?.(topic) ?? false,
       signal,
       seeds: seeds.urls,
       ask: (target, other = topic) => ask(target, other, signal),

@@ -36,6 +36,8 @@ export interface Answer {
 /** The context of one topic lookup. */
 export interface Inquiry {
   readonly topic: string;
+  /** Whether this client has just created the topic. */
+  readonly isJustCreated: boolean;
   readonly signal: AbortSignal;
   readonly seeds: readonly string[];
   /**
@@ -55,6 +57,8 @@ const settleMs = 3_000;
 /** Minimum number of polls in that wait. On a slow connection, `settleMs` alone would allow only one or two. */
 const minPolls = 10;
 const pollMs = 100;
+/** How long to wait for an owner to load a topic by itself. */
+const loadMs = 2_000;
 /** How long to wait for brokers that may be down. */
 const patienceMs = 1_000;
 /** Maximum number of other topics to look up in order to discover more brokers. Applies to each round of discovery. */
@@ -172,7 +176,8 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
   const namesake = names?.find((name) => isNamesake(name, topic));
   if (names && !namesake) {
     // The lookup may still have matched a name that ends with the topic name. Brokers cannot list such names.
-    return (await anyConnect(inquiry, inquiry.brokers(), [redirect.asked, redirect.target])) ?? redirect;
+    const owner = await anyConnect(inquiry, inquiry.brokers(), [redirect.asked, redirect.target]);
+    return owner ?? (inquiry.isJustCreated ? redirect : untilLoaded(inquiry, redirect));
   }
   const until = now() + settleMs;
   for (let round = 0; (round < minPolls || now() < until) && !signal.aborted; round++) {
@@ -200,6 +205,22 @@ async function settle(inquiry: Inquiry, redirect: Answer): Promise<Answer> {
     const details = { options: ["brokers"] };
     inquiry.warn("AMBIGUOUS_OWNER", message, details);
     throw withDetails(new CallFailure("status", message, { status: Code.Unavailable }), details);
+  }
+  return redirect;
+}
+
+/**
+ * Waits for the owner to load a topic that it has been assigned. CreateProducer and Subscribe would make the owner load
+ * the topic a second time if it is already loading it, and the next unload would then drop acknowledged messages.
+ * Returns `redirect` if the wait expires, so that those calls load a topic whose assignment the owner has missed.
+ */
+async function untilLoaded({ ask, signal }: Inquiry, redirect: Answer): Promise<Answer> {
+  for (const until = now() + loadMs; now() < until; ) {
+    await sleep(pollMs, signal);
+    const answer = await ask(redirect.target);
+    if (answer.type === "connect") {
+      return answer;
+    }
   }
   return redirect;
 }

@@ -17,6 +17,8 @@ export interface TopicCreations {
    * rejects with a `CallFailure` of kind `"refused"`, so that the caller repeats its lookup.
    */
   attempt<T>(topic: string, work: () => Promise<T>, signal: AbortSignal): Promise<T>;
+  /** Whether this client is creating the topic, or has just created it. */
+  isRecent(topic: string): boolean;
   /** Releases the creation lock of a topic. Called once a broker serves the topic. */
   served(topic: string): void;
   /** Runs `work` with a live set of the topics and partitions that this client creates while `work` is running. */
@@ -57,6 +59,10 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
     creationState.set(topic, at + ms);
   }
 
+  function isRecent(topic: string): boolean {
+    return now() < (creationState.get(topic) ?? 0);
+  }
+
   function onCreated(topic: string): void {
     for (const created of trackers) {
       created.add(topic);
@@ -71,7 +77,7 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
           other.catch(() => {}),
           signal,
         );
-      } else if (now() < (creationState.get(topic) ?? 0)) {
+      } else if (isRecent(topic)) {
         // Another Cloudflare Worker request may hold the lock. Poll, because a promise of that request would never
         // settle if the request ended first.
         await sleep(pollMs, signal);
@@ -98,6 +104,7 @@ export function createTopicCreations(creationState: CreationState = new Map()): 
       }
       throw new CallFailure("refused", `${topic} is being created`);
     },
+    isRecent,
     served: (topic) => void creationState.delete(topic),
     track(work) {
       const created = new Set<string>();
