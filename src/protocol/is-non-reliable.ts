@@ -11,6 +11,8 @@ const subject = "danube-js: no schema";
  * requests a producer with a nonexistent schema. Brokers check the dispatch mode first and then reject the schema, so
  * the request has no side effect. Returns `false` if the check is inconclusive, for example without the permission to
  * produce or on Danube 0.5 and earlier.
+ *
+ * `target` must have just been found to serve the topic, because the request would create a missing topic.
  */
 export async function isNonReliable(
   brokers: BrokerClient,

@@ -1,15 +1,23 @@
 import type { ClientContext } from "../../context.ts";
 import { delay } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { wasCancelledHere } from "../../protocol/cancelled-tasks.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { attribute } from "../../wire/attributes.ts";
-import type { Delivery } from "../delivery.ts";
+import type { Delivery, DeliverySource } from "../delivery.ts";
 import { isUnkept } from "./checkpoint.ts";
 import { continuesExpired, isExpiredJob } from "./expired-jobs.ts";
 
 const askEveryMs = 2_000;
 const maxCalls = 64;
+
+/** A partition whose subscription does not respond. */
+interface Blocked {
+  /** The time of the first timeout. */
+  readonly since: number;
+  nextPollAt: number;
+}
 
 /**
  * Detects cancelled tasks by periodically requesting a zero-length lease extension for each task message. Brokers do
@@ -19,6 +27,7 @@ export class CancelWatch {
   readonly #client: ClientContext;
   /** The watched messages, each mapped to whether the broker reported it as gone in the previous poll. */
   readonly #open = new Map<Delivery, boolean>();
+  readonly #blocked = new WeakMap<DeliverySource, Blocked>();
   #isRunning = false;
 
   constructor(client: ClientContext) {
@@ -27,6 +36,8 @@ export class CancelWatch {
 
   add(delivery: Delivery): void {
     const { attributes } = delivery.message;
+    // A delivery shows that the subscription has resumed.
+    this.#blocked.delete(delivery.source);
     if ((attribute.root in attributes || attribute.parent in attributes) && delivery.source.isReliable()) {
       this.#open.set(delivery, false);
       this.#later();
@@ -70,17 +81,20 @@ export class CancelWatch {
     if (holds === undefined || isExpiredJob(delivery)) {
       return false;
     }
+    // A blocked subscription does not respond, so only cancellations made by this process are known.
+    if (!this.#claimPoll(source)) {
+      return wasCancelledHere(message);
+    }
     const { target } = await cluster.ownership.owner(message.msgId?.topicName ?? "", signal);
     const limits = { timeoutMs: askEveryMs, signal };
     const answer = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits).catch(
-      (reason) => {
-        // A blocked subscription does not respond, so only cancellations made by this process are known.
-        if (isTimeout(reason) && wasCancelledHere(message)) {
-          return "gone" as const;
-        }
-        throw reason;
-      },
+      (reason) => (isTimeout(reason) ? ("blocked" as const) : Promise.reject(reason)),
     );
+    if (answer === "blocked") {
+      this.#blocked.set(source, this.#blocked.get(source) ?? { since: now(), nextPollAt: now() });
+      return wasCancelledHere(message);
+    }
+    this.#blocked.delete(source);
     if (answer === "unsupported" || (answer === "gone" && (await isUnkept(cluster, target, delivery)))) {
       this.#open.delete(delivery);
     }
@@ -90,5 +104,22 @@ export class CancelWatch {
     }
     // A new owner may not have dispatched the message yet.
     return answer === "gone" && (holds || wasGone === true) && !continuesExpired(delivery, cluster.events);
+  }
+
+  /**
+   * Whether a message may be polled now. Each unanswered poll stays in the subscription's queue until the next publish,
+   * and a full queue blocks its consumers. A blocked partition is therefore polled for only one message, at intervals
+   * that double.
+   */
+  #claimPoll(source: DeliverySource): boolean {
+    const blocked = this.#blocked.get(source);
+    if (!blocked) {
+      return true;
+    }
+    if (now() < blocked.nextPollAt) {
+      return false;
+    }
+    blocked.nextPollAt = now() + Math.max(askEveryMs, now() - blocked.since);
+    return true;
   }
 }
