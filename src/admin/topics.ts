@@ -212,6 +212,8 @@ export function createAdminTopics(calls: AdminCalls): AdminTopics {
       }
       for (const part of parts) {
         await refuseMistaken(part, all);
+      }
+      for (const part of parts) {
         await call(unloadTopic, { name: part.topic }, part.topic);
       }
     },
