@@ -12,6 +12,7 @@ import { loadConsumer } from "./load-consumer.ts";
 import type { SubscriptionContext, TrackedSubscription } from "./open-subscription.ts";
 import { type ResolvedSubscribeOptions, resolveSubscribeOptions, type SubscribeOptions } from "./options.ts";
 import type { Subscribe, Subscription } from "./subscription.ts";
+import { findOnSeed } from "./subscription-presence.ts";
 import { checkSubscriptionSupport, createMissingSubscriptions } from "./subscription-setup.ts";
 import type { Tasks } from "./tasks/tasks.ts";
 import { watchUnsubscribedTopics } from "./unsubscribed-topics.ts";
@@ -130,6 +131,7 @@ export function createConsumers(client: ClientContext, options: ConsumersOptions
     subscribe,
     subscriptionHooks: {
       checkSupport: (producerOptions, signal) => checkSubscriptionSupport(setup, producerOptions, signal),
+      findOnSeed: (producerOptions, signal) => findOnSeed(client.cluster, producerOptions, signal),
       createMissing: (producerOptions, topic, timeoutMs) =>
         createMissingSubscriptions(setup, producerOptions, topic, timeoutMs),
       onTopicCreated: (topic, partitions) => unsubscribed?.add(topic, partitions),

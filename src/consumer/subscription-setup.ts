@@ -1,25 +1,20 @@
-import { getSubscriptionFailurePolicy, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
-import { askOwner, isUnavailableFeature, type NewFeature } from "../cluster/ask-owner.ts";
-import { atOwner } from "../cluster/at-owner.ts";
-import { directTarget, type Target } from "../cluster/connection-pool.ts";
+import { directTarget } from "../cluster/connection-pool.ts";
 import { recover } from "../cluster/recovery.ts";
-import { namesAtBrokers } from "../cluster/topic-shape.ts";
+import { namesAtBrokers, partitionName } from "../cluster/topic-shape.ts";
 import { withinTime } from "../cluster/within-time.ts";
 import type { ClientContext } from "../context.ts";
 import { closedError, DanubeError, isDanubeError } from "../errors.ts";
-import { unlessAborted } from "../lib/single-flight.ts";
 import { sleep } from "../lib/sleep.ts";
 import { now } from "../lib/time.ts";
-import { errorText } from "../lib/user-callbacks.ts";
-import type { ProducedTopic } from "../producer/hooks.ts";
+import { timeLimit } from "../lib/time-limit.ts";
+import type { FirstSendChecks, ProducedTopic } from "../producer/hooks.ts";
 import type { ProducerSubscription, ResolvedProducerOptions } from "../producer/options.ts";
-import { hasSubscription } from "../protocol/known-subscription.ts";
-import { getsAll, type SubscriptionType } from "../protocol/subscription-type.ts";
-import { hasStoredCursor, isListed } from "../protocol/topic-admin.ts";
-import type { Ask } from "../wire/rpc.ts";
+import { supportsNack } from "../protocol/known-subscription.ts";
+import { getsAll } from "../protocol/subscription-type.ts";
 import { beginSubscription } from "./begin-subscription.ts";
 import { judgeConsumer } from "./consumer-errors.ts";
 import type { Subscribe } from "./subscription.ts";
+import { createPresenceQueries } from "./subscription-presence.ts";
 
 // Implements the `subscriptions` option of `createProducer`.
 
@@ -39,141 +34,122 @@ export function keepsNothing(subscription: string): DanubeError {
 /** How long to wait for another producer that has just created the topic to create its subscriptions. */
 const otherProducerMs = 2_000;
 const pollMs = 100;
-const lookup: NewFeature = { name: '"subscriptions"', instead: 'alternatively, pass "admin" to createProducer()' };
 
-/**
- * Checks that the requested subscriptions can be created. Rejects if the client lacks permission to consume or the
- * brokers would retain no messages. Resolves with the subscriptions found on the seed broker. The result is empty
- * unless that broker serves the topic.
- */
+/** Rejects if the client lacks permission to consume, or if the brokers would retain no messages. */
 export async function checkSubscriptionSupport(
   { cluster, closing }: SubscriptionSetupContext,
   { topic, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,
-): Promise<ReadonlySet<string>> {
+): Promise<void> {
   if (closing.aborted) {
     throw closedError("the client");
   }
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
-  const probe = (name: string) =>
-    recover(() => seeds.ask((url) => hasSubscription(brokers, directTarget(url), topic, name, { timeoutMs, signal })), {
-      backoff,
-      events,
-      topic,
-      signal,
-      judge: (reason) => judgeConsumer("Subscribe", reason, topic),
-    });
-  const found = new Set<string>();
-  await Promise.all(
-    subscriptions.map(async ({ name, type = "shared" }) => {
-      const exists = await probe(name);
-      if (exists === undefined && !getsAll(type)) {
-        throw keepsNothing(name);
-      }
-      if (exists) {
-        found.add(name);
-      }
-    }),
+  const hasNack = await recover(
+    () => seeds.ask((url) => supportsNack(brokers, directTarget(url), topic, { timeoutMs, signal })),
+    { backoff, events, topic, signal, judge: (reason) => judgeConsumer("Subscribe", reason, topic) },
   );
-  return found;
+  const shared = subscriptions.find(({ type = "shared" }) => !getsAll(type));
+  if (shared && !hasNack) {
+    throw keepsNothing(shared.name);
+  }
 }
 
 /**
  * Creates missing subscriptions. Creating a subscription requires connecting a consumer, which could take messages from
- * a running consumer or lock it out. A subscription is therefore created only if the topic is new or the admin API
- * confirms that the subscription does not exist.
+ * a running consumer or lock it out. A subscription is therefore created only if the topic is new, the admin API
+ * confirms that the subscription does not exist, or an interrupted `grow` may have left it out.
  */
 export async function createMissingSubscriptions(
   { cluster, protocol, closing, subscribe }: SubscriptionSetupContext,
-  { topic, subscriptions = [], admin, signal: userSignal }: ResolvedProducerOptions,
-  { partitions, created, confirmed }: ProducedTopic,
+  options: ResolvedProducerOptions,
+  { partitions, created, seed }: ProducedTopic,
   limitMs: number,
-): Promise<void> {
-  const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
-  const deadline = now() + limitMs;
+): Promise<FirstSendChecks> {
+  const { topic, subscriptions = [], grow, signal: userSignal } = options;
+  const startedAt = now();
   if (protocol.generation() === "0.4") {
     const message = "Danube versions before 0.5 do not retain messages for a subscription without a consumer";
     throw new DanubeError("UNSUPPORTED", message);
   }
-  const names = namesAtBrokers(topic, partitions);
+  const { record, isLoaded, isJustLoaded } = createPresenceQueries(cluster, options, seed);
+  const warn = (wanted: ProducerSubscription) =>
+    cluster.events.warn("SUBSCRIPTION_MISSING", mayBeMissing(topic, wanted));
+  /** The subscriptions to verify before the first message, by partition name. */
+  const deferred = new Map<string, ProducerSubscription[]>();
 
-  /**
-   * Checks whether the subscription is missing from a topic or partition. Resolves with `undefined` if the check is
-   * inconclusive.
-   */
-  async function isMissing(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined> {
-    const ask = <T>(question: (target: Target) => Promise<T>) =>
-      atOwner(cluster, {
-        topic: name,
-        signal,
-        call: ({ target }) => question(target),
-        judge: (reason, owner) => judgeConsumer(owner ? "Subscribe" : "TopicLookup", reason, name),
-      });
-    const isServed = () => ask((target) => hasSubscription(brokers, target, name, subscription, { timeoutMs, signal }));
-    const isKept = async () => {
-      const isKeptByOwner = await askOwner(cluster, lookup, name, signal, (ask) =>
-        keepsMessages(ask, name, subscription),
-      ).catch((error) => (isUnavailableFeature(error) ? undefined : Promise.reject(error)));
-      if (isKeptByOwner !== undefined || !admin) {
-        return isKeptByOwner;
-      }
-      return unlessAborted(admin.subscriptions.exists(name, subscription), signal).catch((error) => {
-        events.warn("ADMIN_FAILED", `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`);
-        return undefined;
-      });
-    };
-
-    let isThere = await isServed();
-    if (isThere) {
+  /** Whether the subscription must be created in a topic or partition. */
+  async function isMissing(name: string, wanted: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    const found = created.has(name) ? "missing" : await record(name, wanted.name, signal);
+    if (found) {
+      return found !== "exists" && !(await (found === "missing" ? isJustLoaded : isLoaded)(name, wanted.name, signal));
+    }
+    if (partitions > 0 && !grow) {
+      // A partition can stay idle through any number of starts. A Nack that precedes a publish never stays queued.
+      deferred.set(name, [...(deferred.get(name) ?? []), wanted]);
       return false;
     }
-    const isKnown = created.has(name) ? false : await isKept();
-    if (isKnown !== undefined) {
-      return !isKnown;
+    if (await becomesLoaded(name, wanted, signal)) {
+      return false;
     }
-    for (const until = now() + otherProducerMs; isThere === false && now() < until && !signal.aborted; ) {
-      await sleep(pollMs, signal);
-      isThere = await isServed();
+    if (await isLeftOutOfGrowth(name, wanted, signal)) {
+      return true;
     }
-    return isThere ? false : undefined;
+    warn(wanted);
+    return false;
   }
 
-  async function prepare({ name: subscription, type = "shared" }: ProducerSubscription): Promise<void> {
+  async function becomesLoaded(name: string, wanted: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    let loaded = await isLoaded(name, wanted.name, signal);
+    while (loaded === false && now() < startedAt + otherProducerMs) {
+      await sleep(pollMs, signal);
+      loaded = await isLoaded(name, wanted.name, signal);
+    }
+    return loaded === true;
+  }
+
+  /**
+   * Whether the first partition has a subscription that `name` has not loaded. `name` may instead have moved, with a
+   * backlog. Connecting a consumer is then harmless, except that a key-shared consumer loses what it receives.
+   */
+  async function isLeftOutOfGrowth(name: string, wanted: ProducerSubscription, signal: AbortSignal): Promise<boolean> {
+    const first = partitionName(topic, 0);
+    const applies = partitions > 0 && name !== first && wanted.type !== "key-shared";
+    return applies && (await isLoaded(first, wanted.name, signal)) === true;
+  }
+
+  async function prepare(wanted: ProducerSubscription): Promise<void> {
     const limits = { name: `createProducer for ${topic}`, timeoutMs: limitMs, closing, signal: userSignal };
     const answers = await withinTime(cluster, limits, (signal) =>
-      Promise.all(names.map((name) => isMissing(name, subscription, signal))),
+      Promise.all(namesAtBrokers(topic, partitions).map((name) => isMissing(name, wanted, signal))),
     );
     const missing = answers.flatMap((one, i) => (one ? [i] : []));
-    if (answers.includes(undefined)) {
-      events.warn("SUBSCRIPTION_MISSING", mayBeMissing(topic, subscription, type));
-    }
     if (missing.length > 0) {
-      const createTimeoutMs = Math.max(1, Math.ceil(deadline - now()));
-      const options = { topic, subscription, type, createTimeoutMs, signal: userSignal };
-      await beginSubscription({ subscribe }, partitions > 0 ? { ...options, partitions: missing } : options).catch(
+      const { name: subscription, type = "shared" } = wanted;
+      const createTimeoutMs = Math.max(1, Math.ceil(startedAt + limitMs - now()));
+      const consumer = { topic, subscription, type, createTimeoutMs, signal: userSignal };
+      await beginSubscription({ subscribe }, partitions > 0 ? { ...consumer, partitions: missing } : consumer).catch(
         unlessHeld,
       );
     }
   }
 
-  const isConfirmed = (name: string) => partitions === 0 && !created.has(topic) && confirmed.has(name);
-  await Promise.all(subscriptions.filter(({ name }) => !isConfirmed(name)).map(prepare));
-}
-
-/**
- * Whether a cursor is stored for a subscription that the owner has not loaded. A subscription that has only a failure
- * policy retains no messages.
- */
-async function keepsMessages(ask: Ask, topic: string, subscription: string): Promise<boolean> {
-  const { subscriptions } = await ask(listSubscriptions, { name: topic });
-  const listed = isListed(subscriptions, subscription);
-  if (listed === undefined) {
-    return (await ask(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy !== undefined;
+  async function verify(name: string, all: readonly ProducerSubscription[]): Promise<void> {
+    // `closing` does not end the check, because a closing producer still sends its messages.
+    const limit = timeLimit(otherProducerMs + cluster.attemptTimeoutMs, cluster.closed);
+    const check = async (wanted: ProducerSubscription) =>
+      (await becomesLoaded(name, wanted, limit.signal)) || warn(wanted);
+    // If the owner is unavailable, the send reports it.
+    await Promise.allSettled(all.map(check));
+    limit.end();
   }
-  return listed && hasStoredCursor(ask, topic, subscription);
+
+  const isConfirmed = (name: string) => partitions === 0 && !created.has(topic) && seed.existing.has(name);
+  await Promise.all(subscriptions.filter(({ name }) => !isConfirmed(name)).map(prepare));
+  return new Map([...deferred].map(([name, all]) => [name, () => verify(name, all)]));
 }
 
-function mayBeMissing(topic: string, subscription: string, type: SubscriptionType): string {
+function mayBeMissing(topic: string, { name: subscription, type = "shared" }: ProducerSubscription): string {
   const command = `danube subscriptions create ${topic} ${subscription}${type === "shared" ? "" : ` --type ${type}`}`;
   return `cannot verify that subscription ${subscription} exists on the existing topic ${topic}; no messages are retained for a missing subscription; to create the subscription, run \`${command}\` or pass "admin" to createProducer()`;
 }

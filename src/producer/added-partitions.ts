@@ -4,10 +4,13 @@ import {
   seekSubscription,
   setSubscriptionFailurePolicy,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
+import type { Admin } from "../admin/admin.ts";
 import { askOwner, type NewFeature } from "../cluster/ask-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { namesAtBrokers } from "../cluster/topic-shape.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
+import { storedRangeOf } from "../protocol/stored-log.ts";
+import type { Ask } from "../wire/rpc.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { TopicProducers } from "./topic-producers.ts";
 
@@ -20,37 +23,59 @@ const feature: NewFeature = {
     'list the subscriptions in the "subscriptions" option and pass "admin" to verify the list, or restart their consumers before sending',
 };
 
+/** What one `createProducer` call with the `grow` option has found and done. */
+export interface Growth {
+  /** Number of partitions before the call. */
+  readonly existing: number;
+  /** Names of the partitions that the call has created. An interrupted call can leave gaps below `existing`. */
+  readonly created: ReadonlySet<string>;
+}
+
 /**
- * Copies the subscriptions of the existing partitions to the partitions that the `grow` option has added. Emits a
- * warning if the subscriptions cannot be copied.
+ * Copies the subscriptions of a topic to the partitions that the `grow` option has added, in this call or in an
+ * interrupted one. Emits a warning if the subscriptions cannot be copied.
  */
 export async function extendSubscriptions(
   cluster: Cluster,
   options: ResolvedProducerOptions,
   { partitions, all }: TopicProducers,
-  existing: number,
+  { existing, created }: Growth,
   signal: AbortSignal,
 ): Promise<void> {
   const { topic } = options;
   const names = namesAtBrokers(topic, partitions);
+  const added = new Set(names.filter((name, i) => i >= existing || created.has(name)));
+  const from = added.size > 0 ? ` from ${partitions - added.size}` : "";
   const warn = (who: string, why: string) =>
     cluster.events.warn(
       "SUBSCRIPTION_MISSING",
-      `${topic} grew from ${existing} to ${partitions} partitions, and ${who} may miss messages sent to the new partitions: ${why}`,
+      `${topic} grew${from} to ${partitions} partitions, and ${who} may miss messages sent to the new partitions: ${why}`,
       { options: ["subscriptions"] },
     );
   if (all[0]?.dispatch() !== "reliable") {
-    return warn(
-      "running consumers",
-      "consumers take up to a minute to discover new partitions, and non-reliable topics do not store messages",
-    );
+    if (added.size > 0) {
+      warn(
+        "running consumers",
+        "consumers take up to a minute to discover new partitions, and non-reliable topics do not store messages",
+      );
+    }
+    return;
   }
+  let listed: ListedPartition[] | undefined;
   try {
-    const doubtful = await copySubscriptions(cluster, names.slice(0, existing), names.slice(existing), signal);
-    for (const name of doubtful) {
+    listed = await Promise.all(names.map((name) => listPartition(cluster, name, added.has(name), signal)));
+    for (const name of await copySubscriptions(cluster, listed, signal)) {
       warn(`subscriptions named ${name}/…`, `brokers truncate listed names at the first slash; ${feature.instead}`);
     }
   } catch (error) {
+    if (signal.aborted) {
+      throw error;
+    }
+    // An application may keep the `grow` option for good, so warn only if there is a sign of growth.
+    const last = names.at(-1) as string;
+    if (!listed && added.size === 0 && (await listWith(options.admin, last, signal))?.length !== 0) {
+      return;
+    }
     const others = await otherSubscriptions(options, signal);
     if (others?.length !== 0) {
       const unknown = options.subscriptions?.length ? "any other subscription" : "its subscriptions";
@@ -59,46 +84,74 @@ export async function extendSubscriptions(
   }
 }
 
+interface ListedPartition {
+  readonly name: string;
+  readonly subscriptions: readonly string[];
+  /** Whether the partition has just been added, is empty, or has no subscriptions. */
+  readonly isNew: boolean;
+}
+
+function listPartition(
+  cluster: Cluster,
+  name: string,
+  isAdded: boolean,
+  signal: AbortSignal,
+): Promise<ListedPartition> {
+  return askOwner(cluster, feature, name, signal, async (ask) => {
+    const { subscriptions } = await ask(listSubscriptions, { name });
+    const isNew = isAdded || subscriptions.length === 0 || (await storedRangeOf(ask, name)).end === 0;
+    return { name, subscriptions, isNew };
+  });
+}
+
 /**
- * Creates a cursor for each subscription at the start of the new partitions. The cursor is created with a seek, which
- * leaves the subscription type unset. Subscribing would require the type, which brokers do not report.
+ * Creates a cursor for each subscription at the start of the later partitions that are new. Other partitions are left
+ * alone, because a subscription may omit them on purpose.
+ *
+ * The cursor is created with a seek, which leaves the subscription type unset. Subscribing would require the type,
+ * which brokers do not report.
  *
  * Returns the subscription names that brokers may have truncated at a slash.
  */
 async function copySubscriptions(
   cluster: Cluster,
-  existing: readonly string[],
-  added: readonly string[],
+  partitions: readonly ListedPartition[],
   signal: AbortSignal,
-): Promise<string[]> {
-  const listOf = (name: string) =>
-    askOwner(cluster, feature, name, signal, async (ask) => (await ask(listSubscriptions, { name })).subscriptions);
-  const [before, present] = await Promise.all([Promise.all(existing.map(listOf)), Promise.all(added.map(listOf))]);
-  const doubtful: string[] = [];
+): Promise<Set<string>> {
+  const onOwner = <T>(name: string, work: (ask: Ask) => Promise<T>) => askOwner(cluster, feature, name, signal, work);
+  const doubtful = new Set<string>();
 
   async function copy(subscription: string): Promise<void> {
-    const source = existing[before.findIndex((listed) => listed.includes(subscription))] as string;
-    const { failurePolicy } = await askOwner(cluster, feature, source, signal, (ask) =>
-      ask(getSubscriptionFailurePolicy, { topic: source, subscription }),
-    );
-    if (!failurePolicy) {
-      doubtful.push(subscription);
+    const policyOf = async (ask: Ask, topic: string) =>
+      (await ask(getSubscriptionFailurePolicy, { topic, subscription })).failurePolicy;
+    const first = partitions.findIndex(({ subscriptions }) => subscriptions.includes(subscription));
+    const targets = partitions.slice(first + 1).filter(({ isNew }) => isNew);
+    if (targets.length === 0) {
+      return;
     }
-    const missing = added.filter((_, i) => !present[i]?.includes(subscription));
+    const { name: source } = partitions[first] as ListedPartition;
+    const failurePolicy = await onOwner(source, (ask) => policyOf(ask, source));
+    // Do not copy a per-partition dead-letter topic: the intent has already set one up for the new partition.
+    const copiesPolicy = failurePolicy && !failurePolicy.deadLetterTopic?.startsWith(source);
     await Promise.all(
-      missing.map((topic) =>
-        askOwner(cluster, feature, topic, signal, async (ask) => {
-          // Do not copy a per-partition dead-letter topic: the intent has already set one up for the new partition.
-          if (failurePolicy && !failurePolicy.deadLetterTopic?.startsWith(source)) {
-            await ask(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy });
+      targets.map(async ({ name: topic, subscriptions }) => {
+        // Seek first. A policy alone would list the subscription, and a retry would take it for complete.
+        if (!subscriptions.includes(subscription)) {
+          await onOwner(topic, (ask) => ask(seekSubscription, { topic, subscription, toOffset: 0n }));
+          if (!failurePolicy) {
+            doubtful.add(subscription);
           }
-          await ask(seekSubscription, { topic, subscription, toOffset: 0n });
-        }),
-      ),
+        } else if (!copiesPolicy || (await onOwner(topic, (ask) => policyOf(ask, topic)))) {
+          return;
+        }
+        if (copiesPolicy) {
+          await onOwner(topic, (ask) => ask(setSubscriptionFailurePolicy, { topic, subscription, failurePolicy }));
+        }
+      }),
     );
   }
 
-  await Promise.all([...new Set(before.flat())].map(copy));
+  await Promise.all([...new Set(partitions.flatMap(({ subscriptions }) => subscriptions))].map(copy));
   return doubtful;
 }
 
@@ -110,6 +163,11 @@ async function otherSubscriptions(
   { topic, admin, subscriptions = [] }: ResolvedProducerOptions,
   signal: AbortSignal,
 ): Promise<string[] | undefined> {
+  return (await listWith(admin, topic, signal))?.filter((one) => !subscriptions.some(({ name }) => name === one));
+}
+
+async function listWith(admin: Admin | undefined, topic: string, signal: AbortSignal): Promise<string[] | undefined> {
   const listed = admin && (await unlessAborted(admin.subscriptions.list(topic), signal).catch(() => undefined));
-  return listed?.filter((one) => !subscriptions.some(({ name }) => name === one));
+  signal.throwIfAborted();
+  return listed;
 }

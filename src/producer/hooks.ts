@@ -22,13 +22,12 @@ export type SendAttemptHook = (message: SentMessage) => void;
  * and only a consumer can create a subscription.
  */
 export interface SubscriptionHooks {
-  /**
-   * Rejects if the `subscriptions` option is not supported. Runs before the topic is created. Resolves with the names
-   * of the subscriptions that were found to exist already.
-   */
-  checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<ReadonlySet<string>>;
+  /** Rejects if the `subscriptions` option is not supported. Runs before the topic is created. */
+  checkSupport(options: ResolvedProducerOptions, signal: AbortSignal): Promise<void>;
+  /** Looks for the subscriptions while the producers are being created. Never rejects. */
+  findOnSeed(options: ResolvedProducerOptions, signal: AbortSignal): Promise<SeedFindings>;
   /** Creates the missing subscriptions listed in the `subscriptions` option. */
-  createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<void>;
+  createMissing(options: ResolvedProducerOptions, topic: ProducedTopic, timeoutMs: number): Promise<FirstSendChecks>;
   /** Called when a producer without the `subscriptions` option has created a reliable topic. */
   onTopicCreated(topic: string, partitions: number): void;
   /** Called when a producer queues its first message. */
@@ -41,6 +40,16 @@ export interface ProducedTopic {
   readonly partitions: number;
   /** Names of the topics and partitions that this client has just created. */
   readonly created: ReadonlySet<string>;
-  /** Subscriptions that `checkSupport` found to exist. Applies only to a non-partitioned topic. */
-  readonly confirmed: ReadonlySet<string>;
+  readonly seed: SeedFindings;
 }
+
+/** What a seed broker has reported about the subscriptions of a producer. */
+export interface SeedFindings {
+  /** The subscriptions that exist. Applies only to a non-partitioned topic. */
+  readonly existing: ReadonlySet<string>;
+  /** `false` if the broker does not serve the admin API on its client port (Danube 0.16 and earlier). */
+  readonly hasAdminApi: boolean;
+}
+
+/** Checks to run before the first message to a partition, by partition name. They never reject. */
+export type FirstSendChecks = ReadonlyMap<string, () => Promise<void>>;

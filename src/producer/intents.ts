@@ -5,33 +5,42 @@ import { directTarget } from "../cluster/connection-pool.ts";
 import { findShape } from "../cluster/find-shape.ts";
 import { recover } from "../cluster/recovery.ts";
 import { namesAtBrokers } from "../cluster/topic-shape.ts";
+import type { ClientContext } from "../context.ts";
+import { unlessAborted } from "../lib/single-flight.ts";
 import { dispatchOfIntent, type Intent } from "../protocol/dispatch.ts";
 import { isAnswer } from "../transport/call-failure.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
+import { checkPartition, checkShape } from "./topic-producers.ts";
 
 /**
  * Creates a missing topic, or its missing partitions, with an intent. This requires the admin API. The admin API is
  * called only if something is missing, so clients need no admin permission to use an existing topic.
+ * `validate` runs before the first creation, and can reject to prevent it.
  */
 export async function createWithIntent(
   cluster: Cluster,
   { topic, intent, partitions }: { topic: string; intent: Intent; partitions?: number | undefined },
   signal: AbortSignal,
+  validate?: () => Promise<void>,
 ): Promise<void> {
   const { seeds, brokers, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
   const instead = `the closest alternative is dispatch: "${dispatchOfIntent(intent)}"`;
   const judge = judgeFor({ name: `the intent "${intent}"`, instead });
+  const limits = { timeoutMs, signal, mayCreateTopic: true };
+  let validated: Promise<void> | undefined;
   // Create the highest-numbered partition first, because other clients derive the partition count from its index.
   for (const name of namesAtBrokers(topic, partitions).reverse()) {
     const create = (url: string) =>
-      brokers.unary(directTarget(url), createTopic, { name, intent }, { timeoutMs, signal }).catch((reason) => {
+      brokers.unary(directTarget(url), createTopic, { name, intent }, limits).catch((reason) => {
         // Ignore the error if another client created the topic first.
         if (!(isAnswer(reason) && reason.message.includes(`'${name}' already exists`))) {
           throw reason;
         }
       });
     if ((await findShape(cluster, name, signal)).kind === "none") {
-      await recover(() => seeds.ask(create), {
+      validated ??= validate?.();
+      await validated;
+      await recover(() => unlessAborted(seeds.ask(create), signal), {
         backoff,
         events,
         topic,
@@ -44,17 +53,24 @@ export async function createWithIntent(
 
 /** The `create: { intent }` step of `createProducer`: creates the topic, or its missing partitions. */
 export async function applyIntent(
-  cluster: Cluster,
-  { topic, partitions: requested, grow }: ResolvedProducerOptions,
+  context: ClientContext,
+  options: ResolvedProducerOptions,
   intent: Intent,
   signal: AbortSignal,
 ): Promise<void> {
+  const { cluster } = context;
+  const { topic, partitions } = options;
   const shape = await findShape(cluster, topic, signal);
-  if (shape.kind === "plain") {
-    return;
+  if (partitions !== undefined) {
+    checkShape(shape, options, partitions);
   }
-  // Fill in missing partitions here, because a producer would create them without the intent. The producer reports a
-  // partition count mismatch later.
-  const keepsCount = shape.kind === "partitioned" && !(grow && requested);
-  await createWithIntent(cluster, { topic, intent, partitions: keepsCount ? shape.partitions : requested }, signal);
+  if (shape.kind === "none") {
+    await createWithIntent(cluster, { topic, intent, partitions }, signal);
+  } else if (shape.kind === "partitioned") {
+    // Fill in missing partitions here, because a producer would create them without the intent. Brokers do not report
+    // the intent of a topic, so only the dispatch strategy that it implies can be validated.
+    await createWithIntent(cluster, { topic, intent, partitions: partitions ?? shape.partitions }, signal, () =>
+      checkPartition(context, options, shape.partitions - 1, signal),
+    );
+  }
 }

@@ -8,6 +8,7 @@ import { now } from "../lib/time.ts";
 import { prepare } from "../schema/encode.ts";
 import { newest } from "../wire/generation.ts";
 import { extendSubscriptions } from "./added-partitions.ts";
+import { withFirstSendCheck } from "./first-send.ts";
 import type { SubscriptionHooks } from "./hooks.ts";
 import { applyIntent } from "./intents.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
@@ -33,46 +34,68 @@ export function setUpProducer(
   hooks: SubscriptionHooks | undefined,
 ): Promise<TopicProducers> {
   const { cluster, protocol, registry } = context;
-  const { topic, schema, create, subscriptions, createTimeoutMs } = options;
+  const { topic, schema, subscriptions, createTimeoutMs } = options;
   const subscriber = subscriptions?.length ? requireConsumers(hooks) : undefined;
   const deadline = now() + createTimeoutMs;
 
   return cluster.creations.track(async (created) => {
-    let confirmed: ReadonlySet<string> = new Set();
-    const topicProducers = await withinTime(cluster, limitsOf(context, options), async (signal) => {
+    const { topicProducers, seed } = await withinTime(cluster, limitsOf(context, options), async (signal) => {
       await unlessAborted(prepare(schema), signal);
       if (schema.subject !== undefined && protocol.generation() === newest) {
         registry.resolver.prefetch(schema.subject, signal);
       }
+      const finding = subscriber?.findOnSeed(options, signal);
       if (subscriber) {
         void prefetchOwners(cluster, namesAtBrokers(topic, options.partitions), signal);
-        confirmed = await subscriber.checkSupport(options, signal);
+        await subscriber.checkSupport(options, signal);
       }
-      const existing = options.grow ? partitionCount(await findShape(cluster, topic, signal)) : 0;
-      if (create) {
-        await applyIntent(cluster, options, create.intent, signal);
-      }
-      const producers = await loadOrCreate(context, options, signal).catch((error) => {
+      const topicProducers = await setUpTopic(context, options, created, signal).catch((error) => {
         throw subscriber ? explainMismatch(error, topic) : error;
       });
-      if (existing > 0 && producers.partitions > existing) {
-        await extendSubscriptions(cluster, options, producers, existing, signal);
-      }
-      return producers;
+      return { topicProducers, seed: await finding };
     });
 
     const { partitions, all } = topicProducers;
-    if (subscriber) {
+    if (subscriber && seed) {
       const remainingMs = Math.max(1, Math.ceil(deadline - now()));
-      await subscriber.createMissing(options, { partitions, created, confirmed }, remainingMs).catch((error) => {
-        releaseTopicProducers(topicProducers);
-        throw error;
-      });
-    } else if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
+      const checks = await subscriber
+        .createMissing(options, { partitions, created, seed }, remainingMs)
+        .catch(releasing(topicProducers));
+      return { partitions, all: all.map((one) => withFirstSendCheck(one, checks.get(one.topic))) };
+    }
+    if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
       hooks?.onTopicCreated(topic, partitions);
     }
     return topicProducers;
   });
+}
+
+/** Creates the producers, and the topic or partitions that are missing. */
+async function setUpTopic(
+  context: SetupContext,
+  options: ResolvedProducerOptions,
+  created: ReadonlySet<string>,
+  signal: AbortSignal,
+): Promise<TopicProducers> {
+  const { cluster } = context;
+  const { topic, grow, create } = options;
+  const existing = grow ? partitionCount(await findShape(cluster, topic, signal)) : 0;
+  if (create) {
+    await applyIntent(context, options, create.intent, signal);
+  }
+  const producers = await loadOrCreate(context, options, signal);
+  if (existing > 0) {
+    await extendSubscriptions(cluster, options, producers, { existing, created }, signal).catch(releasing(producers));
+  }
+  return producers;
+}
+
+/** Returns a rejection handler that releases the producers and rethrows. */
+function releasing(topicProducers: TopicProducers): (error: unknown) => never {
+  return (error) => {
+    releaseTopicProducers(topicProducers);
+    throw error;
+  };
 }
 
 /** Creates a missing topic by creating a temporary producer, which is how brokers create topics without an intent. */

@@ -34,6 +34,17 @@ export async function createTopicProducers(
   }
 }
 
+/** Rejects if an existing partition does not accept the producer's dispatch strategy or schema. */
+export async function checkPartition(
+  context: ClientContext,
+  options: ResolvedProducerOptions,
+  partition: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const topicProducer = topicProducerFactory(context, options, [])({}, partition);
+  await topicProducer.get(signal).finally(topicProducer.leave);
+}
+
 /** Releases producers that will not be used. */
 export function releaseTopicProducers({ all }: Pick<TopicProducers, "all">): void {
   for (const topicProducer of all) {
@@ -118,12 +129,12 @@ async function attach(
   }
 
   async function attachPartitions(count: number, existing: number, owners: Promise<(Owner | undefined)[]>) {
-    // New partitions must use the same dispatch strategy as the existing ones. If a partition may be missing, create
-    // the producer of an existing partition first to find out the strategy.
-    const copiesDispatch = dispatch === undefined && existing > 0 && !(await owners).every((owner) => owner?.certain);
-    const known = copiesDispatch ? one({}, existing - 1) : undefined;
+    // A partition cannot be removed, so a missing one is created only after an existing one has accepted the dispatch
+    // strategy and the schema. That producer also reveals the strategy if none was requested.
+    const mayAdd = existing > 0 && !(await owners).every((owner) => owner?.certain);
+    const known = mayAdd ? one({}, existing - 1) : undefined;
     const like = await known?.get(signal);
-    if (like && !like.dispatchIsSure && count > existing) {
+    if (like && !like.dispatchIsSure && dispatch === undefined && count > existing) {
       const message = `cannot add partitions to ${topic}: Danube 0.4 does not report the dispatch strategy; set "dispatch"`;
       throw withDetails(new DanubeError("UNSUPPORTED", message), { options: ["dispatch"] });
     }
@@ -153,7 +164,8 @@ async function adoptPartitions(reason: unknown, queryShape: () => Promise<TopicS
   return partitionCount(shape);
 }
 
-function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
+/** Throws if the requested partition count conflicts with the existing topic. */
+export function checkShape(shape: TopicShape, { topic, grow }: ResolvedProducerOptions, partitions: number): void {
   if (shape.kind === "plain") {
     throw new DanubeError(
       "TOPIC_CONFLICT",
