@@ -6,15 +6,14 @@ import {
 import { atOwner } from "../cluster/at-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
-import { findShape } from "../cluster/find-shape.ts";
 import type { Owner } from "../cluster/ownership.ts";
-import { partitionCount } from "../cluster/topic-shape.ts";
 import { DanubeError, topicNotFound } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { type SingleFlight, singleFlight } from "../lib/single-flight.ts";
 import { now } from "../lib/time.ts";
 import type { Dispatch, ReliableDispatch } from "../protocol/dispatch.ts";
 import type { Codec } from "../schema/encode.ts";
+import { CallFailure } from "../transport/call-failure.ts";
 import type { Access } from "./access.ts";
 import type { CreateProducerCall } from "./create-producer-call.ts";
 import type { MessageAddress } from "./message-encoder.ts";
@@ -128,12 +127,7 @@ export function createTopicProducer(
 
   async function createOnOwner(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
     try {
-      if (options.mustExist && (await findShape(cluster, topic, signal)).kind === "none") {
-        throw topicNotFound(topic);
-      }
-      if (plain && !state.last && !owner.certain) {
-        await refusePartitions(signal);
-      }
+      await checkTopic(owner, signal);
       return owner.assigned
         ? await create(owner, signal)
         : await creations.attempt(topic, () => create(owner, signal), signal);
@@ -147,11 +141,23 @@ export function createTopicProducer(
     }
   }
 
-  /** Rejects if the topic exists with partitions. Without this check, Danube 0.6.1 and earlier create a duplicate. */
-  async function refusePartitions(signal: AbortSignal): Promise<void> {
-    const partitions = partitionCount(await currentShape(cluster, topic, options.shape, signal));
-    if (partitions > 0) {
-      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${partitions} partitions`);
+  /** Rejects if CreateProducer could create or load a topic that it must not. */
+  async function checkTopic({ assigned, certain }: Owner, signal: AbortSignal): Promise<void> {
+    const mayBePartitioned = plain && !state.last && !certain;
+    if (assigned && !mayBePartitioned && !options.mustExist) {
+      return;
+    }
+    const shape = await currentShape(cluster, topic, mayBePartitioned ? options.shape : undefined, signal);
+    if (shape.kind === "none" && options.mustExist) {
+      throw topicNotFound(topic);
+    }
+    if (shape.kind === "partitioned" && mayBePartitioned) {
+      // Danube 0.6.1 and earlier would create a second topic with the same name.
+      throw new DanubeError("TOPIC_CONFLICT", `${topic} already exists with ${shape.partitions} partitions`);
+    }
+    if (shape.kind === "plain" && !assigned) {
+      // The topic may be on its way to this very seed, which would then load it twice; see cluster/redirects.ts.
+      throw new CallFailure("refused", `${topic} exists, but no broker serves it`);
     }
   }
 
