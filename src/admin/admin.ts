@@ -28,7 +28,10 @@ export interface Admin {
   readonly bindings: AdminBindings;
   /** Creates authentication tokens for clients. */
   readonly tokens: AdminTokens;
-  /** Closes all connections. In-flight calls reject with `CLOSED`. Idempotent. */
+  /**
+   * Closes all connections. In-flight calls reject with `CLOSED`. Waits up to 5 s for a broker that is creating a
+   * topic. Idempotent.
+   */
   close(): Promise<void>;
   /** Calls `close()`. Supports `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -59,7 +62,8 @@ export interface AdminTopics {
   describe(topic: string): Promise<TopicDescription>;
   /**
    * Creates a topic. If a partitioned topic is incomplete, creates the missing partitions. Resolves with `false` if the
-   * topic already exists with the requested settings.
+   * topic already exists with the requested settings. Added partitions have no subscriptions; to grow a topic that is
+   * in use, call `createProducer` with `grow: true`.
    *
    * In a cluster, a new topic becomes available after about half a second. To attach a schema to the topic, call
    * `schemas.configureTopic` on the messaging client.

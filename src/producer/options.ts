@@ -80,7 +80,8 @@ export interface ProducerOptions<T = Payload> {
   partitions?: number | undefined;
   /**
    * Whether to add partitions if the existing topic has fewer than the `partitions` option specifies. Adding partitions
-   * changes the mapping of keys to partitions. Default: `false`.
+   * changes the mapping of keys to partitions. If the call fails midway, a retry completes the growth.
+   * Default: `false`.
    */
   grow?: boolean | undefined;
   /**

@@ -63,6 +63,13 @@ describe("a subscription that is blocked by another worker's acknowledgement", (
     expect(cluster.calls("ReportProgress")).toBe(before + 2);
   });
 
+  scenario("polls for cancellations less and less often", async (sim) => {
+    const { cluster } = await blocked(sim);
+    const before = cluster.calls("ExtendVisibility");
+    await sim.sleep(120_000);
+    expect(cluster.calls("ExtendVisibility") - before).toBeLessThan(10);
+  });
+
   scenario("cancel() aborts a job of the same process on a blocked subscription", async (sim) => {
     const { app, job, task } = await blocked(sim);
     const canceller = app.connect();

@@ -131,15 +131,24 @@ describe("Redirect responses", () => {
 describe("topic names with a common prefix", () => {
   const longer = `${topic}-eu`;
 
-  test("accepts a redirect immediately if the topic name is unambiguous", async () => {
+  test("accepts a redirect immediately for a topic that the client has just created", async () => {
     for (const answer of [redirectTo(c), notFound]) {
-      const { find, warnings } = lookupAmong({
-        [a]: says(redirectTo(c), [topic, "/default/other"]),
-        [c]: says(answer),
-      });
+      const { find, warnings } = lookupAmong(
+        { [a]: says(redirectTo(c), [topic, "/default/other"]), [c]: says(answer) },
+        { isJustCreated: () => true },
+      );
       expect((await find()).target.url).toBe(c);
       expect(warnings()).toEqual([]);
     }
+  });
+
+  test("accepts a redirect after two seconds if the topic name is unambiguous", async () => {
+    const { find, warnings } = lookupAmong({ [a]: says(redirectTo(c), [topic]), [c]: says(redirectTo(c)) });
+    const result = watch(find());
+    await vi.advanceTimersByTimeAsync(1_900);
+    expect(result.state).toBe("pending");
+    await vi.advanceTimersByTimeAsync(100);
+    expect([result.value, warnings()]).toMatchObject([{ target: { url: c }, certain: false }, []]);
   });
 
   test("polls all seed brokers if the topic name is ambiguous", async () => {

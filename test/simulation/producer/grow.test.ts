@@ -1,0 +1,123 @@
+import { describe, expect } from "vitest";
+import { numbered } from "../../contract/consumers/gather.ts";
+import { denied, setUp, texts, warningsOf } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { SimulatedCluster } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const billing = { topic, subscription: "billing" };
+const subscriptions = [{ name: "billing" }];
+const grown = { topic, partitions: 4, grow: true };
+const generations = ["0.15", "0.17", "0.19"] as const;
+
+const namesIn = (cluster: SimulatedCluster) => cluster.topics().map((one) => one.topic);
+
+describe.each(generations)("a rejected grow adds no partition (Danube %s)", (generation) => {
+  scenario.each([
+    ["reliable", "non-reliable"],
+    ["non-reliable", "reliable"],
+  ])("a %s topic, requested as %s", async (sim, actual, dispatch) => {
+    const { cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+    await cluster.createTopic(topic, { partitions: 2, dispatch: actual });
+    await expect(danube.createProducer({ ...grown, dispatch })).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
+    await sim.sleep(1_000);
+    expect(namesIn(cluster)).toHaveLength(2);
+    expect(await danube.createProducer({ ...grown, dispatch: actual })).toMatchObject({ partitions: 4 });
+  });
+
+  scenario("another schema", async (sim) => {
+    const { app, cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+    await danube.createProducer({ topic, partitions: 2, schema: app.modules.text("orders") });
+    const wrong = danube.createProducer({ ...grown, dispatch: "non-reliable", schema: app.modules.text("refunds") });
+    await expect(wrong).rejects.toMatchObject({ code: "SCHEMA_MISMATCH" });
+    await sim.sleep(1_000);
+    expect(namesIn(cluster)).toHaveLength(2);
+  });
+});
+
+scenario.each([
+  ["reliable", "realtime"],
+  ["non-reliable", "task_queue"],
+])("adds no partition to a %s topic with the intent %s", async (sim, dispatch, intent) => {
+  const { cluster, danube } = await setUp(sim, { brokers: 3 });
+  await cluster.createTopic(topic, { partitions: 2, dispatch });
+  const wrong = danube.createProducer({ ...grown, create: { intent } });
+  await expect(wrong).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
+  expect(namesIn(cluster)).toHaveLength(2);
+});
+
+scenario("does not fill a gap with a partition of another dispatch strategy", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+  await cluster.createTopic(`${topic}-part-1`);
+  const wrong = danube.createProducer({ topic, dispatch: "non-reliable" });
+  await expect(wrong).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
+  expect(namesIn(cluster)).toHaveLength(1);
+});
+
+describe("a retry completes an interrupted growth", () => {
+  scenario.each([
+    ["0.15", "Subscribe"],
+    ["0.17", "ListSubscriptions"],
+    ["0.19", "SeekSubscription"],
+    ["0.19", "SetSubscriptionFailurePolicy"],
+  ])("Danube %s, after %s has timed out", async (sim, generation, rpc) => {
+    const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
+    await cluster.createTopic(topic, { partitions: 2 });
+    await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 77_000 });
+    await (await danube.subscribe(billing)).close();
+    const options = generation === "0.15" ? { ...grown, subscriptions } : grown;
+
+    const heal = cluster.fault({ rpc, code: 14, message: "unavailable", times: 1_000 });
+    const interrupted = sim.spawn().connect();
+    await expect(interrupted.createProducer({ ...options, createTimeoutMs: 5_000 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+    });
+    await interrupted.close();
+    heal();
+
+    const { send } = await danube.createProducer(options);
+    await Promise.all(numbered(20).map((text) => send(text)));
+    expect((await texts(await danube.subscribe(billing), 20)).sort()).toEqual(numbered(20).sort());
+    expect(warningsOf(danube)).toEqual([]);
+    if (generation !== "0.15") {
+      const policy = await admin.subscriptions.failurePolicy(`${topic}-part-3`, "billing");
+      expect(policy).toMatchObject({ ackTimeoutMs: 77_000 });
+    }
+  });
+
+  scenario("delivers what another producer has sent to a new partition in the meantime", async (sim) => {
+    const { cluster, danube } = await setUp(sim);
+    await cluster.createTopic(topic, { partitions: 2 });
+    await (await danube.subscribe(billing)).close();
+    await cluster.createTopic(`${topic}-part-3`);
+    await cluster.publish(`${topic}-part-3`, "early");
+    await (await danube.createProducer({ ...grown, route: () => 2 })).send("late");
+    expect((await texts(await danube.subscribe(billing), 2)).sort()).toEqual(["early", "late"]);
+  });
+
+  scenario("names the subscriptions that Danube 0.15 cannot copy, if admin is set", async (sim) => {
+    const { app, cluster, danube, admin } = await setUp(sim, { generation: "0.15" });
+    await cluster.createTopic(topic, { partitions: 4 });
+    await (await danube.subscribe({ ...billing, partitions: [0, 1] })).close();
+    await danube.createProducer({ ...grown, admin });
+    expect(app.warnings()).toMatchObject([{ message: expect.stringContaining("the subscriptions billing may miss") }]);
+  });
+});
+
+scenario.each([...generations, "0.19 without ManageTopic"])(
+  "grow changes nothing in a complete topic, and does not warn (Danube %s)",
+  async (sim, version) => {
+    const generation = version.slice(0, 4) as (typeof generations)[number];
+    const { cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+    await cluster.createTopic(topic, { partitions: 4 });
+    await danube.subscribe(billing);
+    if (version !== generation) {
+      cluster.fault({ rpc: "ListSubscriptions", ...denied });
+    }
+    const writes = () =>
+      (["Subscribe", "SeekSubscription", "SetSubscriptionFailurePolicy"] as const).map((rpc) => cluster.calls(rpc));
+    const before = writes();
+    await danube.createProducer({ ...grown, subscriptions });
+    expect([writes(), warningsOf(danube)]).toEqual([before, []]);
+  },
+);
