@@ -90,6 +90,7 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
     status: pool.status,
     close() {
       closed = true;
+      creations.close();
       pool.close();
     },
   };

@@ -23,32 +23,41 @@ export interface UninterruptedCalls {
   run<T>(url: string, limits: { timeoutMs: number; signal?: AbortSignal | undefined }, start: Start<T>): Promise<T>;
   /** Waits for the calls in flight, for a few seconds at most. Returns a promise only if there are any. */
   finish(timeoutMs?: number): Promise<void> | undefined;
+  /** Cancels the calls in flight. */
+  close(): void;
 }
 
 export function createUninterruptedCalls(): UninterruptedCalls {
-  const inFlight = new Set<Promise<unknown>>();
+  const inFlight = new Map<AbortController, Promise<unknown>>();
   return {
     run: (url, { timeoutMs, signal }, start) =>
       new Promise((resolve, reject) => {
-        const unsent = new AbortController();
+        const canceled = new AbortController();
         let isSent = false;
-        const cancelUnsent = () => isSent || unsent.abort();
+        const cancelUnsent = () => isSent || canceled.abort();
         const stopListening = onAbort(signal, cancelUnsent);
         const stopTimer = expireAfter(timeoutMs, () => {
           reject(new CallFailure("deadline", `${url} did not respond in time`));
           cancelUnsent();
         });
-        const limits = { timeoutMs: Math.max(timeoutMs, brokerDeadlineMs), signal: unsent.signal };
-        const call: Promise<unknown> = start(limits, () => (isSent = true))
+        const limits = { timeoutMs: Math.max(timeoutMs, brokerDeadlineMs), signal: canceled.signal };
+        const call = start(limits, () => (isSent = true))
           .then(resolve, reject)
           .finally(() => {
-            inFlight.delete(call);
+            inFlight.delete(canceled);
             stopListening?.();
             stopTimer();
           });
-        inFlight.add(call);
+        inFlight.set(canceled, call);
       }),
     finish: (timeoutMs = closeMs) =>
-      inFlight.size > 0 && timeoutMs > 0 ? waitFor(Promise.all(inFlight), Math.min(closeMs, timeoutMs)) : undefined,
+      inFlight.size > 0 && timeoutMs > 0
+        ? waitFor(Promise.all(inFlight.values()), Math.min(closeMs, timeoutMs))
+        : undefined,
+    close() {
+      for (const canceled of inFlight.keys()) {
+        canceled.abort();
+      }
+    },
   };
 }

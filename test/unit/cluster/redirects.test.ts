@@ -248,10 +248,10 @@ describe("topic names with a common prefix", () => {
     ["/iot/temp/c", "/iot/temp"],
     ["/iot/temp/10", "/iot/temp/1"],
   ])("distinguishes topic %s from %s on brokers that cannot list a namespace", async (name, other) => {
-    const { find } = lookupAmong({
-      [a]: { ...says(redirectTo(c)), names: laterListing([name, other]) },
-      [c]: says(redirectTo(c)),
-    });
+    const { find } = lookupAmong(
+      { [a]: { ...says(redirectTo(c)), names: laterListing([name, other]) }, [c]: says(redirectTo(c)) },
+      { isJustCreated: () => true },
+    );
     // The name is unambiguous, so the lookup does not wait.
     expect((await find(name)).target.url).toBe(c);
   });
