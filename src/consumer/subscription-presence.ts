@@ -27,12 +27,12 @@ import { judgeConsumer } from "./consumer-errors.ts";
  * What the admin API reports about a subscription. `"listed"` means that it has neither a consumer nor a cursor: it may
  * be a new subscription, or only a failure policy, which retains no messages.
  */
-export type SubscriptionRecord = "exists" | "missing" | "listed";
+export type Presence = "exists" | "missing" | "listed";
 
 /** Queries about a subscription in the topic or partition `name`. */
 export interface PresenceQueries {
   /** Resolves with `undefined` if no admin API is available. */
-  record(name: string, subscription: string, signal: AbortSignal): Promise<SubscriptionRecord | undefined>;
+  record(name: string, subscription: string, signal: AbortSignal): Promise<Presence | undefined>;
   /** Whether the owner has loaded a subscription that may be blocked; `undefined` before Danube 0.10. */
   isLoaded(name: string, subscription: string, signal: AbortSignal): Promise<boolean | undefined>;
   /** Like `isLoaded`, for a subscription that can only be new. Waits for the response, however slow. */
@@ -60,7 +60,7 @@ export function createPresenceQueries(
 
   function askAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
     return unlessAborted(client.subscriptions.exists(name, subscription), signal).then(
-      (exists): SubscriptionRecord => (exists ? "exists" : "missing"),
+      (exists): Presence => (exists ? "exists" : "missing"),
       (error) => {
         signal.throwIfAborted();
         events.warn("ADMIN_FAILED", `${name}: failed to look up subscription ${subscription}: ${errorText(error)}`);
@@ -95,7 +95,7 @@ export function createPresenceQueries(
   };
 }
 
-async function recordOnOwner(ask: Ask, topic: string, subscription: string): Promise<SubscriptionRecord> {
+async function recordOnOwner(ask: Ask, topic: string, subscription: string): Promise<Presence> {
   const [{ subscriptions }, { consumerCount }] = await Promise.all([
     ask(listSubscriptions, { name: topic }),
     ask(explainConsumerStall, { topic, subscription }),
