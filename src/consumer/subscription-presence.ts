@@ -27,7 +27,7 @@ import { judgeConsumer } from "./consumer-errors.ts";
  * What the admin API reports about a subscription. `"listed"` means that it has neither a consumer nor a cursor: it may
  * be a new subscription, or only a failure policy, which retains no messages.
  */
-export type Presence = "exists" | "missing" | "listed";
+type Presence = "exists" | "missing" | "listed";
 
 /** Queries about a subscription in the topic or partition `name`. */
 export interface PresenceQueries {
