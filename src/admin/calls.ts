@@ -20,7 +20,7 @@ import type { CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { Unimplemented } from "../wire/code.ts";
 import type { Ask, RpcMethod } from "../wire/rpc.ts";
-import { adminAddressOf } from "./brokers.ts";
+import { adminAddressOf } from "./admin-address.ts";
 import { has, judgeAdmin } from "./errors.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 import { findOwnPort } from "./own-port.ts";

@@ -1,37 +1,48 @@
+import { topicLookup } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { sleep } from "../lib/sleep.ts";
-import { timeLimit } from "../lib/time-limit.ts";
-import type { DispatcherCall } from "./blocked-dispatcher.ts";
-import { hasSubscription } from "./known-subscription.ts";
+import { now } from "../lib/time.ts";
+import { isAnswer } from "../transport/call-failure.ts";
+import { type DispatcherCall, isTimeout } from "./blocked-dispatcher.ts";
+import { hasSubscription, noSubscription } from "./known-subscription.ts";
 
-const controlMs = 2_000;
-/** How much longer than the control call the subscription may take. */
-const graceMs = 1_000;
+/** The wait for the subscription, apart from the network. It is short, because a waiting Nack locks its topic. */
+const minWaitMs = 200;
+
+/** `"unknown"` means that another call, or the network, may have caused the delay. */
+export type CommandQueueState = "responsive" | "blocked" | "unknown";
 
 /**
- * Whether a subscription's command queue is full. Sends two Nacks that have no effect, one to the subscription and one
- * to a name that does not exist. If only the first hangs, the cause is neither the network nor a lock on the topic.
+ * Checks whether a subscription's command queue is full, with a Nack that has no effect. Nacks for a name that does not
+ * exist, just before and after, take the same lock but no queue. Rejects if the broker does not respond to those.
  */
-export async function isSubscriptionBlocked(
-  { brokers }: Cluster,
+export async function checkCommandQueue(
+  { brokers, attemptTimeoutMs }: Cluster,
   { target, topic, signal }: DispatcherCall,
   subscription: string,
-): Promise<boolean> {
-  const timeoutMs = controlMs + graceMs;
-  const limit = timeLimit(timeoutMs, signal);
-  const nack = (name: string) => hasSubscription(brokers, target, topic, name, { timeoutMs, signal: limit.signal });
-  async function outlastControl(): Promise<boolean> {
-    await nack(crypto.randomUUID());
-    await sleep(graceMs, limit.signal);
-    return !limit.signal.aborted;
-  }
+): Promise<CommandQueueState> {
+  const limits = { timeoutMs: attemptTimeoutMs, signal };
+  const timeControl = () => responseTime(hasSubscription(brokers, target, topic, noSubscription, limits));
+  const roundTripMs = await responseTime(brokers.unary(target, topicLookup, { topic }, limits));
+  const timeoutMs = Math.ceil(minWaitMs + 4 * roundTripMs);
+  const beforeMs = await timeControl();
   try {
-    return await Promise.race([nack(subscription).then(() => false), outlastControl()]);
-  } catch {
-    // The caller's next call fails in the same way, and reports the cause.
-    signal.throwIfAborted();
-    return false;
-  } finally {
-    limit.end();
+    await responseTime(hasSubscription(brokers, target, topic, subscription, { timeoutMs, signal }));
+    return "responsive";
+  } catch (reason) {
+    if (!isTimeout(reason) || signal.aborted) {
+      throw reason;
+    }
   }
+  return Math.max(beforeMs, await timeControl()) < timeoutMs / 3 ? "blocked" : "unknown";
+}
+
+/** Measures a call that has just been sent. An error from the broker counts as a response. */
+async function responseTime(call: Promise<unknown>): Promise<number> {
+  const startedAt = now();
+  await call.catch((reason) => {
+    if (isTimeout(reason) || !isAnswer(reason)) {
+      throw reason;
+    }
+  });
+  return now() - startedAt;
 }

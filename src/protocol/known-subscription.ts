@@ -14,7 +14,7 @@ import * as Code from "../wire/code.ts";
 /** An offset that no message has. */
 const noOffset = 2n ** 64n - 1n;
 /** A name that no subscription has. */
-const noSubscription = "danube-js: no subscription";
+export const noSubscription = "danube-js: no subscription";
 /** How long a Nack may take before the broker's responsiveness is checked. */
 const responseMs = 500;
 

@@ -76,7 +76,7 @@ export function messageCalls({ broker, shared, around }: MessageCallsOptions): R
     [sendMessage.path, unary("SendMessage", handleSend)],
     [ack.path, unary("Ack", handleAck)],
     [healthCheck.path, unary("HealthCheck", handleHealthCheck)],
-    [receiveMessages.path, ofGrpc(deliveries(broker, shared.version, around))],
+    [receiveMessages.path, ofGrpc(deliveries(broker, shared.version, shared.dispatch.faults, around))],
   ]);
 }
 

@@ -28,7 +28,7 @@ export interface TopicRecord {
   readonly accepted: AcceptedMessage[];
   /**
    * Failure policies by subscription name. Includes explicit policies, and the default policy of each other
-   * subscription that has had a consumer.
+   * subscription of a reliable topic that has had a consumer.
    */
   readonly policies: Map<string, KnownPolicy>;
   /**

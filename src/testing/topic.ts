@@ -110,7 +110,9 @@ export function loadTopic(record: TopicRecord, shared: Shared): Topic {
         reportLoss("cursor-is-stored-late", name, Number(log.cursors.get(name) ?? 0), Number(start));
       }
       const known = record.policies.get(name) ?? usualPolicy(shared, record, name);
-      record.policies.set(name, known);
+      if (record.reliable) {
+        record.policies.set(name, known);
+      }
       record.consumed.add(name);
       const subscription = record.reliable
         ? reliableSubscription({

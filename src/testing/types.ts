@@ -183,7 +183,8 @@ export interface WebOptions {
  * - `"key-shared-redelivers-late"`: a key-shared consumer that reopens its stream receives its unacknowledged messages
  *   only after the acknowledgement timeout.
  * - `"blocked-subscription-locks-topic"` (0.15 and earlier): an Ack, Nack or Subscribe call that waits for a blocked
- *   subscription delays the calls of the topic's producers and other subscriptions, until its client cancels it.
+ *   subscription delays the calls of the topic's producers and other subscriptions, until its client cancels it. A
+ *   consumer that leaves a blocked subscription and reconnects counts as connected from then on.
  * - `"canceled-creation-orphans-topic"`: if the CreateProducer call that creates a topic is canceled within 10 ms, the
  *   topic exists, but no broker serves it.
  */

@@ -1,6 +1,8 @@
 import type { Admin } from "../../src/entries/admin.ts";
 import type { Danube } from "../../src/entries/main.ts";
-import type { BrokerOptions } from "../../src/entries/testing.ts";
+import type { BrokerFault, BrokerOptions } from "../../src/entries/testing.ts";
+import { isWithin, type Version } from "../../src/protocol/features.ts";
+import { faultRanges } from "../../src/testing/broker-faults.ts";
 import { type Connection, connectionOver } from "../unit/support/grpc-consumers.ts";
 import type { Application } from "./harness/process.ts";
 import type { SimulatedCluster, Simulation } from "./harness/simulation.ts";
@@ -20,6 +22,11 @@ export async function setUp(sim: Simulation, options: BrokerOptions = {}): Promi
   const cluster = await sim.startCluster({ generation: "0.19", ...options });
   const app = sim.spawn();
   return { cluster, app, danube: app.connect(), admin: app.connectAdmin() };
+}
+
+/** Returns the bugs of a version, including those that the embedded broker emulates only by name. */
+export function allBugsOf(version: Version): BrokerFault[] {
+  return (Object.keys(faultRanges) as BrokerFault[]).filter((bug) => isWithin(version, faultRanges[bug]));
 }
 
 /** A timeout that expires before a stream renewal (25 s) or a redelivery (30 s) can hide a bug. */

@@ -1,5 +1,5 @@
 import type { Admin, BrokerSummary } from "../../admin/admin.ts";
-import { adminAddressOf } from "../../admin/brokers.ts";
+import { adminAddressOf } from "../../admin/admin-address.ts";
 import { DanubeError } from "../../errors.ts";
 
 /** The backlog of a subscription in one topic or partition. */

@@ -12,11 +12,11 @@ import { brokerUrlOf, targetKey } from "../../cluster/connection-pool.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { isSubscriptionBlocked } from "../../protocol/blocked-subscription.ts";
+import { checkCommandQueue } from "../../protocol/blocked-subscription.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { knowsKeyShared } from "../../protocol/key-shared.ts";
-import { hasSubscription } from "../../protocol/known-subscription.ts";
+import { hasSubscription, supportsNack } from "../../protocol/known-subscription.ts";
 import { knowsExtendVisibility } from "../../protocol/knows-extend-visibility.ts";
 import { hasConnectedConsumer, positionOf } from "../../protocol/subscription-queries.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
@@ -115,9 +115,9 @@ class BrokerDriver implements Driver {
     return hasSubscription(this.#cluster.brokers, target, topicName, subscription, this.#limits(signal));
   }
 
-  isBlocked({ target }: Owner, signal: AbortSignal) {
+  commandQueue({ target }: Owner, signal: AbortSignal) {
     const { topicName: topic, subscription } = this.session.options;
-    return isSubscriptionBlocked(this.#cluster, { target, topic, signal }, subscription);
+    return checkCommandQueue(this.#cluster, { target, topic, signal }, subscription);
   }
 
   async isReliable({ target }: Owner, signal: AbortSignal) {
@@ -131,7 +131,7 @@ class BrokerDriver implements Driver {
 
   async knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
     return call === "Nack"
-      ? (await this.isLoaded(owner, signal)) !== undefined
+      ? supportsNack(this.#cluster.brokers, owner.target, this.session.options.topicName, this.#limits(signal))
       : knowsExtendVisibility(this.#cluster.brokers, owner.target, this.#limits(signal));
   }
 

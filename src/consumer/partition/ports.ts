@@ -6,6 +6,7 @@ import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import type { EndSignal } from "../../lib/end-signal.ts";
 import type { KeyedLock } from "../../lib/keyed-lock.ts";
+import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
 import type { LeaseAnswer } from "../../protocol/extend-visibility.ts";
 import type { SubscriptionType } from "../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
@@ -22,6 +23,11 @@ export interface PartitionConsumer {
   /** Opens the stream, and reopens it as needed until `close`. Resolves when the first stream is open. */
   open(signal: AbortSignal): Promise<void>;
   status(): SubscribedPartition;
+  /**
+   * The time since which the consumer has had a stream, or `undefined` if it has none. Replacing or suspending its own
+   * stream does not count as an interruption.
+   */
+  receivingSince(): number | undefined;
   /** Whether the delivery window appears to be full. */
   isFull(): boolean;
   /** Returns the messages that fill the window if it has been stalled for `ms`, otherwise an empty array. */
@@ -123,8 +129,8 @@ export interface Driver extends JoinCalls {
    * versions before 0.10.
    */
   isLoaded(owner: Owner, signal: AbortSignal): Promise<boolean | undefined>;
-  /** Whether the subscription accepts no commands, although the rest of its topic does. */
-  isBlocked(owner: Owner, signal: AbortSignal): Promise<boolean>;
+  /** Checks whether the subscription accepts commands. */
+  commandQueue(owner: Owner, signal: AbortSignal): Promise<CommandQueueState>;
   isReliable(owner: Owner, signal: AbortSignal): Promise<boolean>;
   /**
    * Fetches the topic's next offset and the subscription's backlog. Resolves with `undefined` if this client cannot

@@ -40,6 +40,7 @@ export class Session implements PartitionConsumer, SessionView {
   /** The stream whose end triggers recovery. Set to `stream` once the attempt that opened it has completed. */
   #kept: ConsumerStream | undefined;
   #openedAt = 0;
+  #receivingSince = 0;
   #losses = 0;
   #trouble: { error: DanubeError; since: number } | undefined;
   #overlapping: Promise<ConsumerStream | undefined> | undefined;
@@ -77,6 +78,11 @@ export class Session implements PartitionConsumer, SessionView {
       oldestMs: open[0]?.source.isReliable() ? Math.round(now() - oldestAt) : undefined,
       error: this.#trouble?.error,
     };
+  }
+
+  receivingSince(): number | undefined {
+    const end = this.stream?.result?.why;
+    return this.#state === "attached" && (!end || end === "renew") ? this.#receivingSince : undefined;
   }
 
   isFull(): boolean {
@@ -146,6 +152,9 @@ export class Session implements PartitionConsumer, SessionView {
     if (isSame && this.stream?.result?.why === "ended") {
       // Another consumer with this name has had the stream, and may have handled some messages.
       this.messages?.gaps?.restartWindow();
+    }
+    if (!isSame || this.stream?.result?.why !== "renew") {
+      this.#receivingSince = now();
     }
     this.stream = opened;
     this.#openedAt = now();
@@ -262,12 +271,11 @@ export class Session implements PartitionConsumer, SessionView {
   #attach(signal: AbortSignal): Promise<ConsumerStream> {
     const attach = (calls: JoinCalls, signal: AbortSignal) => {
       const join = async (owner: Owner) => {
-        let reused: ConsumerRef | undefined;
         for (const rule of this.#rules.filter((rule) => rule.beforeSubscribe)) {
-          reused ??= await rule.beforeSubscribe?.(this, owner, signal);
+          await rule.beforeSubscribe?.(this, owner, signal);
         }
         return this.#named(signal, async (name) =>
-          calls.receive(reused ?? (await calls.subscribe(owner, name, signal)), this, signal),
+          calls.receive(await calls.subscribe(owner, name, signal), this, signal),
         );
       };
       return this.driver.atOwner(join, signal);

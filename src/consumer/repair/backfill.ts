@@ -50,18 +50,15 @@ export class Backfill {
     }
   }
 
-  /**
-   * Runs `resubscribe`, and then delivers the undelivered messages ahead of the subscription's new ones.
-   */
-  async deliver(
-    undelivered: UndeliveredMessages,
-    resubscribe: () => Promise<unknown>,
-    closing: AbortSignal,
-  ): Promise<Backfilled> {
-    const held: Delivery[] = [];
-    this.#held = held;
-    await resubscribe();
-    const messages = await whenCaughtUp(undelivered, held, closing);
+  /** Holds back the subscription's deliveries until `release`. */
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  /** Delivers the undelivered messages, ahead of those that were held back. */
+  async deliver(undelivered: UndeliveredMessages, closing: AbortSignal): Promise<Backfilled> {
+    this.#held ??= [];
+    const messages = await whenCaughtUp(undelivered, this.#held, closing);
     const firstOffset = this.#nextOffset ?? Number.NaN;
     const isComplete = messages.length > 0 && messages.every(({ message }, i) => offsetOf(message) === firstOffset + i);
     const { evicted } = undelivered;
@@ -71,11 +68,16 @@ export class Backfill {
       this.#nextOffset = offsetOf(message) + 1;
       this.#ledger.receive(message, 0);
     }
+    this.release();
+    return { count: messages.length, isComplete, evicted };
+  }
+
+  release(): void {
+    const held = this.#held ?? [];
     this.#held = undefined;
     for (const delivery of held) {
       this.onDelivery(delivery);
     }
-    return { count: messages.length, isComplete, evicted };
   }
 
   isHolding(): boolean {

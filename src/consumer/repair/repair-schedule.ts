@@ -1,17 +1,19 @@
 import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
+import type { CommandQueueState } from "../../protocol/blocked-subscription.ts";
 import type { StallEvidence } from "./stall-evidence.ts";
 
 /** The actions on a subscription that may have stalled. */
 export interface Repairable {
-  /** Closes the consumer's stream for `ms` milliseconds, and reopens it. */
+  /** Closes the consumer's stream for `ms` milliseconds, and reopens it unless the subscription is blocked. */
   disconnect(ms: number): Promise<void>;
   /** Like `disconnect`, but makes one attempt to delete the subscription, and recreates it if that succeeds. */
   recreate(ms: number): Promise<void>;
   /** Reads what `recreate` must restore. Rejects if the admin API is unavailable. */
   prepare(): Promise<unknown>;
-  isBlocked(signal: AbortSignal): Promise<boolean>;
+  /** Never rejects. */
+  commandQueue(): Promise<CommandQueueState>;
   /** Makes a round trip to the broker, after the consumer's pending calls. */
   ping(signal: AbortSignal): Promise<unknown>;
 }
@@ -22,12 +24,13 @@ const deliveryMs = 1_000;
 const maxPingMs = 1_000;
 /** The length of a round. It covers the admin calls and the clock skew between replicas. */
 const roundMs = 2_000;
-/** The intervals between rounds. The short one applies for `urgentMs` after a reload, and divides the long one. */
+/** The intervals between rounds. The short one applies at first if the consumer has a full view, and divides the other. */
 const shortIntervalMs = 5_000;
 const longIntervalMs = 60_000;
-const urgentMs = 60_000;
 /** How late a replica may join a round. */
 const joinMs = 500;
+/** How often a subscription must be found blocked after a publish, which would have woken a working one. */
+const minBlockedChecks = 2;
 /** The silence after which a subscription that could not be recreated is reported. */
 const overdueMs = 15_000;
 
@@ -37,14 +40,16 @@ const overdueMs = 15_000;
  * Brokers refuse the deletion while any consumer is connected, which is the proof that no other consumer holds the
  * missing messages. Each attempt is therefore a single call: a retry could succeed just because a busy consumer has
  * left. For the replicas of a dead subscription to be disconnected at the same time, further attempts take place in
- * rounds, which start at multiples of an interval on the wall clock.
+ * rounds, which start at multiples of an interval on the wall clock. A blocked subscription needs no rounds, because
+ * its consumers stay disconnected.
  */
 export class RepairSchedule {
   readonly #evidence: StallEvidence;
   readonly #subscription: Repairable;
-  #blockCheckedAt = Number.NEGATIVE_INFINITY;
+  #blockedChecks = 0;
+  #checkedAt = 0;
   #reopenedAt = Number.NEGATIVE_INFINITY;
-  #attemptedAt = Number.NEGATIVE_INFINITY;
+  #attemptedAt = 0;
 
   constructor(evidence: StallEvidence, subscription: Repairable) {
     this.#evidence = evidence;
@@ -53,42 +58,61 @@ export class RepairSchedule {
 
   /** Whether an attempt has failed and the subscription is still silent. A busy replica alone is no reason to warn. */
   isOverdue(): boolean {
-    const evidence = this.#evidence;
-    return (evidence.hasSeenReload || evidence.isBlocked) && this.#hasAttempted() && evidence.idleMs() >= overdueMs;
+    return this.#evidence.hasSeenReload && this.#hasAttempted() && this.#evidence.idleMs() >= overdueMs;
+  }
+
+  /** Called whenever the disconnected consumer finds the subscription blocked. */
+  onBlocked(): void {
+    if (this.#evidence.hasOverdueMessage(this.#attemptedAt)) {
+      this.#blockedChecks++;
+    }
+  }
+
+  async tickWhileBlocked(signal: AbortSignal): Promise<void> {
+    if (this.#blockedChecks >= minBlockedChecks) {
+      await unlessAborted(this.#subscription.prepare(), signal);
+      await this.#attempt(0, signal);
+    }
   }
 
   async tick(signal: AbortSignal): Promise<void> {
+    this.#blockedChecks = 0;
     const state = this.#evidence.state();
-    if (state !== "stalled" && !this.#evidence.isBlocked && this.#evidence.hasMissingSince(this.#blockCheckedAt)) {
-      // A blocked subscription soon blocks its topic, so the other evidence may never be complete.
-      this.#blockCheckedAt = now();
-      this.#evidence.isBlocked = await this.#subscription.isBlocked(signal);
-      return;
-    }
-    if (state === "none") {
-      return;
-    }
-    if (state === "stalled" && this.#reopenedAt < this.#evidence.silentSince()) {
+    if (state === "stalled" && this.#reopenedAt < this.#evidence.silentSince) {
       // A new stream replaces a frozen one, and makes the broker redeliver what it has sent to this consumer.
       return this.#disconnect(0, signal);
     }
     const isRound = Date.now() % this.#intervalMs() < joinMs;
     // After a refusal, only a message that has gone missing since is new evidence.
-    const hasEvidence = state === "stalled" && this.#evidence.hasMissingSince(this.#attemptedAt);
+    const hasEvidence = state === "stalled" && this.#evidence.hasMissedMessage(this.#attemptedAt);
     if (hasEvidence && (isRound || !this.#hasAttempted()) && (await this.#isStillStalled(signal))) {
-      this.#attemptedAt = now();
-      await this.#subscription.recreate(roundMs);
-      await sleep(deliveryMs, signal);
-    } else if (isRound && !signal.aborted) {
+      await this.#attempt(roundMs, signal);
+    } else if (state !== "none" && isRound) {
       // Let another replica delete the subscription.
       await this.#disconnect(roundMs, signal);
+    } else if (this.#evidence.hasMissedMessage(this.#checkedAt)) {
+      // A blocked subscription soon blocks its topic, so the other evidence may never be complete.
+      this.#checkedAt = now();
+      if ((await this.#subscription.commandQueue()) !== "responsive") {
+        await this.#disconnect(0, signal);
+      }
     }
   }
 
-  async #disconnect(ms: number, signal: AbortSignal): Promise<void> {
-    await this.#subscription.disconnect(ms);
-    this.#reopenedAt = now();
+  async #attempt(ms: number, signal: AbortSignal): Promise<void> {
+    this.#attemptedAt = now();
+    this.#blockedChecks = 0;
+    await this.#subscription.recreate(ms);
     await sleep(deliveryMs, signal);
+  }
+
+  async #disconnect(ms: number, signal: AbortSignal): Promise<void> {
+    // A message may have arrived during the caller's checks.
+    if (!signal.aborted && this.#evidence.hasMissedMessage(0)) {
+      await this.#subscription.disconnect(ms);
+      this.#reopenedAt = now();
+      await sleep(deliveryMs, signal);
+    }
   }
 
   async #isStillStalled(signal: AbortSignal): Promise<boolean> {
@@ -102,10 +126,11 @@ export class RepairSchedule {
   }
 
   #hasAttempted(): boolean {
-    return this.#attemptedAt > this.#evidence.silentSince();
+    return this.#attemptedAt > this.#evidence.silentSince;
   }
 
   #intervalMs(): number {
-    return this.#evidence.hasFullView() && this.#evidence.idleMs() < urgentMs ? shortIntervalMs : longIntervalMs;
+    const isUrgent = this.#evidence.hasFullView() && this.#evidence.idleMs() < longIntervalMs;
+    return isUrgent ? shortIntervalMs : longIntervalMs;
   }
 }

@@ -5,12 +5,12 @@ import { untilAborted } from "../../lib/on-abort.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { isSubscriptionBlocked } from "../../protocol/blocked-subscription.ts";
+import { type CommandQueueState, checkCommandQueue } from "../../protocol/blocked-subscription.ts";
 import type { Delivery } from "../delivery.ts";
 import { endedMs } from "../partition/consumer-stream.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
-import { Backfill, type Backfilled } from "./backfill.ts";
+import { Backfill } from "./backfill.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { reportRenewal } from "./report-renewal.ts";
 import { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
@@ -41,9 +41,10 @@ export function createRepairedConsumer(
   const watcher = new SubscriptionWatcher(context, policy, {
     consumer: () => consumer,
     prepare: () => policy.refresh(),
-    isBlocked,
+    isRepairing: () => backfill.isHolding(),
+    commandQueue,
     ping,
-    disconnect,
+    disconnect: (ms) => reconnect(ms),
     recreate,
   });
   const own: PartitionOptions = {
@@ -52,11 +53,16 @@ export function createRepairedConsumer(
     get ackTimeoutMs() {
       return policy.ackTimeoutMs();
     },
-    beforeSubscribe: async (owner, signal) =>
-      backfill.isHolding() ? undefined : watcher.beforeSubscribe(owner, signal),
+    beforeSubscribe: (owner, signal) => watcher.beforeSubscribe(owner, signal),
     listener: { onDelivery, onSettled: (delivery) => backfill.onSettled(delivery), onEvent },
   };
   let consumer = createPartitionConsumer(cluster, own);
+  /**
+   * Who has deleted the subscription, or is about to. Every replica delivers its own backfill, because the witness of
+   * the one that deletes may have started later.
+   */
+  let deletedBy: "this process" | "another" | undefined;
+  let finishing: Promise<void> | undefined;
 
   function onDelivery(delivery: Delivery): void {
     if (!backfill.isHolding()) {
@@ -68,10 +74,16 @@ export function createRepairedConsumer(
   function onEvent(event: PartitionEvent): void {
     // A key-shared consumer legitimately receives nothing while no message matches its keys.
     const isWatched = options.type !== "key-shared" && !closing.signal.aborted;
-    if (event.type === "attached" && isWatched) {
-      watcher.onAttached(event.isNewConsumer);
+    if (event.type === "attached") {
+      if (isWatched) {
+        watcher.onAttached(event.isNewConsumer);
+      }
+      finishing ??= finishRepair().finally(() => (finishing = undefined));
     } else if (event.type === "blocked" && isWatched) {
-      watcher.onBlocked();
+      backfill.hold();
+      if (watcher.onBlocked()) {
+        deletedBy ??= "another";
+      }
     } else if (event.type === "standby") {
       void watcher.stop();
     } else if (event.type === "missed" && sharedStorage) {
@@ -80,9 +92,24 @@ export function createRepairedConsumer(
     listener.onEvent?.(event);
   }
 
-  async function isBlocked(signal: AbortSignal): Promise<boolean> {
-    const { target } = await cluster.ownership.owner(topic, signal);
-    return isSubscriptionBlocked(cluster, { target, topic, signal }, subscription);
+  async function finishRepair(): Promise<void> {
+    if (!deletedBy) {
+      return backfill.release();
+    }
+    const backfilled = await backfill.deliver(watcher.undelivered, closing.signal);
+    if (deletedBy === "this process") {
+      reportRenewal(context, backfilled);
+    }
+    deletedBy = undefined;
+    watcher.onReplaced();
+  }
+
+  async function commandQueue(): Promise<CommandQueueState> {
+    const { signal } = closing;
+    return cluster.ownership
+      .owner(topic, signal)
+      .then(({ target }) => checkCommandQueue(cluster, { target, topic, signal }, subscription))
+      .catch(() => "unknown");
   }
 
   async function ping(signal: AbortSignal): Promise<void> {
@@ -90,33 +117,48 @@ export function createRepairedConsumer(
     await needsRepairs(context, signal);
   }
 
-  async function disconnect(ms: number): Promise<void> {
-    await consumer.flush();
-    const limit = timeLimit(ms, closing.signal);
-    const isKept = await consumer.suspend(limit.signal);
-    limit.end();
-    if (!isKept) {
+  /** Closes the stream for `ms` milliseconds. If `deleted` aborts first, leaves the next step to the caller. */
+  async function reconnect(ms: number, deleted?: AbortSignal): Promise<void> {
+    const resume = new AbortController();
+    const suspended = consumer.suspend(resume.signal);
+    const limit = timeLimit(Math.max(ms, endedMs), closing.signal, deleted);
+    await untilAborted(limit.signal).then(limit.end);
+    const isDeleted = deleted?.aborted === true;
+    // A broker never notices that a consumer leaves a blocked subscription for the second time, and then refuses to
+    // delete it. A new session waits instead of reconnecting.
+    const mayResume = !isDeleted && (await commandQueue()) === "responsive";
+    if (!mayResume) {
+      await consumer.close();
+    }
+    resume.abort();
+    const isForgotten = !(await suspended);
+    if (isForgotten) {
+      deletedBy ??= "another";
+    }
+    if (!isDeleted && (isForgotten || !mayResume)) {
       await replaceConsumer();
     }
   }
 
   async function recreate(ms: number): Promise<void> {
+    const isConnected = !backfill.isHolding();
+    const deleted = new AbortController();
     // The consumer reconnects on time even if the admin API is slow, so that the broker refuses a late request.
-    const limit = timeLimit(ms, closing.signal);
-    const suspended = consumer.suspend(limit.signal);
+    const reconnected = isConnected && reconnect(ms, deleted.signal);
     const outcome = await unsubscribe();
     if (outcome === "deleted") {
-      watcher.onDeleted();
-      await consumer.close();
+      deleted.abort();
     }
-    const isKept = await suspended;
-    limit.end();
+    await reconnected;
     if (outcome === "deleted") {
-      reportRenewal(context, await replaceConsumer());
-    } else if (!isKept || (outcome === "unknown" && closing.signal.aborted)) {
+      deletedBy = "this process";
+      watcher.onDeleted();
       await replaceConsumer();
-    } else if (outcome === "unknown" && watcher.hasFullView()) {
-      await backfill.deliver(watcher.undelivered, async () => {}, closing.signal);
+    } else if (outcome === "unknown" && closing.signal.aborted) {
+      deletedBy ??= "another";
+      await replaceConsumer();
+    } else if (outcome === "unknown" && !backfill.isHolding() && watcher.hasFullView()) {
+      await backfill.deliver(watcher.undelivered, closing.signal);
     }
   }
 
@@ -135,30 +177,27 @@ export function createRepairedConsumer(
     }
   }
 
-  /**
-   * Subscribes again after this process or another replica has deleted the subscription. Every replica delivers its own
-   * backfill, because the witness of the one that succeeded may have started later.
-   */
-  async function replaceConsumer(): Promise<Backfilled> {
-    const backfilled = await backfill.deliver(watcher.undelivered, resubscribe, closing.signal);
-    watcher.onReplaced();
-    return backfilled;
-  }
-
-  /** Runs even during shutdown, because the application would otherwise miss all messages until its next start. */
-  async function resubscribe(): Promise<void> {
-    await consumer.close();
-    await policy.restore().catch((error) => failed(`set the failure policy of subscription ${subscription}`, error));
+  /** Recreates a deleted subscription even during shutdown, or it would miss all messages until the next start. */
+  async function replaceConsumer(): Promise<void> {
+    await Promise.all([consumer.close(), finishing]);
+    if (closing.signal.aborted && !deletedBy) {
+      return;
+    }
+    backfill.hold();
+    if (deletedBy) {
+      await policy.restore().catch((error) => failed(`set the failure policy of subscription ${subscription}`, error));
+    }
     const limit = closing.signal.aborted ? timeLimit(lastMs) : undefined;
     consumer = createPartitionConsumer(cluster, own);
     try {
       await consumer.open(limit?.signal ?? closing.signal).finally(limit?.end);
     } catch (error) {
       if (!limit && closing.signal.aborted) {
-        return resubscribe();
+        return replaceConsumer();
       }
       listener.onEvent?.({ type: "failed", error: error as DanubeError });
     }
+    await finishing;
   }
 
   return {
@@ -173,6 +212,7 @@ export function createRepairedConsumer(
     blockingFor: (ms) => consumer.blockingFor(ms),
     suspicions: () => watcher.suspicions(),
     flush: () => consumer.flush(),
+    receivingSince: () => consumer.receivingSince(),
     suspend: (resumed) => consumer.suspend(resumed),
     leave(resumed, isBusy) {
       watcher.pauseUntil(resumed);
@@ -182,7 +222,7 @@ export function createRepairedConsumer(
       closing.abort();
       await Promise.all([watcher.stop(), consumer.close()]);
       // A repair may have created a new consumer in the meantime.
-      await consumer.close();
+      await Promise.all([consumer.close(), finishing]);
       backfill.close();
     },
   };

@@ -26,26 +26,27 @@ export type StallState = "none" | "suspected" | "stalled";
 export class StallEvidence {
   /** Whether the topic is known to have moved or failed over. */
   hasSeenReload = false;
-  /** Whether the subscription accepted no commands after a publish, which would have woken a working one. */
-  isBlocked = false;
+  /** The time of the latest delivery or reload. */
+  silentSince: number = now();
   readonly #isExclusive: boolean;
   readonly #undelivered: UndeliveredMessages;
-  readonly #isReady: () => boolean;
+  readonly #readySince: () => number | undefined;
   /** Whether the consumer has received nothing since it saw the topic reload. */
   #isSilentSinceReload = false;
   #isFirstConsumer = false;
   /** The largest step between offsets. Brokers serve consumers in turn, so it estimates the number of consumers. */
   #largestStep = 0;
   #lastOffset: number | undefined;
-  #silentSince = now();
-  #attachedAt = now();
-  #idleSince = now();
+  #busyAt = now();
 
-  /** @param isReady Whether the consumer is waiting for messages, rather than paused, reconnecting or busy. */
-  constructor(isExclusive: boolean, undelivered: UndeliveredMessages, isReady: () => boolean) {
+  /**
+   * @param readySince Returns the time since which the consumer has had its stream, or `undefined` if it has none, is
+   *   paused, or has unacknowledged messages.
+   */
+  constructor(isExclusive: boolean, undelivered: UndeliveredMessages, readySince: () => number | undefined) {
     this.#isExclusive = isExclusive;
     this.#undelivered = undelivered;
-    this.#isReady = isReady;
+    this.#readySince = readySince;
   }
 
   /** Called before Subscribe if the subscription has had no consumer since the topic was loaded. */
@@ -57,13 +58,7 @@ export class StallEvidence {
   onReload(): void {
     this.hasSeenReload = true;
     this.#isSilentSinceReload = true;
-    this.#silentSince = now();
-  }
-
-  onAttached(): void {
-    this.isBlocked = false;
-    this.#attachedAt = now();
-    this.#idleSince = now();
+    this.silentSince = now();
   }
 
   onDelivery({ message }: Delivery): void {
@@ -77,50 +72,52 @@ export class StallEvidence {
   onProgress(): void {
     this.#isSilentSinceReload = false;
     this.#isFirstConsumer = false;
-    this.#silentSince = now();
-    this.onAttached();
+    this.silentSince = now();
   }
 
-  /** Whether a message that the witness received after `time` is overdue. */
-  hasMissingSince(time: number): boolean {
-    // Other consumers may have handled everything while this one was reconnecting.
-    const first = this.#undelivered.all().find(({ sentAt }) => sentAt > time && sentAt >= this.#attachedAt);
-    return first !== undefined && Math.min(this.idleMs(), now() - first.sentAt) >= maxSkewMs;
-  }
-
-  /** The time of the latest delivery or reload. */
-  silentSince(): number {
-    return this.#silentSince;
-  }
-
-  /** How long the consumer has been waiting for a message, as far as the calls of `state` show. */
+  /** How long the consumer has been waiting for a message. Must be called regularly, to notice when it is busy. */
   idleMs(): number {
-    return now() - this.#idleSince;
+    const readySince = this.#readySince();
+    if (readySince === undefined) {
+      this.#busyAt = now();
+    }
+    return now() - Math.max(readySince ?? 0, this.#busyAt, this.silentSince);
+  }
+
+  /** Whether the witness received a message after `time` that the subscription should have delivered by now. */
+  hasOverdueMessage(time: number): boolean {
+    return this.#missing().some(({ sentAt }) => sentAt > time && now() - sentAt >= maxSkewMs);
+  }
+
+  /** Like `hasOverdueMessage`, but only if the consumer was connected then, and has been ready for it. */
+  hasMissedMessage(time: number): boolean {
+    // While this consumer was reconnecting, others may have handled everything.
+    return this.idleMs() >= maxSkewMs && this.hasOverdueMessage(Math.max(time, this.#readySince() ?? now()));
   }
 
   /** Whether other consumers cannot have filled the subscription's window without this consumer noticing. */
   hasFullView(): boolean {
-    return this.#isExclusive || this.isBlocked || this.#isSilentSinceReload || this.#largestStep === 1;
+    return this.#isExclusive || this.#isSilentSinceReload || this.#largestStep === 1;
   }
 
   state(): StallState {
-    if (!this.#isReady()) {
-      this.#idleSince = now();
+    if (!this.hasMissedMessage(0)) {
       return "none";
     }
-    const missing = this.#undelivered.all().filter(({ sentAt }) => sentAt >= this.#silentSince);
+    const missing = this.#missing();
     const missingMs = Math.min(this.idleMs(), now() - (missing[0]?.sentAt ?? now()));
-    if (!this.hasMissingSince(Number.NEGATIVE_INFINITY) || (!this.hasFullView() && missingMs < busyNeighborMs)) {
-      return "none";
-    }
-    if (missing.length >= this.#minMissing()) {
+    if (missing.length >= this.#minMissing() && (this.hasFullView() || missingMs >= busyNeighborMs)) {
       return "stalled";
     }
     return this.#isSilentSinceReload ? "suspected" : "none";
   }
 
+  #missing(): Delivery[] {
+    return this.#undelivered.all().filter(({ sentAt }) => sentAt >= this.silentSince);
+  }
+
   #minMissing(): number {
-    if (this.#isExclusive || this.isBlocked) {
+    if (this.#isExclusive) {
       return 1;
     }
     if (this.#isFirstConsumer || this.#largestStep === 1) {

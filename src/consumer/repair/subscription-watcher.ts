@@ -1,10 +1,10 @@
 import type { Owner } from "../../cluster/ownership.ts";
 import { isDanubeError } from "../../errors.ts";
+import { untilAborted } from "../../lib/on-abort.ts";
 import { unlessAborted } from "../../lib/single-flight.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
-import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
-import { hasSubscription } from "../../protocol/known-subscription.ts";
+import { probeSubscription } from "../../protocol/known-subscription.ts";
 import type { Delivery } from "../delivery.ts";
 import type { PartitionConsumer, Suspicion } from "../partition/ports.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
@@ -22,14 +22,16 @@ const minDeliveries = 50;
  * brokers two writes.
  */
 const reopenMs = 2_000;
-/** The maximum time by which each preparatory step delays Subscribe. */
-const stepMs = 1_500;
+/** The maximum time by which the witness and the admin API delay Subscribe. */
+const prepareMs = 1_500;
 const firstRetryMs = 2_000;
 const maxRetryMs = 60_000;
 
 export interface WatchedSubscription extends Repairable {
   /** Returns the subscription's current consumer, which changes after a repair. */
   consumer(): PartitionConsumer;
+  /** Whether the subscription is blocked or being replaced. */
+  isRepairing(): boolean;
 }
 
 /** Compares a subscription with a witness whenever it may have stopped delivering, and starts its repair. */
@@ -52,8 +54,11 @@ export class SubscriptionWatcher {
     this.#policy = policy;
     this.#watched = watched;
     this.#witness = new Witness(context, (delivery) => this.undelivered.onWitnessed(delivery));
-    this.#evidence = new StallEvidence(context.options.type === "exclusive", this.undelivered, () => this.#isReady());
+    this.#evidence = new StallEvidence(context.options.type === "exclusive", this.undelivered, () =>
+      this.#readySince(),
+    );
     this.#schedule = new RepairSchedule(this.#evidence, watched);
+    this.#stopping.abort();
   }
 
   /**
@@ -66,20 +71,19 @@ export class SubscriptionWatcher {
     if (this.#policy.isNew || !this.#policy.isKnown() || isStandby || !(await needsRepairs(this.#context, signal))) {
       return undefined;
     }
-    const limits = { timeoutMs: stepMs, signal };
-    const isLoaded = await hasSubscription(cluster.brokers, target, options.topicName, options.subscription, limits)
-      // Subscribe reports any other failure.
-      .catch((reason) => (isTimeout(reason) ? "no-response" : undefined));
+    // During a repair, a change of witness would leave a gap. The watcher repeats a step that fails, and reports it.
+    const steps = [!this.#watched.isRepairing() && this.#openWitness(), this.#policy.restore()];
+    const limit = timeLimit(prepareMs, signal);
+    await Promise.race([Promise.allSettled(steps), untilAborted(limit.signal)]);
+    limit.end();
+    const limits = { timeoutMs: cluster.attemptTimeoutMs, signal };
+    const isLoaded = await probeSubscription(cluster.brokers, target, options.topicName, options.subscription, limits)
+      // Subscribe reports the cause.
+      .catch(() => signal.throwIfAborted());
     if (isLoaded === false) {
       this.#evidence.onFirstConsumer();
     }
-    const limit = timeLimit(stepMs, signal);
-    const steps = [this.#openWitness(), isLoaded === false && this.#policy.restore()];
-    // The watcher repeats a step that fails here, and reports it.
-    await unlessAborted(Promise.allSettled(steps), limit.signal).catch(() => {});
-    limit.end();
-    signal.throwIfAborted();
-    return isLoaded === "no-response" ? isLoaded : undefined;
+    return isLoaded === "blocked" ? "no-response" : undefined;
   }
 
   /** Starts or restarts watching. `isNewConsumer` is set if the broker had forgotten the previous consumer. */
@@ -88,15 +92,17 @@ export class SubscriptionWatcher {
       this.#evidence.onReload();
       this.#policy.isResumed = true;
     }
-    this.#evidence.onAttached();
     this.#policy.isNew = false;
     this.#restart();
   }
 
-  /** Starts watching for a consumer that cannot subscribe. */
-  onBlocked(): void {
-    this.#evidence.onAttached();
-    this.#restart();
+  /** Called whenever the consumer finds the subscription blocked. Returns whether it has ignored a publish. */
+  onBlocked(): boolean {
+    this.#schedule.onBlocked();
+    if (this.#stopping.signal.aborted) {
+      this.#restart();
+    }
+    return this.#evidence.hasOverdueMessage(0);
   }
 
   onDelivery(delivery: Delivery): void {
@@ -118,7 +124,9 @@ export class SubscriptionWatcher {
   /** Called when a new consumer has taken over and the undelivered messages have been backfilled. */
   onReplaced(): void {
     this.#evidence.onProgress();
-    void this.#closeWitness();
+    // The topic may have been reloaded during the repair. If the witness fails to open, `#watch` tries again.
+    const isNeeded = this.#policy.isResumed && !this.#stopping.signal.aborted;
+    (isNeeded ? this.#openWitness() : this.#closeWitness()).catch(() => {});
   }
 
   /** Whether the undelivered messages are unlikely to be waiting behind the jobs of another consumer. */
@@ -143,14 +151,13 @@ export class SubscriptionWatcher {
   suspicions(): Suspicion[] {
     const { topicName, subscription } = this.#context.options;
     const consumer = this.#watched.consumer();
-    const isAttached = consumer.status().state === "attached";
-    if (isAttached && this.#schedule.isOverdue()) {
+    if (this.#schedule.isOverdue()) {
       const problem = `subscription ${subscription} is not receiving the messages published to ${topicName} and could not be recreated`;
       const fix = "unless its other consumers are busy with long jobs, stop all of them, then start one consumer";
       return [{ code: "SUBSCRIPTION_SUSPECT", message: `${problem}; ${fix}` }];
     }
     // A consumer suspects a subscription that is silent after a failover. The witness shows that the topic is idle.
-    const isIdle = this.#witness.isActive() && this.undelivered.isEmpty() && isAttached;
+    const isIdle = this.#witness.isActive() && this.undelivered.isEmpty() && !this.#isBlocked();
     return consumer.suspicions().filter(({ code }) => !isIdle || code !== "SUBSCRIPTION_SUSPECT");
   }
 
@@ -185,7 +192,7 @@ export class SubscriptionWatcher {
       return this.#closeWitness();
     }
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      await this.#schedule.tick(signal);
+      await (this.#isBlocked() ? this.#schedule.tickWhileBlocked(signal) : this.#schedule.tick(signal));
       if (!this.#witness.isActive() && !signal.aborted && (isFirst || this.#evidence.idleMs() >= reopenMs)) {
         await unlessAborted(this.#openWitness(), signal);
       }
@@ -193,12 +200,16 @@ export class SubscriptionWatcher {
     }
   }
 
-  #isReady(): boolean {
+  #readySince(): number | undefined {
     const consumer = this.#watched.consumer();
-    const { state, unacknowledged } = consumer.status();
-    // Without a stream, a consumer has a suspicion only while its subscription is blocked.
-    const isWaiting = state === "attached" || consumer.suspicions().length > 0;
-    return isWaiting && unacknowledged === 0 && this.#pause?.aborted !== false;
+    const isReady = consumer.status().unacknowledged === 0 && this.#pause?.aborted !== false;
+    return isReady ? consumer.receivingSince() : undefined;
+  }
+
+  /** Whether the consumer is waiting for a blocked subscription. Without a stream, it has no other suspicion. */
+  #isBlocked(): boolean {
+    const consumer = this.#watched.consumer();
+    return consumer.status().state !== "attached" && consumer.suspicions().length > 0;
   }
 
   #openWitness(): Promise<void> {

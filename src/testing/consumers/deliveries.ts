@@ -7,12 +7,17 @@ import type { Broker } from "../broker.ts";
 import { grpcHead, grpcOk, refuse } from "../grpc-answer.ts";
 import { messageOf } from "../grpc-request.ts";
 import type { Exchange, RequestHandler } from "../http2/exchange.ts";
-import type { Attachment } from "./consumer.ts";
+import type { Attachment, Consumer } from "./consumer.ts";
 import { delivered } from "./stored.ts";
-import type { KnownConsumer } from "./subscription.ts";
+import type { Dispatch, KnownConsumer } from "./subscription.ts";
+
+type Faults = Dispatch["faults"];
+
+/** Disconnects that wait for a blocked subscription. Until they complete, the consumer's next one goes unnoticed. */
+const stuckDisconnects = new WeakMap<Consumer, Promise<void>>();
 
 /** Handles ReceiveMessages, the stream that delivers a consumer's messages. */
-export function deliveries(broker: Broker, version: Version, around: Around): RequestHandler {
+export function deliveries(broker: Broker, version: Version, faults: Faults, around: Around): RequestHandler {
   const rightsOfKnown = has(version, "rightsOfKnown");
 
   /**
@@ -31,7 +36,7 @@ export function deliveries(broker: Broker, version: Version, around: Around): Re
   }
 
   return (exchange) => {
-    around("ReceiveMessages", exchange, () => openStream(broker, exchange)).then(
+    around("ReceiveMessages", exchange, () => openStream(broker, exchange, faults)).then(
       (stream) => deliver(exchange, stream),
       // The status goes in the headers, because clients treat headers without a status as an open stream.
       (reason) => refuse(exchange, failureOf(exchange, reason)),
@@ -48,10 +53,10 @@ function findConsumer(broker: Broker, exchange: Exchange): KnownConsumer {
   return found;
 }
 
-function openStream(broker: Broker, exchange: Exchange): Attachment | Promise<Attachment> {
+function openStream(broker: Broker, exchange: Exchange, faults: Faults): Attachment | Promise<Attachment> {
   const unlocked = broker.lockOf(messageOf(exchange, receiveMessages.input.decode).consumerId)?.exclusiveReleased();
   if (unlocked) {
-    return unlocked.then(() => openStream(broker, exchange));
+    return unlocked.then(() => openStream(broker, exchange, faults));
   }
   if (exchange.isOver()) {
     // Discard the request, as Subscribe does. The client would not read this stream, and attaching it would end any
@@ -60,10 +65,20 @@ function openStream(broker: Broker, exchange: Exchange): Attachment | Promise<At
   }
   const { consumer, subscription } = findConsumer(broker, exchange);
   const stream = consumer.attach();
-  exchange.onGone = () => {
+  function detach(): void {
     if (stream.detach()) {
-      void subscription.redeliver(consumer);
+      const isStuck = subscription.isFull() && faults.has("blocked-subscription-locks-topic");
+      const redelivering = subscription.redeliver(consumer);
+      if (isStuck) {
+        stuckDisconnects.set(
+          consumer,
+          redelivering.then(() => void stuckDisconnects.delete(consumer)),
+        );
+      }
     }
+  }
+  exchange.onGone = () => {
+    void (stuckDisconnects.get(consumer)?.then(detach) ?? detach());
     exchange.onSent();
   };
   subscription.attached(consumer);

@@ -1,3 +1,4 @@
+import { allBugsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -5,7 +6,7 @@ const topic = "/default/orders";
 
 /** Restarts the owner of a topic, and publishes until the subscription's stale cursor blocks the topic. */
 async function blockTopic(sim: Simulation) {
-  const cluster = await sim.startCluster({ brokers: 3, faults: "0.15.1" });
+  const cluster = await sim.startCluster({ brokers: 3, faults: allBugsOf("0.15.1") });
   await cluster.createTopic(topic, { dispatch: "reliable" });
   await cluster.moveTopic(topic, 1);
   const app = sim.spawn();

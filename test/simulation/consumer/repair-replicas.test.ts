@@ -1,6 +1,8 @@
 import { describe, expect } from "vitest";
 import type { Admin } from "../../../src/entries/admin.ts";
 import type { SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerFault } from "../../../src/entries/testing.ts";
+import { allBugsOf } from "../fixture.ts";
 import type { LinkShape } from "../harness/link.ts";
 import type { ClientOptions } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -12,8 +14,8 @@ const topic = "/default/jobs";
 
 type ReplicaOptions = ClientOptions & { isStuck?: boolean; adminDelayMs?: number; link?: LinkShape };
 
-async function startCluster(sim: Simulation) {
-  const cluster = await sim.startCluster({ brokers: 3, generation: "0.15", faults: "0.15.1" });
+async function startCluster(sim: Simulation, faults = allBugsOf("0.15.1")) {
+  const cluster = await sim.startCluster({ brokers: 3, faults });
   await cluster.createTopic(topic, { dispatch: "reliable" });
   await cluster.moveTopic(topic, 1);
   const { send } = await sim.spawn().connect().createProducer({ topic, dispatch: "reliable" });
@@ -125,6 +127,34 @@ describe("a working subscription", () => {
     },
   );
 
+  scenario("keeps its backlog while the replicas of a blocked neighbor lock the topic", async (sim) => {
+    const { cluster, send, handled, startReplica, publishFor, storeCursor } = await startCluster(sim);
+    // A consumer without `admin` keeps the neighbor from being repaired.
+    await startReplica({}, { subscription: "neighbor", admin: undefined });
+    await storeCursor();
+    await cluster.kill(2);
+    await sim.sleep(3_000);
+    await (await startReplica()).danube.close();
+    const backlog = Array.from({ length: 20 }, (_, i) => `backlog ${i}`);
+    for (const text of backlog) {
+      await send(text);
+    }
+    await publishFor(5_000);
+    await Promise.all([1, 2, 3].map(() => startReplica({}, { subscription: "neighbor" })));
+    await Promise.all([startReplica(), publishFor(60_000)]);
+    expect(handled).toEqual(expect.arrayContaining(backlog));
+    expect(deletions(cluster)).toEqual([]);
+  });
+
+  scenario("gets no witness on a non-reliable topic", async (sim) => {
+    const { cluster, startReplica } = await startCluster(sim);
+    await cluster.createTopic("/default/ticks", { dispatch: "non-reliable" });
+    await startReplica({}, { topic: "/default/ticks" });
+    await startReplica({}, { topic: "/default/ticks" });
+    await sim.sleep(5_000);
+    expect(cluster.calls("Subscribe")).toBe(2);
+  });
+
   scenario("keeps a large backlog that is slow to download", async (sim) => {
     const { cluster, send, handled, startReplica, publishFor } = await startCluster(sim);
     await (await startReplica({}, { type: "exclusive" })).danube.close();
@@ -175,14 +205,34 @@ describe("a dead subscription", () => {
     },
   );
 
-  scenario("is reported while a consumer without admin prevents its deletion, and recreated later", async (sim) => {
-    const { cluster, handled, startReplica, publishFor, storeCursor } = await startCluster(sim);
+  /** Without the other bugs, a stale cursor does not block its subscription. */
+  const staleCursor: BrokerFault[] = ["cursor-is-stored-late", "killed-broker-loses-log", "resumed-subscription-stops"];
+
+  scenario("is recreated in a round if its replicas notice the stall at different times", async (sim) => {
+    const { cluster, handled, sent, startReplica, publishFor, storeCursor } = await startCluster(sim, staleCursor);
+    for (const ms of [50, 2_500, 4_600]) {
+      await startReplica({ backoff: () => ms });
+    }
+    await storeCursor();
+    await sim.sleep(15_000);
+    await cluster.kill(2);
+    await sim.sleep(1_500);
+    await publishFor(20_000);
+    await sim.eventually(() => expect(handled).toEqual(expect.arrayContaining(sent)), 5_000);
+    expect(deletions(cluster)).toHaveLength(1);
+  });
+
+  scenario.each([
+    [/could not be recreated/, staleCursor],
+    [/is blocked on the broker/, undefined],
+  ])("is reported while another consumer prevents its deletion: %s", async (sim, message, faults) => {
+    const { cluster, handled, startReplica, publishFor, storeCursor } = await startCluster(sim, faults && [...faults]);
     const { app } = await startReplica();
     const other = await startReplica({}, { admin: undefined });
     await storeCursor();
     await cluster.kill(2);
-    await publishFor(30_000);
-    expect(app.warnings("SUBSCRIPTION_SUSPECT").at(-1)?.message).toMatch(/could not be recreated/);
+    await publishFor(25_000);
+    expect(app.warnings("SUBSCRIPTION_SUSPECT").at(-1)?.message).toMatch(message);
     other.app.kill();
     await publishFor(30_000, () => handled.length > 0);
     expect(deletions(cluster)).toHaveLength(1);

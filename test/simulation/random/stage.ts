@@ -1,8 +1,7 @@
 import type { Admin } from "../../../src/entries/admin.ts";
 import type { Danube, DanubeError, Schema } from "../../../src/entries/main.ts";
-import { isWithin } from "../../../src/protocol/features.ts";
-import { faultRanges } from "../../../src/testing/broker-faults.ts";
 import type { BrokerFault } from "../../../src/testing/types.ts";
+import { allBugsOf } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 import { type TokenService, validToken } from "../harness/token-service.ts";
@@ -152,6 +151,5 @@ export class Stage {
 }
 
 function bugsOf({ generation, bugs }: ClusterSpec): BrokerFault[] {
-  const all = Object.keys(faultRanges) as BrokerFault[];
-  return bugs ? all.filter((bug) => isWithin(generation, faultRanges[bug])) : [];
+  return bugs ? allBugsOf(generation) : [];
 }

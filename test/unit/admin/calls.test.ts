@@ -1,6 +1,6 @@
 // Failure handling and routing of admin calls. cluster.test.ts covers the broker's responses.
 import { describe, expect, onTestFinished, test } from "vitest";
-import { adminAddressOf } from "../../../src/admin/brokers.ts";
+import { adminAddressOf } from "../../../src/admin/admin-address.ts";
 import type { AdminCalls } from "../../../src/admin/calls.ts";
 import { partsOf } from "../../../src/admin/find-topics.ts";
 import { createAdminTopics } from "../../../src/admin/topics.ts";

@@ -51,7 +51,7 @@ export class CursorIsStoredLate implements Rule {
     }
   }
 
-  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<undefined> {
+  async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
     const isAtRisk = this.#isDisposable && this.#mayHaveCursor && this.#ownerLostAt !== undefined;
     // If the owner still has the subscription, the broker was only unreachable and no failover occurred.
     if (

@@ -2,7 +2,7 @@ import type { Owner } from "../../../cluster/ownership.ts";
 import type { DanubeError } from "../../../errors.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import type { Delivery } from "../../delivery.ts";
-import type { ConsumerRef, ConsumerStream } from "../consumer-stream.ts";
+import type { ConsumerStream } from "../consumer-stream.ts";
 import type { Ledger } from "../ledger.ts";
 import type { JoinCalls, SessionView, Suspicion } from "../ports.ts";
 import type { Contest } from "../standby.ts";
@@ -25,8 +25,8 @@ export interface Rule {
   name?(given: string): string;
   /** Wraps the function that opens the session's stream. At most one rule may define this hook. */
   attach?(session: SessionView, attach: Attach, signal: AbortSignal): Promise<ConsumerStream>;
-  /** Called before each Subscribe. A rejection prevents the Subscribe, and so does returning a consumer to reuse. */
-  beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<ConsumerRef | undefined>;
+  /** Called before each Subscribe. A rejection prevents the Subscribe. */
+  beforeSubscribe?(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void>;
   /**
    * Overrides the standby logic. Resolves with `false` to use the default logic instead. At most one rule may define
    * this hook.

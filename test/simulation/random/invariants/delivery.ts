@@ -74,7 +74,7 @@ function excuseFor(loss: LossRecord): ExceptionName | undefined {
 }
 
 /** Whether a deleted subscription would not have resumed by itself. */
-export function isDead({ stalledBy }: LossRecord): boolean {
+function isDead({ stalledBy }: LossRecord): boolean {
   return ["resumed-subscription-stops", "cursor-is-stored-late", "sixth-delivery-stops-subscription"].includes(
     stalledBy ?? "",
   );

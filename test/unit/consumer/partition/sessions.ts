@@ -86,7 +86,7 @@ export function newSession(
     isAlive: async () => true,
     isConnected: async () => false,
     isLoaded: async () => true,
-    isBlocked: async () => false,
+    commandQueue: async () => "responsive",
     isReliable: async () => true,
     position: async () => undefined,
     knows: async () => true,

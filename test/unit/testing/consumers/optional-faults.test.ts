@@ -37,6 +37,26 @@ test("blocked-subscription-locks-topic: a waiting Nack delays other subscription
   expect(await health).toBe("OK");
 });
 
+test("blocked-subscription-locks-topic: a consumer that leaves and reconnects stays connected", async () => {
+  const { topic, send } = await publisher();
+  await send("earlier");
+  const consumer = await subscriber({ topic, subscription: "blocked" });
+  const first = consumer.receive();
+  await first.accepted;
+  await sleep(brokerMs(1_000));
+  const request = { subscriptionName: "blocked", msgId: { topicName: topic, topicOffset: 99n } };
+  while ((await failure(connection().consumers.nack(request, { timeoutMs: 500 }))) === "no failure") {}
+
+  first.leave();
+  await sleep(200);
+  expect(await consumer.health()).not.toBe("OK");
+  const second = consumer.receive();
+  await second.accepted;
+  second.leave();
+  await sleep(200);
+  expect(await consumer.health()).toBe("OK");
+});
+
 test("key-shared-redelivers-late: a new stream receives an unacknowledged message only after its timeout", async () => {
   const { topic, sendOne } = await publisher();
   const first = (await subscriber({ topic, type: Type.KeyShared })).receive();

@@ -1,0 +1,38 @@
+import { expect } from "vitest";
+import { allBugsOf, connectGrpc, setUp, soon } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+
+const topic = "/default/reports";
+
+scenario.each([
+  ["0.15", false],
+  ["0.15", true],
+  ["0.17", false],
+])(
+  "subscribe() resolves while an idle subscription's queue is full (Danube %s, admin: %s)",
+  async (sim, generation, hasAdmin) => {
+    const { cluster, app, danube, admin } = await setUp(sim, { generation, faults: allBugsOf(generation) });
+    await cluster.createTopic(topic, { dispatch: "reliable" });
+    await cluster.publish(topic, "earlier");
+    const options = { topic, subscription: "audit", type: "exclusive", admin: hasAdmin ? admin : undefined } as const;
+    const first = await danube.subscribe(options);
+    await sim.sleep(1_000);
+    await first.close();
+    const { consumers } = connectGrpc(sim, cluster.urls[0]);
+    for (let i = 0; i < 32; i++) {
+      const request = { subscriptionName: "audit", msgId: { topicName: topic, topicOffset: 99n } };
+      consumers.nack(request, { timeoutMs: 100 }).catch(() => {});
+      await sim.sleep(200);
+    }
+
+    const texts: string[] = [];
+    void (await danube.subscribe(options)).run(({ text }) => texts.push(text()));
+    await sim.sleep(120_000);
+    expect(danube.health().ready).toBe(true);
+    await cluster.publish(topic, "next");
+    await sim.eventually(() => expect(texts).toEqual(["next"]), soon);
+    await sim.eventually(() => expect(danube.health()).toEqual({ ready: true, live: true, reasons: [] }), soon);
+    expect(cluster.losses.filter(({ subscription }) => subscription === "audit")).toEqual([]);
+    expect(app.warnings().filter(({ code }) => code !== "SUBSCRIPTION_SUSPECT")).toEqual([]);
+  },
+);
