@@ -1,12 +1,14 @@
 import { RecentSet } from "../../lib/recent-set.ts";
 import { sleep } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
 import { Ledger } from "../partition/ledger.ts";
 import type { RepairContext } from "./context.ts";
 import { maxMessages, type UndeliveredMessages } from "./undelivered-messages.ts";
 
-/** Idle time after which the witness is considered caught up. The broker sends its backlog in a single burst. */
-const settleMs = 100;
+const pollMs = 100;
+/** The silence after which a witness that has not reached the first new delivery is assumed to have no more. */
+const maxSilenceMs = 2_000;
 
 /** The outcome of a backfill. */
 export interface Backfilled {
@@ -23,8 +25,8 @@ export class Backfill {
   /** The recovered messages. No broker expects acknowledgements for them. */
   readonly #ledger: Ledger;
   readonly #ids = new RecentSet<string>(maxMessages);
-  /** Messages from a recreated subscription, held until the backfill has been delivered. */
-  #held: Delivery[] | undefined;
+  /** Set from `hold` until the backfill has ended. `held` is unset once the new deliveries have been released. */
+  #repair: { held: Delivery[] | undefined; firstNew?: Delivery } | undefined;
   /** The offset that follows the latest delivery. It decreases if delivery restarts at the cursor after a move. */
   #nextOffset: number | undefined;
 
@@ -33,9 +35,16 @@ export class Backfill {
     this.#ledger = new Ledger(context.options, context.options.listener);
   }
 
+  isActive(): boolean {
+    return this.#repair !== undefined;
+  }
+
   onDelivery(delivery: Delivery): void {
-    if (this.#held) {
-      this.#held.push(delivery);
+    if (this.#repair) {
+      this.#repair.firstNew ??= delivery;
+    }
+    if (this.#repair?.held) {
+      this.#repair.held.push(delivery);
     } else if (this.#ids.has(delivery.id)) {
       delivery.source.handled(delivery);
     } else {
@@ -50,38 +59,55 @@ export class Backfill {
     }
   }
 
-  /** Holds back the subscription's deliveries until `release`. */
+  /** Holds back the subscription's deliveries until `merge` or `end`. */
   hold(): void {
-    this.#held ??= [];
+    this.#repair ??= { held: [] };
   }
 
-  /** Delivers the undelivered messages, ahead of those that were held back. */
-  async deliver(undelivered: UndeliveredMessages, closing: AbortSignal): Promise<Backfilled> {
-    this.#held ??= [];
-    const messages = await whenCaughtUp(undelivered, this.#held, closing);
-    const firstOffset = this.#nextOffset ?? Number.NaN;
-    const isComplete = messages.length > 0 && messages.every(({ message }, i) => offsetOf(message) === firstOffset + i);
-    const { evicted } = undelivered;
-    undelivered.clear();
+  end(): void {
+    this.#release();
+    this.#repair = undefined;
+  }
+
+  /**
+   * Delivers the witness's messages up to the first new delivery. New deliveries wait only while the witness is making
+   * progress, because brokers skip messages for a lagging consumer. If the witness is slower, its messages arrive late.
+   */
+  async merge(undelivered: UndeliveredMessages, closing: AbortSignal): Promise<Backfilled> {
+    const start = this.#nextOffset ?? Number.NaN;
+    const offsets: number[] = [];
+    let evicted = 0;
+    for (let progressAt = now(), isOver = false; !isOver; ) {
+      await sleep(pollMs, closing);
+      const { firstNew, held } = this.#repair ?? {};
+      // Once released, a new delivery may be on its way. Without it, the end of the backfill is unknown.
+      const isSilent = now() - progressAt >= maxSilenceMs || closing.aborted;
+      if (held || firstNew || isSilent) {
+        evicted += undelivered.evicted;
+        const { earlier, hasReached } = splitAt(undelivered.all(), firstNew);
+        undelivered.clear();
+        this.deliver(earlier);
+        offsets.push(...earlier.map(({ message }) => offsetOf(message)));
+        isOver = hasReached || (isSilent && (earlier.length === 0 || !firstNew));
+        if (earlier.length > 0) {
+          progressAt = now();
+        } else {
+          this.#release();
+        }
+      }
+    }
+    this.end();
+    const isComplete = offsets.length > 0 && offsets.every((offset, i) => offset === start + i);
+    return { count: offsets.length, isComplete, evicted };
+  }
+
+  /** Passes messages of the witness to the application. */
+  deliver(messages: readonly Delivery[]): void {
     for (const { id, message } of messages) {
       this.#ids.add(id);
       this.#nextOffset = offsetOf(message) + 1;
       this.#ledger.receive(message, 0);
     }
-    this.release();
-    return { count: messages.length, isComplete, evicted };
-  }
-
-  release(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const delivery of held) {
-      this.onDelivery(delivery);
-    }
-  }
-
-  isHolding(): boolean {
-    return this.#held !== undefined;
   }
 
   /** Warns about recovered messages that the application has not handled. */
@@ -90,32 +116,26 @@ export class Backfill {
     const count = this.#ledger.unhandled();
     if (count > 0) {
       const problem = `subscription ${options.subscription} on ${options.topicName} was closed with ${count} unhandled message(s)`;
-      cluster.events.warn(
-        "MESSAGES_MISSED",
-        `${problem}; they were published during a repair and will not be redelivered`,
-      );
+      const cause = "they were published during a repair and will not be redelivered";
+      cluster.events.warn("MESSAGES_MISSED", `${problem}; ${cause}`);
+    }
+  }
+
+  #release(): void {
+    if (this.#repair?.held) {
+      const { held } = this.#repair;
+      this.#repair.held = undefined;
+      for (const delivery of held) {
+        this.onDelivery(delivery);
+      }
     }
   }
 }
 
-/** Resolves with the undelivered messages once the witness reaches the first new delivery or goes idle. */
-async function whenCaughtUp(
-  undelivered: UndeliveredMessages,
-  held: readonly Delivery[],
-  closing: AbortSignal,
-): Promise<Delivery[]> {
-  for (let previous = undelivered.all().at(-1); ; ) {
-    await sleep(settleMs, closing);
-    const messages = undelivered.all();
-    const [newest, firstNew] = [messages.at(-1), held[0]];
-    // From the first new delivery on, the subscription delivers the messages itself.
-    const overlap = messages.findIndex(({ id }) => id === firstNew?.id);
-    if (overlap >= 0) {
-      return messages.slice(0, overlap);
-    }
-    if (newest === previous || (newest && firstNew && offsetOf(newest.message) + 1 >= offsetOf(firstNew.message))) {
-      return messages;
-    }
-    previous = newest;
-  }
+/** Returns the messages that precede `firstNew`, and whether no more can follow. */
+function splitAt(messages: Delivery[], firstNew: Delivery | undefined): { earlier: Delivery[]; hasReached: boolean } {
+  const index = messages.findIndex(({ id }) => id === firstNew?.id);
+  const newest = messages.at(-1);
+  const isAdjacent = newest && firstNew && offsetOf(newest.message) + 1 === offsetOf(firstNew.message);
+  return { earlier: index < 0 ? messages : messages.slice(0, index), hasReached: index >= 0 || isAdjacent === true };
 }

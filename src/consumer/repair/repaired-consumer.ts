@@ -3,6 +3,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { type DanubeError, isDanubeError } from "../../errors.ts";
 import { untilAborted } from "../../lib/on-abort.ts";
 import { sleep } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { type CommandQueueState, checkCommandQueue } from "../../protocol/blocked-subscription.ts";
@@ -10,7 +11,7 @@ import type { Delivery } from "../delivery.ts";
 import { endedMs } from "../partition/consumer-stream.ts";
 import { createPartitionConsumer } from "../partition/partition-consumer.ts";
 import type { PartitionConsumer, PartitionEvent, PartitionOptions } from "../partition/ports.ts";
-import { Backfill } from "./backfill.ts";
+import { Backfill, type Backfilled } from "./backfill.ts";
 import { needsRepairs, type RepairContext } from "./context.ts";
 import { reportRenewal } from "./report-renewal.ts";
 import { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
@@ -41,7 +42,7 @@ export function createRepairedConsumer(
   const watcher = new SubscriptionWatcher(context, policy, {
     consumer: () => consumer,
     prepare: () => policy.refresh(),
-    isRepairing: () => backfill.isHolding(),
+    isRepairing: () => backfill.isActive(),
     commandQueue,
     ping,
     disconnect: (ms) => reconnect(ms),
@@ -57,15 +58,17 @@ export function createRepairedConsumer(
     listener: { onDelivery, onSettled: (delivery) => backfill.onSettled(delivery), onEvent },
   };
   let consumer = createPartitionConsumer(cluster, own);
+  /** Set while this process may have deleted the subscription. It then backfills everything that its witness receives. */
+  let ownDeletion: { backfilled?: Backfilled } | undefined;
   /**
-   * Who has deleted the subscription, or is about to. Every replica delivers its own backfill, because the witness of
-   * the one that deletes may have started later.
+   * When the subscription was last seen dead, if another replica may have deleted it since. That replica's witness may
+   * have started later, so this one backfills the messages up to that time.
    */
-  let deletedBy: "this process" | "another" | undefined;
+  let seenDeadAt: number | undefined;
   let finishing: Promise<void> | undefined;
 
   function onDelivery(delivery: Delivery): void {
-    if (!backfill.isHolding()) {
+    if (!backfill.isActive()) {
       watcher.onDelivery(delivery);
     }
     backfill.onDelivery(delivery);
@@ -81,9 +84,7 @@ export function createRepairedConsumer(
       finishing ??= finishRepair().finally(() => (finishing = undefined));
     } else if (event.type === "blocked" && isWatched) {
       backfill.hold();
-      if (watcher.onBlocked()) {
-        deletedBy ??= "another";
-      }
+      seenDeadAt = watcher.onBlocked() ? now() : seenDeadAt;
     } else if (event.type === "standby") {
       void watcher.stop();
     } else if (event.type === "missed" && sharedStorage) {
@@ -93,14 +94,19 @@ export function createRepairedConsumer(
   }
 
   async function finishRepair(): Promise<void> {
-    if (!deletedBy) {
-      return backfill.release();
+    const deletion = ownDeletion;
+    const until = seenDeadAt;
+    seenDeadAt = undefined;
+    if (!backfill.isActive() || (!deletion && until === undefined)) {
+      return backfill.end();
     }
-    const backfilled = await backfill.deliver(watcher.undelivered, closing.signal);
-    if (deletedBy === "this process") {
-      reportRenewal(context, backfilled);
+    if (deletion) {
+      deletion.backfilled = await backfill.merge(watcher.undelivered, closing.signal);
+      ownDeletion = undefined;
+    } else {
+      backfill.deliver(watcher.undelivered.all().filter(({ sentAt }) => sentAt <= (until as number)));
+      backfill.end();
     }
-    deletedBy = undefined;
     watcher.onReplaced();
   }
 
@@ -119,6 +125,7 @@ export function createRepairedConsumer(
 
   /** Closes the stream for `ms` milliseconds. If `deleted` aborts first, leaves the next step to the caller. */
   async function reconnect(ms: number, deleted?: AbortSignal): Promise<void> {
+    const leftAt = now();
     const resume = new AbortController();
     const suspended = consumer.suspend(resume.signal);
     const limit = timeLimit(Math.max(ms, endedMs), closing.signal, deleted);
@@ -133,7 +140,7 @@ export function createRepairedConsumer(
     resume.abort();
     const isForgotten = !(await suspended);
     if (isForgotten) {
-      deletedBy ??= "another";
+      seenDeadAt = leftAt;
     }
     if (!isDeleted && (isForgotten || !mayResume)) {
       await replaceConsumer();
@@ -141,7 +148,9 @@ export function createRepairedConsumer(
   }
 
   async function recreate(ms: number): Promise<void> {
-    const isConnected = !backfill.isHolding();
+    const deletion: NonNullable<typeof ownDeletion> = {};
+    ownDeletion = deletion;
+    const isConnected = !backfill.isActive();
     const deleted = new AbortController();
     // The consumer reconnects on time even if the admin API is slow, so that the broker refuses a late request.
     const reconnected = isConnected && reconnect(ms, deleted.signal);
@@ -150,15 +159,22 @@ export function createRepairedConsumer(
       deleted.abort();
     }
     await reconnected;
+    await finishing;
     if (outcome === "deleted") {
-      deletedBy = "this process";
       watcher.onDeleted();
+    }
+    if (!deletion.backfilled && (outcome === "deleted" || (outcome === "unknown" && closing.signal.aborted))) {
       await replaceConsumer();
-    } else if (outcome === "unknown" && closing.signal.aborted) {
-      deletedBy ??= "another";
-      await replaceConsumer();
-    } else if (outcome === "unknown" && !backfill.isHolding() && watcher.hasFullView()) {
-      await backfill.deliver(watcher.undelivered, closing.signal);
+    }
+    if (outcome === "deleted") {
+      reportRenewal(context, deletion.backfilled ?? { count: 0, isComplete: false, evicted: 0 });
+    } else if (outcome === "refused" || !backfill.isActive()) {
+      ownDeletion = undefined;
+    }
+    if (outcome === "unknown" && !backfill.isActive() && watcher.hasFullView()) {
+      // The subscription is still there, but the application can get these messages anyway.
+      backfill.deliver(watcher.undelivered.all());
+      watcher.undelivered.clear();
     }
   }
 
@@ -180,11 +196,12 @@ export function createRepairedConsumer(
   /** Recreates a deleted subscription even during shutdown, or it would miss all messages until the next start. */
   async function replaceConsumer(): Promise<void> {
     await Promise.all([consumer.close(), finishing]);
-    if (closing.signal.aborted && !deletedBy) {
+    const mayBeDeleted = ownDeletion !== undefined || seenDeadAt !== undefined;
+    if (closing.signal.aborted && !mayBeDeleted) {
       return;
     }
     backfill.hold();
-    if (deletedBy) {
+    if (mayBeDeleted) {
       await policy.restore().catch((error) => failed(`set the failure policy of subscription ${subscription}`, error));
     }
     const limit = closing.signal.aborted ? timeLimit(lastMs) : undefined;

@@ -115,15 +115,15 @@ export class SubscriptionWatcher {
     }
   }
 
-  /** Called when this process has deleted the subscription, before the new consumer subscribes. */
+  /** Called when this process has deleted the subscription. Its successor cannot stall until the topic is reloaded. */
   onDeleted(): void {
-    this.#policy.isNew = true;
     this.#policy.isResumed = false;
   }
 
   /** Called when a new consumer has taken over and the undelivered messages have been backfilled. */
   onReplaced(): void {
     this.#evidence.onProgress();
+    this.undelivered.clear();
     // The topic may have been reloaded during the repair. If the witness fails to open, `#watch` tries again.
     const isNeeded = this.#policy.isResumed && !this.#stopping.signal.aborted;
     (isNeeded ? this.#openWitness() : this.#closeWitness()).catch(() => {});
@@ -188,12 +188,16 @@ export class SubscriptionWatcher {
   async #watch(signal: AbortSignal): Promise<void> {
     await unlessAborted(this.#policy.load(signal), signal);
     // Only a subscription that was resumed from a stored cursor can stall, and it can do so at any time.
-    if (!this.#policy.isResumed || !this.#policy.isKnown() || !(await needsRepairs(this.#context, signal))) {
-      return this.#closeWitness();
-    }
+    const mayStall = () => this.#policy.isResumed && this.#policy.isKnown();
+    const isAffected = mayStall() && (await needsRepairs(this.#context, signal));
     for (let isFirst = true; !signal.aborted; isFirst = false) {
+      if (!isAffected || !mayStall()) {
+        return this.#closeWitness();
+      }
       await (this.#isBlocked() ? this.#schedule.tickWhileBlocked(signal) : this.#schedule.tick(signal));
-      if (!this.#witness.isActive() && !signal.aborted && (isFirst || this.#evidence.idleMs() >= reopenMs)) {
+      if (this.#watched.consumer().status().state === "standby") {
+        await this.#closeWitness();
+      } else if (!this.#witness.isActive() && !signal.aborted && (isFirst || this.#evidence.idleMs() >= reopenMs)) {
         await unlessAborted(this.#openWitness(), signal);
       }
       await sleep(tickMs, signal);

@@ -238,6 +238,24 @@ describe("a dead subscription", () => {
     expect(deletions(cluster)).toHaveLength(1);
   });
 
+  scenario("loses no message of a burst that the witness reads slowly", async (sim) => {
+    const { cluster, handled, sent, startReplica, publishFor, storeCursor } = await startCluster(sim, staleCursor);
+    await startReplica({}, { type: "exclusive" });
+    await storeCursor();
+    await cluster.kill(2);
+    await sim.sleep(3_000);
+    await publishFor(2_600);
+    // The witness needs 300 ms for each window of ten messages.
+    cluster.fault({ rpc: "Ack", delayMs: 300, times: 1_000 });
+    for (let i = 0; i < 100; i++) {
+      sent.push(`burst ${i}`);
+      await cluster.publish(topic, `burst ${i}`);
+    }
+    await publishFor(10_000);
+    await sim.eventually(() => expect([...handled].sort()).toEqual([...sent].sort()), 5_000);
+    expect(deletions(cluster)).toHaveLength(1);
+  });
+
   scenario("is recreated through another broker if the only admin URL has died", async (sim) => {
     const { cluster, handled, publishFor, storeCursor } = await startCluster(sim);
     const app = sim.spawn();

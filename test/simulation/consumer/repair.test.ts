@@ -274,7 +274,7 @@ describe("with a cursor past the end of the log", () => {
     expect(app.warnings()).toMatchObject([{ code: "SUBSCRIPTION_SUSPECT", message: expect.stringContaining(command) }]);
     publish("new");
     await sim.eventually(() => expect(texts).toEqual(["new"]), soon);
-    expect(repairs(app)).toHaveLength(1);
+    await sim.eventually(() => expect(repairs(app)).toHaveLength(1), soon);
   });
 
   scenario("reports the number of missed messages if the repair buffer overflows", async (sim) => {
