@@ -6,6 +6,9 @@ import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
 
+/** A topic or partition. `dispatch` is unknown if the caller may not list the namespace. */
+export type TopicPart = Pick<TopicSummary, "topic"> & Partial<Pick<TopicSummary, "dispatch">>;
+
 /** Upper bound on the time that a topic change takes to propagate through a cluster. */
 export const newTopicMs = 500;
 
@@ -70,7 +73,7 @@ function partition({ topic }: TopicSummary): number {
  * Returns the topic itself, or its partitions in order. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. If
  * the caller is not permitted to list the namespace, returns the topic name unchecked.
  */
-export async function findTopic(calls: AdminCalls, topic: string): Promise<{ topic: string }[]> {
+export async function findTopic(calls: AdminCalls, topic: string): Promise<TopicPart[]> {
   try {
     const parts = partsOf(topic, await topicsIn(calls, namespaceOf(topic)));
     if (parts.length === 0) {

@@ -14,7 +14,7 @@ import { adminAddressOf } from "./admin-address.ts";
 import { registeredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
 import { has } from "./errors.ts";
-import { checkName, findTopic, subscriptionsOf } from "./find-topics.ts";
+import { checkName, findTopic, subscriptionsOf, type TopicPart } from "./find-topics.ts";
 import { createSubscriptionMoves } from "./stored-messages.ts";
 
 const {
@@ -55,6 +55,18 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
 
   async function policyOf(topic: string, subscription: string): Promise<SubscriptionFailurePolicy | undefined> {
     return (await call(getSubscriptionFailurePolicy, { topic, subscription }, topic)).failurePolicy;
+  }
+
+  /**
+   * Brokers truncate subscription names at the first slash when listing them. On a reliable topic, the failure policy
+   * shows whether such a subscription exists. On a non-reliable topic, only the truncated name does.
+   */
+  async function mayHaveSubscription({ topic, dispatch }: TopicPart, subscription: string): Promise<boolean> {
+    const [listedName] = subscription.split("/");
+    if (listedName !== subscription && dispatch !== "non-reliable") {
+      return (await policyOf(topic, subscription)) !== undefined;
+    }
+    return (await subscriptionsOf(calls, [{ topic }])).some((name) => name === listedName);
   }
 
   async function isKeptBy(topic: string, subscription: string): Promise<boolean> {
@@ -99,14 +111,9 @@ export function createAdminSubscriptions(calls: AdminCalls): AdminSubscriptions 
       checkName(topic);
       checkNonEmptyString("subscription", subscription);
       let found = false;
-      // Brokers truncate subscription names at the first slash when listing them. For such names, check the failure
-      // policy instead: every subscription that has had a consumer has one.
-      const isOn = async (name: string) =>
-        subscription.includes("/")
-          ? (await policyOf(name, subscription)) !== undefined
-          : (await subscriptionsOf(calls, [{ topic: name }])).includes(subscription);
-      for (const part of (await isOn(topic)) ? [{ topic }] : await findTopic(calls, topic)) {
-        if (await isOn(part.topic)) {
+      const isOn = (part: TopicPart) => mayHaveSubscription(part, subscription);
+      for (const part of (await isOn({ topic })) ? [{ topic }] : await findTopic(calls, topic)) {
+        if (await isOn(part)) {
           await unsubscribeFrom(part.topic, subscription);
           forgetSubscription(part.topic, subscription);
           found = true;

@@ -1,6 +1,6 @@
 import { expireAfter } from "../lib/expiry.ts";
 import { onAbort } from "../lib/on-abort.ts";
-import { waitFor } from "../lib/wait-for.ts";
+import { sleep } from "../lib/sleep.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 
 // A workaround for `canceled-creation-orphans-topic`. A broker creates a topic with several metadata writes, and stops
@@ -50,10 +50,14 @@ export function createUninterruptedCalls(): UninterruptedCalls {
           });
         inFlight.set(canceled, call);
       }),
-    finish: (timeoutMs = closeMs) =>
-      inFlight.size > 0 && timeoutMs > 0
-        ? waitFor(Promise.all(inFlight.values()), Math.min(closeMs, timeoutMs))
-        : undefined,
+    finish(timeoutMs = closeMs) {
+      if (inFlight.size === 0 || timeoutMs === 0) {
+        return undefined;
+      }
+      const finished = new AbortController();
+      void Promise.all(inFlight.values()).then(() => finished.abort());
+      return sleep(Math.min(closeMs, timeoutMs), finished.signal);
+    },
     close() {
       for (const canceled of inFlight.keys()) {
         canceled.abort();

@@ -16,7 +16,7 @@ import { checkCommandQueue } from "../../protocol/blocked-subscription.ts";
 import { extendLease } from "../../protocol/extend-visibility.ts";
 import { isNonReliable } from "../../protocol/is-non-reliable.ts";
 import { knowsKeyShared } from "../../protocol/key-shared.ts";
-import { hasSubscription, supportsNack } from "../../protocol/known-subscription.ts";
+import { hasSubscription } from "../../protocol/known-subscription.ts";
 import { knowsExtendVisibility } from "../../protocol/knows-extend-visibility.ts";
 import { hasConnectedConsumer, positionOf } from "../../protocol/subscription-queries.ts";
 import { wireTypes } from "../../protocol/subscription-type.ts";
@@ -131,7 +131,7 @@ class BrokerDriver implements Driver {
 
   async knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal) {
     return call === "Nack"
-      ? supportsNack(this.#cluster.brokers, owner.target, this.session.options.topicName, this.#limits(signal))
+      ? (await this.isLoaded(owner, signal)) !== undefined
       : knowsExtendVisibility(this.#cluster.brokers, owner.target, this.#limits(signal));
   }
 

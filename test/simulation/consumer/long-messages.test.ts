@@ -45,7 +45,7 @@ scenario("does not dead-letter a long-running job after one lost connection and 
   );
   await cluster.publish(topic, "report");
   await sim.sleep(0.7 * takesMs);
-  expect([cluster.calls("ReceiveMessages"), cluster.calls("ExtendVisibility")]).toEqual([2, 3]);
+  expect([cluster.calls("ReceiveMessages"), cluster.calls("ExtendVisibility")]).toEqual([2, 4]);
   app.link.reset();
   await sim.sleep(1_000);
   expect(reports.status()).toMatchObject({ ready: true, partitions: [{ unacknowledged: 1 }] });
@@ -89,10 +89,10 @@ scenario("reopens the stream periodically if the broker does not support ExtendV
   expect(await running).toMatchObject({ handled: 1 });
   await cluster.acknowledged(topic, names.subscription);
   // The stream is reopened every 25 s. The other calls are the first stream, two permission checks, and the stream of
-  // the probe subscription.
+  // the witness.
   expect(cluster.calls("ReceiveMessages")).toBe(4 + 4);
-  // Once per stream, and once for the repair logic.
-  expect(cluster.calls("ExtendVisibility")).toBe(1 + 4);
+  // Once per stream, and for the repair logic before and after Subscribe.
+  expect(cluster.calls("ExtendVisibility")).toBe(2 + 4);
 });
 
 scenario.each([

@@ -9,7 +9,7 @@ scenario.each([
   ["0.15", true],
   ["0.17", false],
 ])(
-  "subscribe() resolves while an idle subscription's queue is full (Danube %s, admin: %s)",
+  "new-subscription-waits-for-publish: subscribe() resolves while the queue is full (Danube %s, admin: %s)",
   async (sim, generation, hasAdmin) => {
     const { cluster, app, danube, admin } = await setUp(sim, { generation, faults: allBugsOf(generation) });
     await cluster.createTopic(topic, { dispatch: "reliable" });

@@ -1,3 +1,4 @@
+import { targetKey } from "../../../cluster/connection-pool.ts";
 import type { Owner } from "../../../cluster/ownership.ts";
 import { DanubeError } from "../../../errors.ts";
 import { withDetails } from "../../../lib/error-details.ts";
@@ -21,6 +22,8 @@ export class NewSubscriptionWaitsForPublish implements Rule {
   suspicion: Suspicion | undefined;
   readonly isBlocking = true;
   #hasTimedOut = false;
+  /** The broker that has been sent a Subscribe since the last stream opened. */
+  #subscribedTo: string | undefined;
 
   onRetry(_: SessionView, { cause }: DanubeError): void {
     this.#hasTimedOut ||= isTimeout(cause);
@@ -28,15 +31,16 @@ export class NewSubscriptionWaitsForPublish implements Rule {
   }
 
   onOpen(): void {
+    this.#subscribedTo = undefined;
     this.#hasTimedOut = false;
   }
 
   async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
     const prepare = async () => session.options.beforeSubscribe?.(owner, signal);
-    if (!this.suspicion && (await prepare()) !== "no-response" && !this.#hasTimedOut) {
-      return;
-    }
-    while (!(await this.#isResponsive(session, owner, signal))) {
+    const mayBeBlocked = this.suspicion !== undefined || (await prepare()) === "no-response" || this.#hasTimedOut;
+    // This session's own Subscribe may have caused the block, which only its next stream ends.
+    const mayUnblock = session.stream !== undefined && this.#subscribedTo === targetKey(owner.target);
+    while (mayBeBlocked && !mayUnblock && !(await this.#isResponsive(session, owner, signal))) {
       await sleep(pollMs * (1 + Math.random()), signal);
     }
     if (this.suspicion) {
@@ -44,6 +48,7 @@ export class NewSubscriptionWaitsForPublish implements Rule {
       // The subscription may have been deleted in the meantime.
       await prepare();
     }
+    this.#subscribedTo = targetKey(owner.target);
   }
 
   async #isResponsive(session: SessionView, owner: Owner, signal: AbortSignal): Promise<boolean> {
