@@ -7,6 +7,8 @@ export interface RepairContext {
   readonly cluster: Cluster;
   readonly options: PartitionOptions;
   readonly admin: Admin;
+  /** Aborts when the consumer closes. */
+  readonly closing: AbortSignal;
   /** Emits an `ADMIN_FAILED` warning. `what` is the operation that failed, as a verb phrase. */
   failed(what: string, error: unknown): void;
 }

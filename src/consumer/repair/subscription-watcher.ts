@@ -28,8 +28,8 @@ const firstRetryMs = 2_000;
 const maxRetryMs = 60_000;
 
 export interface WatchedSubscription extends Repairable {
-  /** Returns the subscription's current consumer, which changes after a repair. */
-  consumer(): PartitionConsumer;
+  /** The subscription's current consumer, which changes after a repair. */
+  readonly consumer: PartitionConsumer;
   /** Whether the subscription is blocked or being replaced. */
   isRepairing(): boolean;
 }
@@ -67,7 +67,7 @@ export class SubscriptionWatcher {
    */
   async beforeSubscribe({ target }: Owner, signal: AbortSignal): Promise<"no-response" | undefined> {
     const { cluster, options } = this.#context;
-    const isStandby = this.#watched.consumer().status().state === "standby";
+    const isStandby = this.#watched.consumer.status().state === "standby";
     if (this.#policy.isNew || !this.#policy.isKnown() || isStandby || !(await needsRepairs(this.#context, signal))) {
       return undefined;
     }
@@ -129,9 +129,14 @@ export class SubscriptionWatcher {
     (isNeeded ? this.#openWitness() : this.#closeWitness()).catch(() => {});
   }
 
-  /** Whether the undelivered messages are unlikely to be waiting behind the jobs of another consumer. */
-  hasFullView(): boolean {
-    return this.#evidence.hasFullView();
+  /** Removes and returns the undelivered messages, unless they may be waiting behind the jobs of another consumer. */
+  takeMissedMessages(): Delivery[] {
+    if (!this.#evidence.hasFullView()) {
+      return [];
+    }
+    const messages = this.undelivered.all();
+    this.undelivered.clear();
+    return messages;
   }
 
   /** Suspends stall detection until `resumed` aborts, because a paused consumer is expected to receive nothing. */
@@ -150,7 +155,7 @@ export class SubscriptionWatcher {
 
   suspicions(): Suspicion[] {
     const { topicName, subscription } = this.#context.options;
-    const consumer = this.#watched.consumer();
+    const consumer = this.#watched.consumer;
     if (this.#schedule.isOverdue()) {
       const problem = `subscription ${subscription} is not receiving the messages published to ${topicName} and could not be recreated`;
       const fix = "unless its other consumers are busy with long jobs, stop all of them, then start one consumer";
@@ -195,7 +200,7 @@ export class SubscriptionWatcher {
         return this.#closeWitness();
       }
       await (this.#isBlocked() ? this.#schedule.tickWhileBlocked(signal) : this.#schedule.tick(signal));
-      if (this.#watched.consumer().status().state === "standby") {
+      if (this.#watched.consumer.status().state === "standby") {
         await this.#closeWitness();
       } else if (!this.#witness.isActive() && !signal.aborted && (isFirst || this.#evidence.idleMs() >= reopenMs)) {
         await unlessAborted(this.#openWitness(), signal);
@@ -205,14 +210,14 @@ export class SubscriptionWatcher {
   }
 
   #readySince(): number | undefined {
-    const consumer = this.#watched.consumer();
+    const consumer = this.#watched.consumer;
     const isReady = consumer.status().unacknowledged === 0 && this.#pause?.aborted !== false;
     return isReady ? consumer.receivingSince() : undefined;
   }
 
   /** Whether the consumer is waiting for a blocked subscription. Without a stream, it has no other suspicion. */
   #isBlocked(): boolean {
-    const consumer = this.#watched.consumer();
+    const consumer = this.#watched.consumer;
     return consumer.status().state !== "attached" && consumer.suspicions().length > 0;
   }
 

@@ -7,7 +7,8 @@ const moveEveryMs = 60_000;
  * Returns a function that moves the topic to another broker. Danube 0.16 and earlier skip messages for a lagging
  * consumer, but with shared storage the next owner delivers them.
  */
-export function topicMover(context: RepairContext, closing: AbortSignal): () => Promise<void> {
+export function topicMover(context: RepairContext): () => Promise<void> {
+  const { closing } = context;
   const { topicName: topic, subscription } = context.options;
   let movedAt = Number.NEGATIVE_INFINITY;
   return async () => {

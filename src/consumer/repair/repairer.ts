@@ -1,0 +1,197 @@
+import { type DanubeError, isDanubeError } from "../../errors.ts";
+import { untilAborted } from "../../lib/on-abort.ts";
+import { sleep } from "../../lib/sleep.ts";
+import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/time-limit.ts";
+import { type CommandQueueState, checkCommandQueue } from "../../protocol/blocked-subscription.ts";
+import { endedMs } from "../partition/consumer-stream.ts";
+import type { PartitionConsumer } from "../partition/ports.ts";
+import { Backfill, type Backfilled } from "./backfill.ts";
+import { needsRepairs, type RepairContext } from "./context.ts";
+import { reportRenewal } from "./report-renewal.ts";
+import type { SubscriptionPolicy } from "./sixth-delivery-stops-subscription.ts";
+import { SubscriptionWatcher, type WatchedSubscription } from "./subscription-watcher.ts";
+
+/** The time limit for recreating a deleted subscription while the application is shutting down. */
+const shutdownMs = 5_000;
+
+/** An attempt to delete the subscription. `backfilled` is set once a new consumer has taken over. */
+interface Deletion {
+  backfilled?: Backfilled;
+}
+
+/** Performs the steps of a repair when its watcher requests them, and owns the consumer that they replace. */
+export class Repairer implements WatchedSubscription {
+  readonly watcher: SubscriptionWatcher;
+  readonly backfill: Backfill;
+  consumer: PartitionConsumer;
+  readonly #context: RepairContext;
+  readonly #policy: SubscriptionPolicy;
+  readonly #createConsumer: () => PartitionConsumer;
+  /** Set while this process may have deleted the subscription. It then backfills all that its witness receives. */
+  #deletion: Deletion | undefined;
+  /**
+   * When the subscription was last seen dead, if another replica may have deleted it since. That replica's witness may
+   * have started later, so this one backfills the messages up to that time.
+   */
+  #seenDeadAt: number | undefined;
+  #finishing: Promise<void> | undefined;
+
+  constructor(context: RepairContext, policy: SubscriptionPolicy, createConsumer: () => PartitionConsumer) {
+    this.#context = context;
+    this.#policy = policy;
+    this.#createConsumer = createConsumer;
+    this.backfill = new Backfill(context);
+    this.watcher = new SubscriptionWatcher(context, policy, this);
+    this.consumer = createConsumer();
+  }
+
+  onAttached(): void {
+    this.#finishing ??= this.#finish().finally(() => (this.#finishing = undefined));
+  }
+
+  onBlocked(): void {
+    this.backfill.hold();
+    if (this.watcher.onBlocked()) {
+      this.#seenDeadAt = now();
+    }
+  }
+
+  isRepairing(): boolean {
+    return this.backfill.isActive();
+  }
+
+  prepare(): Promise<unknown> {
+    return this.#policy.refresh();
+  }
+
+  commandQueue(): Promise<CommandQueueState> {
+    const { cluster, options, closing: signal } = this.#context;
+    const topic = options.topicName;
+    return cluster.ownership
+      .owner(topic, signal)
+      .then(({ target }) => checkCommandQueue(cluster, { target, topic, signal }, options.subscription))
+      .catch(() => "unknown");
+  }
+
+  async ping(signal: AbortSignal): Promise<void> {
+    await this.consumer.flush();
+    await needsRepairs(this.#context, signal);
+  }
+
+  /** If `deleted` aborts within `ms`, leaves the consumer closed. */
+  async disconnect(ms: number, deleted?: AbortSignal): Promise<void> {
+    const leftAt = now();
+    const resume = new AbortController();
+    const suspended = this.consumer.suspend(resume.signal);
+    const limit = timeLimit(Math.max(ms, endedMs), this.#context.closing, deleted);
+    await untilAborted(limit.signal).then(limit.end);
+    const isDeleted = deleted?.aborted === true;
+    // A broker never notices that a consumer leaves a blocked subscription for the second time, and then refuses to
+    // delete it. A new session waits instead of reconnecting.
+    const mayResume = !isDeleted && (await this.commandQueue()) === "responsive";
+    if (!mayResume) {
+      await this.consumer.close();
+    }
+    resume.abort();
+    const isForgotten = !(await suspended);
+    if (isForgotten) {
+      this.#seenDeadAt = leftAt;
+    }
+    if (!isDeleted && (isForgotten || !mayResume)) {
+      await this.#replaceConsumer();
+    }
+  }
+
+  async recreate(ms: number): Promise<void> {
+    const deletion: Deletion = {};
+    this.#deletion = deletion;
+    const deleted = new AbortController();
+    // The consumer reconnects on time even if the admin API is slow, so that the broker refuses a late request.
+    const reconnected = this.isRepairing() || this.disconnect(ms, deleted.signal);
+    const outcome = await this.#unsubscribe();
+    if (outcome === "deleted") {
+      deleted.abort();
+    }
+    await reconnected;
+    await this.#finishing;
+    if (outcome === "deleted") {
+      this.watcher.onDeleted();
+      await (deletion.backfilled ?? this.#replaceConsumer());
+      reportRenewal(this.#context, deletion.backfilled ?? { count: 0, isComplete: false, evicted: 0 });
+    } else if (outcome === "refused") {
+      this.#deletion = undefined;
+    } else if (this.#context.closing.aborted) {
+      await (deletion.backfilled ?? this.#replaceConsumer());
+    } else if (!this.isRepairing()) {
+      // The consumer has reconnected, so the subscription still exists. The application can get its messages anyway.
+      this.#deletion = undefined;
+      this.backfill.deliver(this.watcher.takeMissedMessages());
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.watcher.stop(), this.consumer.close()]);
+    // A repair may have created a new consumer in the meantime.
+    await Promise.all([this.consumer.close(), this.#finishing]);
+    this.backfill.close();
+  }
+
+  async #unsubscribe(): Promise<"deleted" | "refused" | "unknown"> {
+    const { admin, options, closing, failed } = this.#context;
+    await sleep(endedMs, closing);
+    try {
+      const isDeleted =
+        !closing.aborted && (await admin.subscriptions.unsubscribe(options.topicName, options.subscription));
+      return isDeleted ? "deleted" : "refused";
+    } catch (error) {
+      if (isDanubeError(error) && error.code === "EXCLUSIVE_CONSUMER") {
+        return "refused";
+      }
+      failed(`recreate subscription ${options.subscription}`, error);
+      return "unknown";
+    }
+  }
+
+  /** Recreates a deleted subscription even during shutdown, or it would miss all messages until the next start. */
+  async #replaceConsumer(): Promise<void> {
+    const { options, closing, failed } = this.#context;
+    await Promise.all([this.consumer.close(), this.#finishing]);
+    const mayBeDeleted = this.#deletion !== undefined || this.#seenDeadAt !== undefined;
+    if (closing.aborted && !mayBeDeleted) {
+      return;
+    }
+    this.backfill.hold();
+    if (mayBeDeleted) {
+      const what = `set the failure policy of subscription ${options.subscription}`;
+      await this.#policy.restore().catch((error) => failed(what, error));
+    }
+    const limit = closing.aborted ? timeLimit(shutdownMs) : undefined;
+    this.consumer = this.#createConsumer();
+    try {
+      await this.consumer.open(limit?.signal ?? closing).finally(limit?.end);
+    } catch (error) {
+      if (!limit && closing.aborted) {
+        return this.#replaceConsumer();
+      }
+      options.listener.onEvent?.({ type: "failed", error: error as DanubeError });
+    }
+    await this.#finishing;
+  }
+
+  /** Delivers the backfill, if the subscription has been recreated, and then the deliveries that were held back. */
+  async #finish(): Promise<void> {
+    const { backfill, watcher } = this;
+    const [deletion, seenDeadAt] = [this.#deletion, this.#seenDeadAt];
+    this.#seenDeadAt = undefined;
+    if (backfill.isActive() && deletion) {
+      deletion.backfilled = await backfill.merge(watcher.undelivered, this.#context.closing);
+      this.#deletion = undefined;
+      watcher.onReplaced();
+    } else if (backfill.isActive() && seenDeadAt !== undefined) {
+      backfill.deliver(watcher.undelivered.all().filter(({ sentAt }) => sentAt <= seenDeadAt));
+      watcher.onReplaced();
+    }
+    backfill.end();
+  }
+}
