@@ -1,11 +1,20 @@
+import { globSync, statSync } from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "vitest/config";
 import { must } from "../../scripts/run.ts";
 
-/** Builds `dist/`. This is the global setup of suites that always need the built package. */
-export default function build(): Promise<void> {
-  return must(process.execPath, ["scripts/build.js"]);
+const inputs = ["{src,gen}/**/*.ts", "package*.json", "tsconfig*.json", "rollup.config.js", "scripts/build.js"];
+/** A file that the build writes after the bundles. */
+const lateOutput = "dist/src/globals.d.ts";
+
+/** Builds `dist/` unless it is up to date. This is the global setup of suites that always need the built package. */
+export default async function build(): Promise<void> {
+  const modifiedAt = (file: string) => statSync(file, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  const builtAt = modifiedAt(lateOutput);
+  if (globSync(inputs).some((file) => modifiedAt(file) >= builtAt)) {
+    await must(process.execPath, ["scripts/build.js"]);
+  }
 }
 
 /** Matches a path in `dist/`, or an import of the package by its name. */
