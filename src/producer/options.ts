@@ -337,6 +337,9 @@ function resolveDispatch({
   "dispatch" | "retention"
 > {
   const retention = typeof given === "object" && given?.type === "reliable" ? given : undefined;
+  if (retention) {
+    checkOptions('"dispatch"', retention, ["type", "segmentSizeMb", "retention", "retentionSeconds", "chosen"]);
+  }
   let dispatch = retention?.type ?? (given as Dispatch | undefined);
   if (dispatch !== undefined) {
     checkDispatch(dispatch);

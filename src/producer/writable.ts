@@ -1,3 +1,4 @@
+import { checkOptions } from "../lib/check.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { MessageId } from "./message.ts";
 import type { SendOptions } from "./options.ts";
@@ -23,6 +24,7 @@ interface Sink<T> {
  * all written values are settled.
  */
 export function createWritable<T>(sink: Sink<T>, options: WritableOptions<T>): WritableStream<T> {
+  checkOptions("the options of writable()", options, ["key", "attributes"]);
   const { key, attributes } = options;
   let failure: { reason: unknown } | undefined;
   return new WritableStream<T>({

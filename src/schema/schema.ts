@@ -140,10 +140,10 @@ export interface SchemaBeforeRegistry<T, Decoded = T> {
 
 const optionNames = ["version", "register"] as const satisfies (keyof SchemaOptions)[];
 
-/** Validates the arguments common to all built-in schemas. Throws `TypeError`. */
-export function checkSchemaArguments(subject: unknown, options: SchemaOptions): void {
+/** Validates the arguments common to all built-in schemas. `ownNames` lists the schema's other options. */
+export function checkSchemaArguments(subject: unknown, options: SchemaOptions, ownNames: readonly string[] = []): void {
   checkSubject(subject);
-  checkOptions("the options of the schema", options, optionNames);
+  checkOptions("the options of the schema", options, [...ownNames, ...optionNames]);
   checkVersion(options.version);
   checkRegister(options.register);
 }

@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { checkOptions } from "../lib/check.ts";
 import { sleep } from "../lib/sleep.ts";
 import type { Exchange } from "./http2/exchange.ts";
 import type { Fault, Rpc } from "./types.ts";
@@ -41,6 +42,7 @@ export function createFaults(): Faults {
   return {
     count,
     add(fault) {
+      checkOptions("the options of fault()", fault, ["rpc", "broker", "times", "delayMs", "code", "message", "drop"]);
       const entry = { fault, left: fault.times ?? 1 };
       waiting.add(entry);
       return () => waiting.delete(entry);

@@ -41,6 +41,9 @@ export interface ClusterOptions {
 
 export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   checkOptions("the options of startBroker()", options, optionNames);
+  if (options.tls) {
+    checkOptions('"tls"', options.tls, ["cert", "key", "ca"]);
+  }
   const { brokers: count = 1, port = 0, host = "127.0.0.1", failoverMs = 1_000, loadMs = 50 } = options;
   const version = versionOf(options.generation);
   checkInteger("brokers", count, 1, 100);

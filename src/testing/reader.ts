@@ -4,6 +4,7 @@ import { findShape } from "../cluster/find-shape.ts";
 import { withinTime } from "../cluster/within-time.ts";
 import { createPartitionConsumer } from "../consumer/partition/partition-consumer.ts";
 import { DanubeError, isDanubeError, topicNotFound } from "../errors.ts";
+import { checkOptions } from "../lib/check.ts";
 import { createKeyedLock } from "../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import { waitFor } from "../lib/wait-for.ts";
@@ -71,8 +72,10 @@ export async function openReaderOver(
   transports: TransportTable,
   options: ConnectOptions | string,
   topic: string,
-  { subscription = "reader", consumer = "reader" }: Reading = {},
+  reading: Reading = {},
 ): Promise<Reader> {
+  checkOptions("the options of openReader()", reading, ["subscription", "consumer"]);
+  const { subscription = "reader", consumer = "reader" } = reading;
   const resolved = resolveOptions(options);
   const cluster = createCluster(resolved, selectTransport(resolved, transports));
   const inbox = createInbox(topic);

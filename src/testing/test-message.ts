@@ -1,5 +1,6 @@
 import type { Message, NackOptions } from "../consumer/message.ts";
 import type { HandlerContext } from "../consumer/subscription.ts";
+import { checkOptions } from "../lib/check.ts";
 import { isBytes } from "../lib/cross-realm.ts";
 import { utf8 } from "../lib/utf8.ts";
 
@@ -19,6 +20,13 @@ export interface TestContext extends HandlerContext {
   readonly checkpoints: readonly unknown[];
 }
 
+// Includes the recorded calls, so that a test can derive one test message from another.
+// biome-ignore format: a list of words
+const messageMembers = [
+  "id", "topic", "partition", "offset", "key", "attributes", "producer", "publishedAt", "attempt", "deadLetter", "checkpoint",
+  "payload", "bytes", "text", "json", "ack", "nack", "reply", "outcome", "nackOptions", "replies",
+] as const satisfies (keyof TestMessage)[];
+
 /**
  * Creates a message for unit testing a handler without a broker.
  *
@@ -36,6 +44,7 @@ export interface TestContext extends HandlerContext {
  * ```
  */
 export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> = {}): TestMessage<T> {
+  checkOptions("the members of createTestMessage()", members, messageMembers);
   const bytes = members.bytes ?? encode(members.payload);
   const text = () => new TextDecoder().decode(bytes);
   const replies: unknown[] = [];
@@ -57,12 +66,14 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
       outcome ??= "ack";
     },
     nack(options = {}) {
+      checkOptions("the options of nack()", options, ["delayMs", "reason"]);
       if (outcome === undefined) {
         outcome = "nack";
         nackOptions = options;
       }
     },
-    async reply(payload) {
+    async reply(payload, options = {}) {
+      checkOptions("the options of reply()", options, ["schema", "attributes"]);
       replies.push(payload);
     },
     ...members,
@@ -88,6 +99,7 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
  * ```
  */
 export function createTestContext(members: Partial<HandlerContext> = {}): TestContext {
+  checkOptions("the members of createTestContext()", members, ["signal", "checkpoint", "checkpoints"]);
   const checkpoints: unknown[] = [];
   return {
     signal: new AbortController().signal,

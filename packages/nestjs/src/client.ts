@@ -7,7 +7,14 @@ import type {
   SendOptions,
 } from "@danube-messaging/client";
 import { ClientProxy, type ReadPacket, type WritePacket } from "@nestjs/microservices";
-import { type CommonOptions, type DanubeHealth, type Outcome, outcomeAttribute, topicOf } from "./common.ts";
+import {
+  type CommonOptions,
+  type DanubeHealth,
+  type Outcome,
+  outcomeAttribute,
+  rejectTopicOption,
+  topicOf,
+} from "./common.ts";
 import { Connection, Listeners } from "./connection.ts";
 
 /** Options for {@link DanubeClient}. Includes all options of the Danube client's `connect()` function. */
@@ -72,6 +79,8 @@ export class DanubeClient extends ClientProxy {
 
   constructor(options: DanubeClientOptions) {
     super();
+    rejectTopicOption('"producer"', options.producer);
+    rejectTopicOption('"requester"', options.requester);
     this.#options = options;
     this.#session = this.#open();
   }

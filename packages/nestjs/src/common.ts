@@ -21,6 +21,16 @@ export interface Outcome {
 }
 
 /**
+ * Rejects the `topic` option, which the pattern's topic would silently replace. The client rejects all other unknown
+ * options when they are passed on to it.
+ */
+export function rejectTopicOption(what: string, options: object | undefined): void {
+  if (options && "topic" in options) {
+    throw new TypeError(`unknown property "topic" in ${what}; the pattern determines the topic`);
+  }
+}
+
+/**
  * Maps a route to a topic name. A route is a pattern that Nest has normalized to a string. Dots are replaced along with
  * other punctuation, because Danube 0.16 and earlier reject dots in topic names.
  */

@@ -1,5 +1,6 @@
 import type { RunOptions, SubscribeOptions } from "@danube-messaging/client";
 import type { MessageHandler } from "@nestjs/microservices";
+import { rejectTopicOption } from "./common.ts";
 
 /**
  * Consumer options for a NestJS handler. They are passed to the Danube client's `subscribe()` and `run()` methods.
@@ -23,6 +24,7 @@ export function optionsOf(route: string, first: MessageHandler): DanubeHandlerOp
       merged[name] = value;
     }
   }
+  rejectTopicOption(`the options of the handler for pattern ${route}`, merged);
   return merged;
 }
 

@@ -1,7 +1,14 @@
 import { type Danube, type HandlerContext, isDanubeError, type Message } from "@danube-messaging/client";
 import { type CustomTransportStrategy, type MessageHandler, Server } from "@nestjs/microservices";
 import { throwError } from "rxjs";
-import { type CommonOptions, type DanubeHealth, type Outcome, outcomeAttribute, topicOf } from "./common.ts";
+import {
+  type CommonOptions,
+  type DanubeHealth,
+  type Outcome,
+  outcomeAttribute,
+  rejectTopicOption,
+  topicOf,
+} from "./common.ts";
 import { Connection, Listeners } from "./connection.ts";
 import { DanubeContext } from "./context.ts";
 import { type DanubeHandlerOptions, optionsOf } from "./handler-options.ts";
@@ -74,6 +81,7 @@ export class DanubeServer extends Server<Events> implements CustomTransportStrat
 
   constructor({ subscription, consumer, namespace, ...options }: DanubeServerOptions) {
     super();
+    rejectTopicOption('"consumer"', consumer);
     this.#options = { onEvent: (event) => event.type === "warning" && this.logger.warn(event.message), ...options };
     this.#namespace = namespace;
     this.#defaults = { subscription, schema: plainJson, create: { dispatch: "reliable" }, ...consumer };

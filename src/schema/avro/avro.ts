@@ -90,7 +90,7 @@ export interface AvroOptions extends SchemaOptions {
  */
 export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Schema<T> {
   const { schema: own, references, encoding, strict = false, ...options } = avroOptions ?? {};
-  checkSchemaArguments(subject, options);
+  checkSchemaArguments(subject, options, ["schema", "references", "encoding", "strict"]);
   checkOneOf("encoding", encoding, ["datum", "container", "json", "plain-json"]);
   checkBoolean("strict", strict);
   const whole = references && bundleAvro(typeof own === "string" ? JSON.parse(own) : own, () => references);

@@ -102,7 +102,7 @@ export function json(
   subject: string,
   { schema, jsonSchema, references, validate = isStandardSchema(schema), ...options }: JsonOptions = {},
 ): Schema<unknown> {
-  checkSchemaArguments(subject, options);
+  checkSchemaArguments(subject, options, ["schema", "jsonSchema", "references", "validate"]);
   checkBoolean("validate", validate);
   if (validate && schema === undefined) {
     throw new TypeError(`"validate" requires "schema"`);
