@@ -53,6 +53,7 @@ export interface WarningEvent {
     | "RETENTION_IGNORED"
     | "CACHE_FAILED"
     | "TOPIC_MISSING"
+    | "TOPIC_GROWN"
     | "FROM_IGNORED"
     | "MESSAGE_SET_ASIDE"
     | "ADMIN_FAILED"

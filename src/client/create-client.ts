@@ -35,7 +35,7 @@ export interface Client {
 
 /** Assembles a client. Does no I/O. */
 export function createClient(setup: ClientSetup): Client {
-  const { build, options, state: clientState, cache, telemetry, knownProducers } = setup;
+  const { build, options, state: clientState, cache, routeFor, watchGrowth, telemetry, knownProducers } = setup;
   const { events, protocolState } = clientState;
   const { seeds, attemptTimeoutMs } = options;
   const closing = new AbortController();
@@ -50,7 +50,13 @@ export function createClient(setup: ClientSetup): Client {
   const context: ClientContext = { options, cluster, protocol, registry, closing: closing.signal };
 
   const createTracedProducer = telemetry?.createProducer ?? createProducer;
-  const producers = createProducers(context, { cache, known: knownProducers, onSendAttempt: telemetry?.onSendAttempt });
+  const producers = createProducers(context, {
+    cache,
+    known: knownProducers,
+    routeFor,
+    watchGrowth,
+    onSendAttempt: telemetry?.onSendAttempt,
+  });
   // The consumers that the client opens for itself: for replies, and to create dead-letter subscriptions.
   const internalConsumers = build.createConsumers(context, { producers, createTracedProducer, isDisposable: true });
   const consumers = build.createConsumers(context, {

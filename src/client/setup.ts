@@ -1,6 +1,8 @@
 import { type ClientState, createClientState } from "../cluster/client-state.ts";
+import { createGrowthWatches, type WatchGrowth } from "../producer/growth-watch.ts";
 import type { KnownProducers } from "../producer/known-producers.ts";
 import { openCache, type ProducerStateStore } from "../producer/producer-state.ts";
+import { createSharedRoutes, type RouteFor } from "../producer/routing.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { selectTransport } from "../transport/select-transport.ts";
 import type { Build } from "./builds/build.ts";
@@ -17,6 +19,8 @@ export interface ClientSetup {
   readonly createTransport: CreateTransport;
   readonly state: ClientState;
   readonly cache: ProducerStateStore | undefined;
+  readonly routeFor: RouteFor;
+  readonly watchGrowth: WatchGrowth;
   readonly telemetry: ClientTelemetry | undefined;
   /** Producers set up by earlier requests. Set only in Workers, which create one client per request. */
   readonly knownProducers?: KnownProducers;
@@ -34,6 +38,8 @@ export function createSetup(argument: ConnectArgument, build: Build): ClientSetu
     createTransport,
     state,
     cache: options.cache && openCache(options.cache, options, state),
+    routeFor: createSharedRoutes(),
+    watchGrowth: createGrowthWatches(),
     telemetry: options.telemetry && createClientTelemetry(options.telemetry),
   };
 }

@@ -6,6 +6,7 @@ import { delay } from "../lib/sleep.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import type { Producer } from "../producer/producer.ts";
 import type { Producers } from "../producer/producers.ts";
+import { forPurpose } from "../producer/purpose.ts";
 import type { Codec } from "../schema/encode.ts";
 import type { DeliveredMessage } from "../wire/delivered-message.ts";
 import { deadLetterAttributes } from "./dead-letter.ts";
@@ -62,7 +63,8 @@ export function createDeadLetters<T>(
       await prepared;
       const name = `${keeper}-${readers}`;
       const schema = asWritten(message);
-      const { producer } = await client.producers.create({ topic, name, schema, order: "none", signal });
+      const purpose = forPurpose("dead letters");
+      const { producer } = await client.producers.create({ topic, name, schema, order: "none", signal, ...purpose });
       return producer;
     } catch (error) {
       prepared = undefined;

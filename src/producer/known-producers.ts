@@ -3,15 +3,12 @@ import { now } from "../lib/time.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
 import { partitionsTrustMs, type TopicProducersState } from "./producer-state.ts";
-import { defaultRoute, type Route } from "./routing.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
 /** Caches the producers created by earlier requests of a Worker, so that `createProducer` can skip its broker calls. */
 export interface KnownProducers {
   find(options: ResolvedProducerOptions): TopicProducersState | undefined;
   add(options: ResolvedProducerOptions, state: TopicProducersState): void;
-  /** Returns the topic's shared default partitioner, so that short-lived producers do not all start at partition 0. */
-  routeFor(topic: string): Route;
 }
 
 interface Entry {
@@ -21,13 +18,12 @@ interface Entry {
   readonly original: readonly (BrokerProducer | undefined)[];
 }
 
-/** Maximum number of cached partitioners, and of cached producers per schema. Evicted entries are recreated on use. */
+/** Maximum number of cached producers per schema. Evicted entries are recreated on use. */
 const maxEntries = 1_000;
 
 export function createKnownProducers(): KnownProducers {
   // Keyed by schema identity, because schemas that look equal may encode differently.
   const bySchema = new WeakMap<Schema<never, unknown>, Map<string, Entry>>();
-  const routes = new Map<string, Route>();
   return {
     find(options) {
       const entry = bySchema.get(options.schema)?.get(keyOf(options));
@@ -38,11 +34,6 @@ export function createKnownProducers(): KnownProducers {
       bySchema.set(options.schema, entries);
       const original = state.producers.map(({ current }) => current);
       setNewest(entries, keyOf(options), { state, addedAt: now(), original }, maxEntries);
-    },
-    routeFor(topic) {
-      const route = routes.get(topic) ?? defaultRoute();
-      setNewest(routes, topic, route, maxEntries);
-      return route;
     },
   };
 }

@@ -87,7 +87,7 @@ export interface ProducerOptions<T = Payload> {
   /**
    * A custom function that selects the partition for each message. If this option is omitted, messages with a key are
    * routed by the key's FNV-1a hash, and messages without a key are distributed round-robin. The Rust, Go and Python
-   * clients use the same hash.
+   * clients use the same hash. A client's producers of a topic share one rotation, which starts at partition 0.
    */
   route?: Route | undefined;
   /**
@@ -173,8 +173,8 @@ export interface ProducerOptions<T = Payload> {
    * Maximum total encoded size of the queued and in-flight messages, in bytes. If a message would exceed this limit,
    * `send` rejects with `QUEUE_FULL`. Default: 67,108,864 (64 MiB).
    *
-   * `ready()` waits until the queue can hold another message of `maxMessageBytes` bytes. To avoid unnecessary waiting,
-   * set this limit to at least several times `maxMessageBytes`.
+   * A `send` that follows `ready()` is always accepted. One message that is larger than half of this limit can
+   * therefore exceed it.
    */
   maxQueuedBytes?: number | undefined;
   /** Timeout for `createProducer`, in milliseconds. Default: the client's `createTimeoutMs`. */

@@ -1,10 +1,12 @@
 import { closedError, DanubeError, withOutcome } from "../errors.ts";
 import { jsonable } from "../lib/bigint-json.ts";
+import { now } from "../lib/time.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import type { Codec } from "../schema/encode.ts";
 import { encode } from "../schema/encode.ts";
 import { givenIdAttribute, sentIdAttribute } from "./deduplication-id.ts";
 import { givenAttributes } from "./forwarded-attributes.ts";
+import { checkGrowth, type GrowthWatch } from "./growth-watch.ts";
 import { encodeMessage, type MessageId, NewMessageId } from "./message.ts";
 import { encodedSize, type MessageFields, noAttributes, releaseAddress } from "./message-encoder.ts";
 import {
@@ -14,11 +16,11 @@ import {
   type ResolvedProducerOptions,
   type SendOptions,
 } from "./options.ts";
-import { type PartitionSender, tooLarge } from "./partition-sender.ts";
+import { tooLarge } from "./partition-sender.ts";
 import type { Producer, ProducerStatus } from "./producer.ts";
 import type { RoutedMessage } from "./routing.ts";
 import { createSendPipeline, type SendContext, type SendPipeline } from "./send-pipeline.ts";
-import { type Closing, closeSendQueue } from "./send-queue.ts";
+import { type Closing, closeSendQueue, type SendPartition } from "./send-queue.ts";
 import { withTaskAttributes } from "./task-attributes.ts";
 import type { TopicProducer } from "./topic-producer.ts";
 import type { TopicProducers } from "./topic-producers.ts";
@@ -36,6 +38,7 @@ export interface ProducerParts {
   readonly options: ResolvedProducerOptions;
   readonly topicProducers: TopicProducers;
   readonly numbering: Numbering;
+  readonly growth: GrowthWatch | undefined;
 }
 
 /** A producer together with its client-internal members. */
@@ -55,7 +58,7 @@ export function createProducerHandle<T>(
 ): ProducerHandle<T> {
   const { cluster } = context;
   const { maxMessageBytes } = context.options;
-  const { options, numbering } = parts;
+  const { options, numbering, growth } = parts;
   const { topic, name, route, sendTimeoutMs, deduplicate } = options;
   const { partitions, all: topicProducers } = parts.topicProducers;
   const { session } = numbering;
@@ -109,7 +112,12 @@ export function createProducerHandle<T>(
     const topicProducer = topicProducers[partition ?? 0] as TopicProducer;
     const { address, codec } = topicProducer.latest();
     const bytes = encode(codec as Codec<T>, payload);
-    // `route` or the schema's encoder may have closed the producer or aborted the signal.
+    const queuedAt = now();
+    // Check before sending, so that the response arrives before a Worker's request ends with its send.
+    if (growth && (queuedAt >= growth.dueAt || !growth.hasSent)) {
+      checkGrowth(growth, cluster, topicProducer);
+    }
+    // `route`, the schema's encoder or a token function may have closed the producer or aborted the signal.
     throwIfClosedOrAborted(signal);
     const sequence = numbering.sequence + 1;
     const publishTime = Date.now();
@@ -131,7 +139,7 @@ export function createProducerHandle<T>(
     if (size > maxMessageBytes) {
       throw tooLarge(size, maxMessageBytes);
     }
-    const { limit, queue, senders, progress } = ensurePipeline();
+    const { limit, queue, partitions: destinations, progress } = ensurePipeline();
     if (!limit.enter(size)) {
       const held = `${limit.messages()} messages, ${limit.bytes()} bytes`;
       const message = `send queue for ${topic} is full (${held}); await ready() before send()`;
@@ -139,9 +147,9 @@ export function createProducerHandle<T>(
     }
     numbering.sequence = sequence;
     const message = encodeMessage(fields, bytes, codec, address, size);
-    const sender = senders[partition ?? 0] as PartitionSender;
+    const destination = destinations[partition ?? 0] as SendPartition;
     const id = new NewMessageId(topic, partition, name, session, sequence);
-    const settled = queue.add(message, timeoutMs, signal, sender, id);
+    const settled = queue.add(message, queuedAt, timeoutMs, signal, destination, id);
     progress.onSend();
     if (sequence === 1) {
       onFirstSend?.(topic);

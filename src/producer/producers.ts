@@ -3,6 +3,7 @@ import { closedError } from "../errors.ts";
 import { createDeadlines } from "../lib/deadlines.ts";
 import { checkRegistered } from "../schema/schema.ts";
 import { createAccessControl } from "./access.ts";
+import type { WatchGrowth } from "./growth-watch.ts";
 import type { SendAttemptHook, SubscriptionHooks } from "./hooks.ts";
 import type { KnownProducers } from "./known-producers.ts";
 import { createOpenProducers } from "./open-producers.ts";
@@ -15,7 +16,9 @@ import {
 import type { ProducerStatus } from "./producer.ts";
 import { createNumbering, createProducerHandle, type ProducerHandle, type ProducerParts } from "./producer-handle.ts";
 import type { ProducerStateStore } from "./producer-state.ts";
+import { purposeOf } from "./purpose.ts";
 import type { QueueEntry } from "./queue-entry.ts";
+import type { RouteFor } from "./routing.ts";
 import { createTopic, setUpProducer } from "./set-up-producer.ts";
 import { releaseTopicProducers, resumeTopicProducers, stateOf, type TopicProducers } from "./topic-producers.ts";
 
@@ -36,10 +39,15 @@ export interface ProducersOptions {
   readonly cache: ProducerStateStore | undefined;
   /** Producers set up by earlier requests. Set only in Workers, where each request has a separate client. */
   readonly known: KnownProducers | undefined;
+  readonly routeFor: RouteFor;
+  readonly watchGrowth: WatchGrowth;
   readonly onSendAttempt: SendAttemptHook | undefined;
 }
 
-export function createProducers(client: ClientContext, { cache, known, onSendAttempt }: ProducersOptions): Producers {
+export function createProducers(
+  client: ClientContext,
+  { cache, known, routeFor, watchGrowth, onSendAttempt }: ProducersOptions,
+): Producers {
   const deadlines = createDeadlines<QueueEntry>((entry) => entry.listener.expired(entry));
   const context = { ...client, cache, deadlines, onSendAttempt };
   const acquireAccess = createAccessControl();
@@ -48,9 +56,13 @@ export function createProducers(client: ClientContext, { cache, known, onSendAtt
 
   async function create<T>(given: ProducerOptions<T>, hooks?: SubscriptionHooks): Promise<ProducerHandle<T>> {
     const options = resolveProducerOptions(given, context.options);
-    if (known && given.route === undefined) {
-      options.route = known.routeFor(options.topic);
-    }
+    // The caller may reuse the object while the producer is being set up.
+    const chosen = {
+      topic: options.topic,
+      partitions: options.partitions,
+      route: given.route,
+      purpose: purposeOf(given),
+    };
     throwIfClosed();
     checkRegistered(options.schema);
 
@@ -67,7 +79,11 @@ export function createProducers(client: ClientContext, { cache, known, onSendAtt
       context.cluster.events.warn("ACCESS_NOT_ENFORCED", `${options.topic}: brokers do not enforce exclusive access`);
     }
 
-    const parts = { options, topicProducers, numbering: createNumbering() };
+    if (topicProducers.partitions > 0 && !chosen.route) {
+      options.route = routeFor(options.topic);
+    }
+    const growth = watchGrowth(chosen, topicProducers);
+    const parts = { options, topicProducers, numbering: createNumbering(), growth };
     const handle = createProducerHandle<T>(context, parts, hooks?.onFirstSend);
     open.add(handle, releaseAccess);
     return handle;
@@ -83,11 +99,12 @@ export function createProducers(client: ClientContext, { cache, known, onSendAtt
     return topicProducers;
   }
 
-  function resume<T>({ options, topicProducers: original, numbering }: ProducerParts): ProducerHandle<T> {
+  function resume<T>(parts: ProducerParts): ProducerHandle<T> {
+    const { options, topicProducers: original } = parts;
     throwIfClosed();
     const releaseAccess = acquireAccess(options.topic, options.access);
     const topicProducers = resumeTopicProducers(context, options, stateOf(original));
-    const handle = createProducerHandle<T>(context, { options, topicProducers, numbering });
+    const handle = createProducerHandle<T>(context, { ...parts, topicProducers });
     open.add(handle, releaseAccess);
     return handle;
   }

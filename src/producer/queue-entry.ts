@@ -6,9 +6,9 @@ import { DanubeError, type SendOutcome } from "../errors.ts";
 import type { Due } from "../lib/deadlines.ts";
 import type { InFlightItem } from "../lib/in-flight.ts";
 import { onAbort } from "../lib/on-abort.ts";
-import { now } from "../lib/time.ts";
 import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-transport.ts";
 import { type EncodedMessage, sizeOf } from "./message.ts";
+import type { PartitionTimeline, TimedMessage } from "./partition-timeline.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
 
 /** Receives the result of a send attempt, exactly once. */
@@ -29,6 +29,8 @@ export interface MessageSender extends AttemptListener {
 
 /** Receives a notification when a queue entry is settled or expires. */
 export interface SettlementListener {
+  /** Called when the broker has acknowledged the entry, before the sender starts the next one. */
+  answered(entry: QueueEntry): void;
   /** Called exactly once per entry, when it is acknowledged or fails. */
   settled(entry: QueueEntry, error: DanubeError | undefined): void;
   /** Called when the entry's deadline has passed. */
@@ -39,12 +41,16 @@ export interface SettlementListener {
  * A queued message, from the `send` call until it is acknowledged or fails. It also serves as the request object of
  * each attempt. Implemented as a class to avoid allocating closures per message.
  */
-export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequest<unknown> {
+export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequest<unknown>, TimedMessage {
   readonly sender: MessageSender;
+  readonly timeline: PartitionTimeline;
   readonly listener: SettlementListener;
   /** Total timeout, including queueing and retries. */
   readonly limitMs: number;
   readonly deadline: number;
+  readonly earlierOutageMs: number;
+  /** How long the message waited behind earlier messages, excluding outages. Set when it is first sent. */
+  backlogMs: number | undefined;
   /** Encoded size in bytes, as counted against the queue limit. */
   readonly size: number;
   /** The most recent encoding of the message. */
@@ -76,16 +82,19 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   constructor(
     message: EncodedMessage,
+    queuedAt: number,
     limitMs: number,
     signal: AbortSignal | undefined,
-    sender: MessageSender,
+    { sender, timeline }: Pick<QueueEntry, "sender" | "timeline">,
     listener: SettlementListener,
   ) {
     this.message = message;
     this.size = sizeOf(message);
     this.limitMs = limitMs;
-    this.deadline = now() + limitMs;
+    this.deadline = queuedAt + limitMs;
+    this.earlierOutageMs = timeline.outageMs;
     this.sender = sender;
+    this.timeline = timeline;
     this.listener = listener;
     this.#stopListening =
       signal &&
@@ -127,9 +136,11 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
 
   onSending(): void {
     this.outcome = "unknown";
+    this.backlogMs ??= this.timeline.backlogMsOf(this);
   }
 
   onAnswer(_answer: unknown, lease: Lease): void {
+    this.listener.answered(this);
     (this.told ?? this.sender).acknowledged(this);
     // Release the connection last, because releasing it may call into a custom transport.
     lease.done();

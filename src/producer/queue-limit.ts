@@ -1,4 +1,5 @@
 import { nextMicrotask } from "../lib/next-microtask.ts";
+import { createQueue } from "../lib/queue.ts";
 import { clearTimeout, setTimeout } from "../lib/time.ts";
 import type { SendRate } from "./send-rate.ts";
 
@@ -6,14 +7,17 @@ import type { SendRate } from "./send-rate.ts";
 export interface QueueLimitOptions {
   maxMessages: number;
   maxBytes: number;
-  /** The maximum message size. Each resolved `ready()` reserves this many bytes. */
+  /** The maximum message size. A resolved `ready()` reserves this many bytes until its message arrives. */
   maxMessageBytes: number;
-  /** Whether a new message would wait too long if `messages` others are queued ahead of it. */
-  late(messages: number): boolean;
+  /** Whether a new message would wait too long if `messages` others, of `bytes` in total, are ahead of it. */
+  late(messages: number, bytes: number): boolean;
   rate: Pick<SendRate, "begin" | "step">;
 }
 
-/** Tracks the queue size, and lets callers wait for capacity. */
+/**
+ * Tracks the queue size, and lets callers wait for capacity. The queue exceeds `maxBytes` by at most one message, and
+ * only if that message is larger than half of `maxBytes`.
+ */
 export interface QueueLimit {
   /** Counts a new message, or returns `false` if the queue is full. */
   enter(size: number): boolean;
@@ -40,17 +44,29 @@ export function createQueueLimit({
   late,
   rate,
 }: QueueLimitOptions): QueueLimit {
+  // The free space that `ready()` waits for. If `maxBytes` is small, space for the largest message would require an
+  // empty queue, and small messages would be sent one at a time.
+  const headroom = Math.min(maxMessageBytes, maxBytes / 2);
   let messages = 0;
   let bytes = 0;
   // Number of resolved `ready()` calls not yet followed by `send`. Counted so that callers do not claim the same slot.
   let promised = 0;
+  // Like `promised`, but includes the calls whose reservation has expired, because their `send` may just be late.
+  let expected = 0;
+  // Predicts the size of the promised messages, for the estimate of the queueing delay.
+  let latestSize = maxMessageBytes;
   let forgetting: ReturnType<typeof setTimeout> | undefined;
-  let waiting: (() => void)[] = [];
+  const waiting = createQueue<() => void>();
 
   function hasRoom(): boolean {
     const count = messages + promised;
     // An empty queue always accepts a message, so that a limit below the message size does not block forever.
-    return count === 0 || (count < maxMessages && bytes + (promised + 1) * maxMessageBytes <= maxBytes && !late(count));
+    return (
+      count === 0 ||
+      (count < maxMessages &&
+        bytes + promised * maxMessageBytes + headroom <= maxBytes &&
+        !late(count, bytes + promised * latestSize))
+    );
   }
 
   function forgetLater(): void {
@@ -64,8 +80,9 @@ export function createQueueLimit({
   }
 
   function admit(): void {
-    while (waiting.length > 0 && hasRoom()) {
+    while (waiting.size() > 0 && hasRoom()) {
       waiting.shift()?.();
+      expected++;
       // Defer the expiry timer: most callers send within a microtask, and a short timer slows down the event loop.
       if (promised++ === 0) {
         nextMicrotask(forgetLater);
@@ -75,28 +92,34 @@ export function createQueueLimit({
 
   return {
     enter(size) {
-      if (messages > 0 && (messages >= maxMessages || bytes + size > maxBytes)) {
+      const required = expected > 0 ? Math.min(size, headroom) : size;
+      if (messages > 0 && (messages >= maxMessages || bytes + required > maxBytes)) {
         return false;
       }
       promised = Math.max(0, promised - 1);
+      expected = Math.max(0, expected - 1);
       if (messages === 1) {
         rate.begin();
       }
       messages++;
       bytes += size;
+      latestSize = size;
+      // The message is usually much smaller than its reservation, so the next caller need not wait for a response.
+      admit();
       return true;
     },
     leave(size, through = true) {
       messages--;
       if (through && messages > 0) {
-        rate.step();
+        rate.step(size);
       }
       bytes -= size;
       admit();
     },
     ready() {
-      if (waiting.length === 0 && hasRoom()) {
+      if (waiting.size() === 0 && hasRoom()) {
         promised++;
+        expected++;
         forgetLater();
         return Promise.resolve();
       }
@@ -106,10 +129,8 @@ export function createQueueLimit({
       promised = 0;
       clearTimeout(forgetting);
       forgetting = undefined;
-      const all = waiting;
-      waiting = [];
-      for (const resolve of all) {
-        resolve();
+      while (waiting.size() > 0) {
+        waiting.shift()?.();
       }
     },
     messages: () => messages,

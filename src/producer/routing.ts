@@ -1,3 +1,4 @@
+import { setNewest } from "../lib/bounded-map.ts";
 import { utf8 } from "../lib/utf8.ts";
 
 /** The message fields that are passed to a {@link Route}. */
@@ -18,6 +19,22 @@ export type Route = (message: RoutedMessage, partitions: number) => number;
 export function defaultRoute(): Route {
   let turn = 0;
   return ({ key }, partitions) => (key === undefined ? turn++ % partitions : hashModulo(key, partitions));
+}
+
+/** Returns the default route of a partitioned topic. */
+export type RouteFor = (topic: string) => Route;
+
+/** Maximum number of topics whose rotation a client remembers. An evicted rotation restarts at partition 0. */
+const maxRoutes = 10_000;
+
+/** Creates the default routes that a client's producers share, so that they do not all start at partition 0. */
+export function createSharedRoutes(): RouteFor {
+  const routes = new Map<string, Route>();
+  return (topic) => {
+    const route = routes.get(topic) ?? defaultRoute();
+    setNewest(routes, topic, route, maxRoutes);
+    return route;
+  };
 }
 
 /** Returns the 64-bit FNV-1a hash of the key's UTF-8 bytes, modulo `n`. */

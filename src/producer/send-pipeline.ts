@@ -2,11 +2,12 @@ import type { ClientContext } from "../context.ts";
 import type { Deadlines } from "../lib/deadlines.ts";
 import type { SendAttemptHook } from "./hooks.ts";
 import type { ResolvedProducerOptions } from "./options.ts";
-import { createPartitionSender, type PartitionSender } from "./partition-sender.ts";
+import { createPartitionSender } from "./partition-sender.ts";
+import { PartitionTimeline } from "./partition-timeline.ts";
 import type { QueueEntry } from "./queue-entry.ts";
 import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
 import { SendProgress } from "./send-progress.ts";
-import { createSendQueue, type SendQueue } from "./send-queue.ts";
+import { createSendQueue, type SendPartition, type SendQueue } from "./send-queue.ts";
 import { createSendRate } from "./send-rate.ts";
 import type { TopicProducer } from "./topic-producer.ts";
 
@@ -21,8 +22,8 @@ export interface SendContext extends ClientContext {
 export interface SendPipeline {
   readonly limit: QueueLimit;
   readonly queue: SendQueue;
-  /** The senders, indexed by partition. */
-  readonly senders: readonly PartitionSender[];
+  /** Indexed by partition. */
+  readonly partitions: readonly SendPartition[];
   readonly progress: SendProgress;
 }
 
@@ -34,18 +35,22 @@ export function createSendPipeline(
   options: ResolvedProducerOptions,
   topicProducers: readonly TopicProducer[],
 ): SendPipeline {
-  const { topic, order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
+  const { order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
   // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
   const horizonMs = options.sendTimeoutMs * lateShare;
-  const rate = createSendRate(horizonMs);
-  const late = (messages: number) => !rate.allows(messages) || queue.oldestAgeMs() > horizonMs;
+  const rate = createSendRate({ horizonMs, concurrency: order === "none" ? maxInFlight : 1 });
+  const late = (messages: number, bytes: number) => !rate.allows(messages, bytes) || queue.oldestAgeMs() > horizonMs;
   const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, late, rate });
-  const queue = createSendQueue(topic, limit, deadlines, cluster.events.tally);
+  const queue = createSendQueue(options, limit, deadlines, cluster.events.tally);
   const partitions = topicProducers.map((topicProducer) => {
     const { topic: name } = topicProducer;
     const senderOptions = { topic: name, order, resend, maxInFlight, maxMessageBytes, onSendAttempt };
-    return { name, sender: createPartitionSender(cluster, topicProducer, senderOptions) };
+    return {
+      name,
+      sender: createPartitionSender(cluster, topicProducer, senderOptions),
+      timeline: new PartitionTimeline(),
+    };
   });
   const progress = new SendProgress(cluster.stalls, options, queue, partitions);
-  return { limit, queue, senders: partitions.map(({ sender }) => sender), progress };
+  return { limit, queue, partitions, progress };
 }

@@ -8,6 +8,7 @@ import {
 import type { ResolvedProducerOptions } from "./options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
 import type { SendQueue } from "./send-queue.ts";
+import { backlogAdvice } from "./send-timeout.ts";
 
 /** How long a stalled partition is still reported after it becomes idle. An idle partition cannot show recovery. */
 const forgetAfterMs = 10_000;
@@ -119,12 +120,7 @@ export class SendProgress implements ProgressSource {
   #describeGrowth(): string {
     const { topic, order } = this.#options;
     const waitSeconds = Math.round(this.#queue.oldestAgeMs() / 1_000);
-    const fixes = {
-      partition: 'the default ordering allows only one message per round trip; set "order" to "key" or "none"',
-      key: 'ordering by key allows only one message per key per round trip; use more keys, raise "maxInFlight"',
-      none: 'raise "maxInFlight", add partitions',
-    };
-    return `send queue for ${topic} keeps growing (${this.#length()} messages, oldest ${waitSeconds} s); ${fixes[order]}, or await ready() before send()`;
+    return `send queue for ${topic} keeps growing (${this.#length()} messages, oldest ${waitSeconds} s); ${backlogAdvice(order)}`;
   }
 }
 

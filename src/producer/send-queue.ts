@@ -4,18 +4,28 @@ import type { Deadlines } from "../lib/deadlines.ts";
 import { expireAfter } from "../lib/expiry.ts";
 import { now } from "../lib/time.ts";
 import type { EncodedMessage } from "./message.ts";
+import type { ResolvedProducerOptions } from "./options.ts";
 import type { PartitionSender } from "./partition-sender.ts";
+import type { PartitionTimeline } from "./partition-timeline.ts";
 import { QueueEntry, type SettlementListener } from "./queue-entry.ts";
 import type { QueueLimit } from "./queue-limit.ts";
+import { timeOut } from "./send-timeout.ts";
+
+/** The destination of a message: a partition, or a non-partitioned topic. */
+export interface SendPartition {
+  readonly sender: PartitionSender;
+  readonly timeline: PartitionTimeline;
+}
 
 /** The pending messages of a producer. Each message is settled exactly once, no later than its deadline. */
 export interface SendQueue {
   /** Resolves with `result` when the message is acknowledged, and rejects if it fails. */
   add<T>(
     message: EncodedMessage,
+    queuedAt: number,
     timeoutMs: number,
     signal: AbortSignal | undefined,
-    sender: PartitionSender,
+    partition: SendPartition,
     result: T,
   ): Promise<T>;
   /** Resolves when all previously added messages are settled. */
@@ -30,7 +40,7 @@ export interface SendQueue {
 
 /** Creates a producer's send queue, which also updates the client-wide counters in `tally`. */
 export function createSendQueue(
-  topic: string,
+  { topic, order }: Pick<ResolvedProducerOptions, "topic" | "order">,
   limit: QueueLimit,
   deadlines: Deadlines<QueueEntry>,
   tally: Pick<Tally, "acknowledged" | "failed">,
@@ -40,13 +50,6 @@ export function createSendQueue(
   let newest = 0;
   let acknowledged = 0;
   let failed = 0;
-
-  function timedOut({ sender, failure, outcome, limitMs }: QueueEntry): DanubeError {
-    const cause = sender.trouble() ?? failure;
-    const waiting = outcome === "unknown" ? "no response from the broker" : "queued behind earlier messages";
-    const message = `message to ${topic} was not acknowledged within ${limitMs} ms: ${cause?.message ?? waiting}`;
-    return new DanubeError("TIMEOUT", message, { cause, outcome });
-  }
 
   function noteFlushed(sequence: number): void {
     for (const waiting of flushes) {
@@ -58,6 +61,11 @@ export function createSendQueue(
   }
 
   const listener: SettlementListener = {
+    answered(entry) {
+      if (outstanding.size() > 1) {
+        entry.timeline.onAcknowledged(entry);
+      }
+    },
     settled(entry, error) {
       outstanding.delete(entry);
       limit.leave(entry.size, error === undefined);
@@ -70,19 +78,19 @@ export function createSendQueue(
       }
       noteFlushed(entry.message.fields.sequence);
     },
-    expired: (entry) => entry.drop(timedOut(entry)),
+    expired: (entry) => entry.drop(timeOut(entry, topic, order)),
   };
 
   return {
-    add(message, timeoutMs, signal, sender, result) {
-      const entry = new QueueEntry(message, timeoutMs, signal, sender, listener);
+    add(message, queuedAt, timeoutMs, signal, partition, result) {
+      const entry = new QueueEntry(message, queuedAt, timeoutMs, signal, partition, listener);
       entry.result = result;
       newest = message.fields.sequence;
       outstanding.add(entry);
       return new Promise((resolve, reject) => {
         entry.resolve = resolve;
         entry.reject = reject;
-        sender.add(entry);
+        partition.sender.add(entry);
       });
     },
     flush: () =>

@@ -61,7 +61,7 @@ export function setUpProducer(
       const checks = await subscriber
         .createMissing(options, { partitions, created, seed }, remainingMs)
         .catch(releasing(topicProducers));
-      return { partitions, all: all.map((one) => withFirstSendCheck(one, checks.get(one.topic))) };
+      return { ...topicProducers, all: all.map((one) => withFirstSendCheck(one, checks.get(one.topic))) };
     }
     if (!subscriptions && all[0]?.dispatch() === "reliable" && created.has(all[0].topic)) {
       hooks?.onTopicCreated(topic, partitions);

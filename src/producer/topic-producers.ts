@@ -15,6 +15,8 @@ export interface TopicProducers {
   /** Number of partitions, or 0 if the topic is not partitioned. */
   partitions: number;
   all: TopicProducer[];
+  /** Whether the producers were restored from saved state, so that no broker has confirmed `partitions`. */
+  isCached?: boolean;
 }
 
 /** Creates the producers on the brokers that own the topic or its partitions. Also creates the topic if needed. */
@@ -64,7 +66,8 @@ export function resumeTopicProducers(
   { partitions, producers }: TopicProducersState,
 ): TopicProducers {
   const one = topicProducerFactory(context, options, []);
-  return { partitions, all: producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined)) };
+  const all = producers.map((state, i) => one({ state }, partitions > 0 ? i : undefined));
+  return { partitions, all, isCached: true };
 }
 
 /** Returns a function that creates the topic producer for a non-partitioned topic or for one partition. */

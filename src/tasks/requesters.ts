@@ -8,6 +8,7 @@ import type { ClientContext } from "../context.ts";
 import { closedError } from "../errors.ts";
 import { checkNonEmptyString, checkOptions } from "../lib/check.ts";
 import type { CreateProducer, Producer } from "../producer/producer.ts";
+import { forPurpose } from "../producer/purpose.ts";
 import { prepare } from "../schema/encode.ts";
 import type { Schema } from "../schema/schema.ts";
 import { ReplyInbox } from "./reply-inbox.ts";
@@ -64,7 +65,7 @@ export function createRequesters(
     const { kind } = await withinTime(cluster, limits, (signal) => findShape(cluster, topic, signal));
     const dispatch = kind === "none" ? "reliable" : undefined;
     // With `deduplicate`, a resent request keeps its ID, so the service can discard the duplicate.
-    return createProducer({ topic, schema, order: "none", dispatch, deduplicate: true });
+    return createProducer({ topic, schema, order: "none", dispatch, deduplicate: true, ...forPurpose("requests") });
   }
 
   async function createRequester<T, R>(options: RequesterOptions<T, R>): Promise<Requester<T, R>> {

@@ -2,8 +2,10 @@ import { expect, test } from "vitest";
 import type { Delivery } from "../../src/consumer/delivery.ts";
 import { HandledIds } from "../../src/consumer/handled-ids.ts";
 import type { Message } from "../../src/entries/main.ts";
+import { createGrowthWatches } from "../../src/producer/growth-watch.ts";
 import { createKnownProducers } from "../../src/producer/known-producers.ts";
 import type { ResolvedProducerOptions } from "../../src/producer/options.ts";
+import { createSharedRoutes } from "../../src/producer/routing.ts";
 import { epochOf } from "../../src/protocol/subscription-epochs.ts";
 import { numbered } from "../contract/consumers/gather.ts";
 import { texts, warningsOf, world } from "./support/world.ts";
@@ -115,16 +117,33 @@ test("assigns a new epoch to a subscription that was evicted from the epoch cach
   expect(epochOf(topic, "page 16384")).toBe(epochs.at(-1));
 });
 
-test("routes a key to the same partition after its producer is evicted from the cache", () => {
+test("evicts the oldest cached producer when there are more than 1,000", () => {
   const known = createKnownProducers();
   const schema = {};
   const optionsOf = (i: number) => ({ topic: `/default/t${i}`, schema }) as ResolvedProducerOptions;
-  const partitionOfKey = () => known.routeFor("/default/t0")({ key: "customer", attributes: {} }, 64);
-  const before = partitionOfKey();
   for (const i of range(1_001)) {
     known.add(optionsOf(i), { partitions: 0, producers: [] });
-    known.routeFor(optionsOf(i).topic);
   }
   expect([0, 1, 1_000].map((i) => known.find(optionsOf(i)) !== undefined)).toEqual([false, true, true]);
-  expect(partitionOfKey()).toBe(before);
+});
+
+test("restarts an evicted rotation at partition 0, and routes a key to the same partition", () => {
+  const routeFor = createSharedRoutes();
+  const partitionOf = (i: number, key?: string) => routeFor(`/default/t${i}`)({ key, attributes: {} }, 64);
+  const before = partitionOf(0, "customer");
+  for (const i of range(10_001)) {
+    partitionOf(i);
+  }
+  expect([partitionOf(1), partitionOf(0), partitionOf(0, "customer")]).toEqual([1, 0, before]);
+});
+
+test("evicts the oldest growth check of cached producers when there are more than 1,000", () => {
+  const watchGrowth = createGrowthWatches();
+  const watchOf = (i: number) =>
+    watchGrowth(
+      { topic: `/default/t${i}`, partitions: 2, purpose: undefined },
+      { partitions: 2, all: [], isCached: true },
+    );
+  const watches = range(1_001).map(watchOf);
+  expect([1, 0].map((i) => watchOf(i) === watches[i])).toEqual([true, false]);
 });

@@ -57,7 +57,15 @@ export function sharedProducer<T>(
     }
   }
 
-  const ready = async () => used()?.ready();
+  async function ready(): Promise<void> {
+    try {
+      // Concurrent callers must reserve capacity even before the request's first send.
+      return here().ready();
+    } catch {
+      // The next `send` reports the reason.
+    }
+  }
+
   const flush = async () => used()?.flush();
   return {
     send,

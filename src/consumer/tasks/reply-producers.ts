@@ -1,5 +1,6 @@
 import { unlessAborted } from "../../lib/single-flight.ts";
 import type { CreateProducer, Producer } from "../../producer/producer.ts";
+import { forPurpose } from "../../producer/purpose.ts";
 
 /** Maximum number of cached producers, since requests can specify any reply topic. Producers in use are not evicted. */
 const maxProducers = 100;
@@ -26,7 +27,8 @@ export function replyProducers(createProducer: CreateProducer): WithProducer {
   return async (topic, signal, use) => {
     let entry = entries.get(topic);
     if (!entry) {
-      const created = { producer: createProducer({ topic, create: false, order: "none" }), users: 0 };
+      const producer = createProducer({ topic, create: false, order: "none", ...forPurpose("replies") });
+      const created = { producer, users: 0 };
       created.producer.catch(() => entries.get(topic) === created && entries.delete(topic));
       entry = created;
     }

@@ -20,6 +20,8 @@ export type ClientModules = typeof main &
     net: Pick<typeof net, "connect" | "createServer">;
     /** Creates a Connect transport on the process's link, for plain gRPC calls and custom transports. */
     createTransport(url: string): ConnectTransport;
+    /** `connect` as in a Worker, with a separate client for each value that `currentRequest` returns. */
+    connectInWorker(options: main.ConnectOptions, currentRequest: () => unknown): main.Danube;
   };
 type BrokerModules = typeof start;
 
@@ -49,7 +51,15 @@ export async function buildPrograms(plugins: Plugin[] = []): Promise<Programs> {
     export * as net from "node:net";
     import { dialNode } from "./transport/dial/node.ts";
     import { socketConnect } from "./transport/socket/intercepted.ts";
-    export const createTransport = (url) => socketConnect(dialNode)(url, { interceptors: [] });`;
+    export const createTransport = (url) => socketConnect(dialNode)(url, { interceptors: [] });
+    import { fullBuild } from "./client/builds/full.ts";
+    import { connectShared } from "./client/workers/shared-client.ts";
+    import { nodeTransports } from "./transport/tables/node.ts";
+    export const connectInWorker = (options, currentRequest) =>
+      connectShared(options, fullBuild(nodeTransports), () => {
+        const request = currentRequest();
+        return () => request === currentRequest();
+      });`;
   return {
     client: await compile("client", client, plugins),
     broker: await compile("broker", 'export * from "./testing/start.ts";', []),

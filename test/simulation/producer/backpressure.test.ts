@@ -73,3 +73,55 @@ scenario("loses no messages to a slow broker when the sender awaits ready()", as
   expect(cluster.calls("SendMessage")).toBe(messages);
   await danube.close();
 });
+
+scenario.each([
+  ["maxQueuedBytes is small", {}, { maxQueuedBytes: 1 << 20 }],
+  ["maxMessageBytes is large", { maxMessageBytes: 64 << 20 }, {}],
+])("sends small messages concurrently if %s", async (sim, _, clientOptions, limit) => {
+  await sim.startCluster();
+  const danube = sim.spawn({ rttMs: 100 }).connect(clientOptions);
+  const { ready, send, writable } = await danube.createProducer({ topic: "/default/small", order: "none", ...limit });
+  const startedAt = sim.now();
+  await Promise.all(Array.from({ length: 50 }, () => ready().then(() => send("reading"))));
+  const writer = writable().getWriter();
+  await Promise.all([...Array.from({ length: 50 }, () => writer.write("reading")), writer.close()]);
+  expect(sim.now() - startedAt).toBeLessThan(300);
+});
+
+scenario("admits the messages of concurrent callers, and exceeds a small limit by at most one", async (sim) => {
+  const random = seeded(1);
+  await sim.startCluster();
+  const danube = sim.spawn({ rttMs: 10 }).connect();
+  const { ready, send } = await danube.createProducer({
+    topic: "/default/mixed",
+    order: "none",
+    maxQueuedBytes: 10_000,
+  });
+  let peak = 0;
+  const publish = async () => {
+    await ready();
+    const sent = send(new Uint8Array(random.below(4) === 0 ? 15_000 : 100));
+    peak = Math.max(peak, danube.status().producers[0]?.queuedBytes ?? 0);
+    await sent;
+  };
+  await Promise.all(Array.from({ length: 200 }, publish));
+  expect(peak).toBeLessThan(5_000 + 15_200);
+});
+
+scenario.each([
+  ["large messages on a slow link", { rttMs: 40, upMbit: 1 }, { bytes: 500_000, count: 24, sendTimeoutMs: 60_000 }],
+  ["a short timeout", { rttMs: 150 }, { bytes: 10, count: 100, sendTimeoutMs: 3_000 }],
+])("ready() prevents timeouts with %s", async (sim, _, link, { bytes, count, sendTimeoutMs }) => {
+  await sim.startCluster();
+  const app = sim.spawn(link);
+  const { ready, send } = await app.connect().createProducer({ topic: "/default/paced", sendTimeoutMs });
+  const publish = async () => {
+    await ready();
+    const startedAt = sim.now();
+    await send(new Uint8Array(bytes));
+    return sim.now() - startedAt;
+  };
+  const durations = await Promise.all(Array.from({ length: count }, publish));
+  expect(Math.max(...durations)).toBeLessThan(0.4 * sendTimeoutMs);
+  expect(app.warnings()).toEqual([]);
+});

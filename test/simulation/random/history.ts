@@ -62,6 +62,8 @@ export interface Send {
   readonly startedAt: number;
   /** When `send` was called. */
   sentAt: number | undefined;
+  /** The partition count of the producer, once `send` has been called. */
+  partitions: number | undefined;
   expiresAt: number | undefined;
   settledAt: number | undefined;
   error: DanubeError | undefined;

@@ -57,6 +57,7 @@ export class Publisher {
       key: keys > 0 ? `key-${sequence % keys}` : undefined,
       startedAt: sim.now(),
       sentAt: undefined,
+      partitions: undefined,
       expiresAt: undefined,
       settledAt: undefined,
       error: undefined,
@@ -80,6 +81,7 @@ export class Publisher {
     const ttlMs = mayExpire && ttlS !== null ? 1_000 * ttlS : undefined;
     const payload = payloadOf(send.id, bytes);
     send.sentAt = this.#stage.sim.now();
+    send.partitions = producer.partitions;
     send.expiresAt = ttlMs && send.sentAt + ttlMs;
     await producer.send(this.actor.schema ? payload : JSON.stringify(payload), {
       key: send.key,

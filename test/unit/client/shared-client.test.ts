@@ -60,6 +60,24 @@ test("reuses a token across requests until the broker rejects the token", async 
   expect(broker.messages(topic)).toHaveLength(3);
 });
 
+test("continues the rotation of keyless messages across requests", async () => {
+  const { danube } = keep(await start());
+  const partitions: unknown[] = [];
+  for (const request of ["a", "b", "c", "a"]) {
+    serving = request;
+    partitions.push((await (await danube.createProducer({ topic, partitions: 3 })).send(request)).partition);
+  }
+  expect(partitions).toEqual([0, 1, 2, 0]);
+});
+
+test("admits every send that follows ready() in a request that has not sent yet", async () => {
+  const broker = await start();
+  const { ready, send } = await keep(broker).danube.createProducer({ topic, maxQueuedMessages: 2 });
+  serving = "b";
+  await Promise.all(Array.from({ length: 10 }, () => ready().then(() => send("order"))));
+  expect(broker.messages(topic)).toHaveLength(10);
+});
+
 test("opens new connections for each request but creates the producer only once", async () => {
   const broker = await start();
   const { danube } = keep(broker);

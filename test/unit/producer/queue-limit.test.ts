@@ -102,16 +102,39 @@ describe("ready", () => {
   });
 
   test("waits until the queue has capacity for a message of the maximum size", async () => {
-    const limit = createQueueLimit({ ...wide, maxBytes: 150 });
-    limit.enter(51);
+    const limit = createQueueLimit({ ...wide, maxBytes: 250 });
+    limit.enter(151);
     const waiting = watch(limit.ready());
     await vi.advanceTimersByTimeAsync(1_000);
     expect(waiting.state).toBe("pending");
-    limit.leave(51);
-    limit.enter(50);
+    limit.leave(151);
+    limit.enter(150);
     await settled();
     expect(waiting.state).toBe("resolved");
     expect(limit.enter(100)).toBe(true);
+  });
+
+  test("lets concurrent callers fill half of a small queue without waiting for a response or a timer", async () => {
+    const limit = createQueueLimit({ ...wide, maxBytes: 100 });
+    for (let i = 0; i < 80; i++) {
+      void limit.ready().then(() => limit.enter(1));
+    }
+    for (let i = 0; i < 80; i++) {
+      await settled();
+    }
+    expect(limit.messages()).toBe(51);
+  });
+
+  test("lets one late message exceed a small limit, but only after ready()", async () => {
+    const limit = createQueueLimit({ ...wide, maxBytes: 100 });
+    limit.enter(10);
+    expect(limit.enter(100)).toBe(false);
+    for (let i = 0; i < 5; i++) {
+      await limit.ready();
+      await vi.advanceTimersByTimeAsync(1_000);
+    }
+    // Unused calls do not add up to more capacity.
+    expect([limit.enter(100), limit.enter(1)]).toEqual([true, false]);
   });
 
   test("does not deadlock when maxBytes is below the maximum message size", async () => {
@@ -194,7 +217,9 @@ describe("ready", () => {
           inside.push(size);
           entered++;
           expect(limit.messages()).toBeLessThanOrEqual(limits.maxMessages);
-          expect(limit.bytes() <= limits.maxBytes || limit.messages() === 1).toBe(true);
+          // Only a message that is larger than half of the limit may exceed it.
+          const isOversized = size > limits.maxBytes / 2 && limit.bytes() - size <= limits.maxBytes / 2;
+          expect(limit.bytes() <= limits.maxBytes || isOversized).toBe(true);
         }
       };
       const senders = Promise.all(Array.from({ length: 1 + random.below(6) }, sender));

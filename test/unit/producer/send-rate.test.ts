@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
 import { createSendRate } from "../../../src/producer/send-rate.ts";
 
-function setUp(horizonMs: number) {
+function setUp(horizonMs: number, concurrency = 1) {
   let time = 0;
-  const rate = createSendRate(horizonMs, () => time);
-  const steps = (count: number, ms: number) => {
+  const rate = createSendRate({ horizonMs, concurrency }, () => time);
+  const steps = (count: number, ms: number, size = 100) => {
     for (let i = 0; i < count; i++) {
       time += ms;
-      rate.step();
+      rate.step(size);
     }
   };
   /** Number of messages allowed in the queue. Above 200, it is rounded up to a multiple of 100. */
-  const limit = () => {
+  const limit = (size = 100) => {
     let messages = 0;
-    while (messages < 100_000 && rate.allows(messages)) {
+    while (messages < 100_000 && rate.allows(messages, messages * size)) {
       messages += messages < 200 ? 1 : 100;
     }
     return messages;
@@ -32,7 +32,27 @@ test("sizes the queue limit from the send rate and horizonMs", () => {
   steps(300, 1);
   expect(limit()).toBeGreaterThan(14_000);
   steps(300, 1_000);
-  expect(limit()).toBe(64);
+  expect(limit()).toBe(16);
+});
+
+test("queues fewer messages initially if the timeout is short, unless they are sent concurrently", () => {
+  expect([setUp(1_000).limit(), setUp(100).limit(), setUp(100, 256).limit()]).toEqual([5, 2, 64]);
+});
+
+test("limits large messages by the measured bandwidth, and assumes 1 Mbit/s until then", () => {
+  const size = 500_000;
+  const { steps, limit } = setUp(15_000, 256);
+  expect([limit(size), limit(8 * size)]).toEqual([4, 2]);
+  steps(10, 4_000, size);
+  expect(limit(size)).toBe(4);
+  steps(300, 500, size);
+  expect(limit(size)).toBe(30);
+});
+
+test("does not apply the rate of small messages to large ones", () => {
+  const { steps, limit } = setUp(15_000);
+  steps(200, 1);
+  expect(limit(500_000)).toBe(4);
 });
 
 test("detects a slow broker after a burst of fast sends", () => {

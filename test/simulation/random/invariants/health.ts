@@ -9,7 +9,8 @@ export function warningsOf({ events }: ProcessRecord): Warning[] {
 
 export function* healthyApplicationsAreSilent(analysis: Analysis): Iterable<Violation> {
   for (const process of analysis.isHealthy ? analysis.history.processes : []) {
-    for (const warning of warningsOf(process)) {
+    // growth.ts determines exactly when TOPIC_GROWN is required and when it is forbidden.
+    for (const warning of warningsOf(process).filter(({ code }) => code !== "TOPIC_GROWN")) {
       yield {
         kind: `healthy application warned ${warning.code}`,
         process,

@@ -1,6 +1,7 @@
 import type { History } from "../history.ts";
 import { Analysis, type Invariant, type Violation } from "./analysis.ts";
 import * as delivery from "./delivery.ts";
+import * as growth from "./growth.ts";
 import * as handling from "./handling.ts";
 import * as health from "./health.ts";
 import * as reports from "./reports.ts";
@@ -30,6 +31,8 @@ const invariants: readonly Invariant[] = [
   reports.consumerStallsAreReported,
   reports.bugStallsAreReported,
   reports.lossesAreReported,
+  growth.growthIsReported,
+  growth.onlyGrowthIsReported,
 ];
 
 export function checkInvariants(history: History): { analysis: Analysis; violations: Violation[] } {

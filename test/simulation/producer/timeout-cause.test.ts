@@ -1,0 +1,116 @@
+import { expect } from "vitest";
+import type { DanubeError, Producer } from "../../../src/entries/main.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/rows";
+const backlog = /queued behind earlier messages for \d+ ms; .*"order".*await ready\(\)/;
+
+/** Sends `count` messages, and resolves with their errors in the order in which they occurred. */
+async function errorsOf(sim: Simulation, { send }: Producer, count: number, intervalMs = 0): Promise<DanubeError[]> {
+  const errors: DanubeError[] = [];
+  const pending: Promise<unknown>[] = [];
+  for (let i = 0; i < count; i++) {
+    pending.push(send("row").catch((error) => errors.push(error)));
+    if (intervalMs > 0) {
+      await sim.sleep(intervalMs);
+    }
+  }
+  await Promise.all(pending);
+  expect(new Set(errors.map(({ code }) => code))).toEqual(new Set(["TIMEOUT"]));
+  return errors;
+}
+
+function expectBacklog(errors: readonly DanubeError[]): void {
+  for (const { message, cause } of errors) {
+    expect(message).toMatch(backlog);
+    expect(message).not.toMatch(/broker/);
+    expect(cause).toBeUndefined();
+  }
+}
+
+function expectOutage(errors: readonly DanubeError[], pattern: RegExp): void {
+  for (const { message } of errors) {
+    expect(message).toMatch(pattern);
+    expect(message).not.toMatch(/ready\(\)/);
+  }
+}
+
+scenario.each([
+  { order: "partition", rttMs: 30 },
+  { order: "partition", rttMs: 400 },
+  { order: "partition", rttMs: 70, partitions: 3 },
+  { order: "key", rttMs: 30 },
+  { order: "none", rttMs: 70, maxInFlight: 2 },
+])("attributes the timeouts of a batch to the queue, even for the message in flight (%o)", async (sim, trial) => {
+  const { rttMs, ...options } = trial;
+  await sim.startCluster();
+  const danube = sim.spawn({ rttMs }).connect();
+  const errors = await errorsOf(sim, await danube.createProducer({ topic, sendTimeoutMs: 1_000, ...options }), 60);
+  expect(errors[0]?.outcome).toBe("unknown");
+  expectBacklog(errors);
+});
+
+scenario("attributes timeouts to the queue under an overload in which no message is acknowledged", async (sim) => {
+  await sim.startCluster();
+  const danube = sim.spawn({ rttMs: 300 }).connect();
+  expectBacklog(await errorsOf(sim, await danube.createProducer({ topic, sendTimeoutMs: 3_000 }), 300, 100));
+});
+
+scenario.each([
+  [2_000, 0],
+  [2_000, 300],
+  [25_000, 0],
+])(
+  "attributes timeouts to a broker that hangs (timeout %i ms, interval %i ms)",
+  async (sim, sendTimeoutMs, everyMs) => {
+    const cluster = await sim.startCluster();
+    const producer = await sim.spawn({ rttMs: 20 }).connect().createProducer({ topic, sendTimeoutMs });
+    cluster.fault({ rpc: "SendMessage", delayMs: 100_000, times: 1_000 });
+    expectOutage(await errorsOf(sim, producer, 20, everyMs), /no response from the broker|did not respond/);
+  },
+);
+
+scenario("attributes a timeout to the broker if only that message hangs", async (sim) => {
+  const cluster = await sim.startCluster();
+  const producer = await sim
+    .spawn({ rttMs: 20 })
+    .connect()
+    .createProducer({ topic, sendTimeoutMs: 1_000, order: "none" });
+  cluster.fault({ rpc: "SendMessage", delayMs: 100_000 });
+  expectOutage(await errorsOf(sim, producer, 30, 50), /no response from the broker$/);
+});
+
+scenario.each([
+  ["lasts", 60_000],
+  ["has ended", 11_000],
+])("reports an outage that took most of the time and %s", async (sim, _, outageMs) => {
+  const cluster = await sim.startCluster({ generation: "0.19" });
+  await cluster.createTopic(topic);
+  const producer = await sim.spawn({ rttMs: 200 }).connect().createProducer({ topic, sendTimeoutMs: 20_000 });
+  await cluster.kill(0);
+  const restarted = sim.sleep(outageMs).then(() => cluster.restart(0));
+  const errors = await errorsOf(sim, producer, 100);
+  expect(errors.length < 100).toBe(outageMs < 20_000);
+  expectOutage(errors, /connect/);
+  expect(errors.every(({ cause }) => cause !== undefined)).toBe(true);
+  await restarted;
+});
+
+scenario("reports both the queue and an outage that began shortly before the timeout", async (sim) => {
+  const cluster = await sim.startCluster();
+  const producer = await sim.spawn({ rttMs: 200 }).connect().createProducer({ topic, sendTimeoutMs: 10_000 });
+  void sim.sleep(8_000).then(() => cluster.kill(0));
+  for (const { message, cause } of await errorsOf(sim, producer, 60)) {
+    expect(message).toMatch(/queued behind earlier messages for \d+ ms, and then: .*connect.*await ready\(\)/);
+    expect(cause).toBeDefined();
+  }
+});
+
+scenario("does not report a brief failure that the queue has recovered from", async (sim) => {
+  await sim.startCluster();
+  const app = sim.spawn({ rttMs: 200 });
+  const producer = await app.connect().createProducer({ topic, sendTimeoutMs: 10_000 });
+  void sim.sleep(1_000).then(() => app.link.reset());
+  expectBacklog(await errorsOf(sim, producer, 60));
+});
