@@ -21,6 +21,9 @@ export class PartitionTimeline {
   #advancedAt = Number.NEGATIVE_INFINITY;
   #failure: DanubeError | undefined;
   #failedAt = Number.NEGATIVE_INFINITY;
+  /** The shortest and the latest time from `send` to the acknowledgment. */
+  #shortestMs = Number.POSITIVE_INFINITY;
+  #latestMs = 0;
   /** Number of acknowledgments that may pass before the clock is read again. */
   #untimed = 0;
 
@@ -41,6 +44,8 @@ export class PartitionTimeline {
     }
     this.#untimed = at - from < shortIntervalMs * timedBatchSize ? timedBatchSize - 1 : 0;
     this.#advancedAt = at;
+    this.#latestMs = at - queuedAt;
+    this.#shortestMs = Math.min(this.#shortestMs, this.#latestMs);
   }
 
   /**
@@ -56,7 +61,15 @@ export class PartitionTimeline {
     this.#failedAt = at;
   }
 
-  /** Returns how long an unsent message has waited in a queue that was advancing. */
+  /**
+   * Whether a broker that can respond quickly now acknowledges only old messages. Concurrent sends then wait behind each
+   * other on the link, although they count as sent.
+   */
+  isCongested({ limitMs }: TimedMessage): boolean {
+    return this.#shortestMs < limitMs / 2 && this.#latestMs > limitMs / 2;
+  }
+
+  /** Returns how long a message that is still waiting has been in a queue that was advancing. */
   backlogMsOf({ deadline, limitMs, earlierOutageMs }: TimedMessage): number {
     return Math.max(0, Math.round(this.#advancedAt - (deadline - limitMs)) - (this.outageMs - earlierOutageMs));
   }

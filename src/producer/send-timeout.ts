@@ -26,7 +26,8 @@ export function timeOut(entry: QueueEntry, topic: string, order: Order): DanubeE
     timeline.onFailure(ownCause);
   }
 
-  const backlogMs = Math.min(limitMs, entry.backlogMs ?? timeline.backlogMsOf(entry));
+  const isWaiting = !failure && (outcome === "not-sent" || timeline.isCongested(entry));
+  const backlogMs = Math.min(limitMs, (isWaiting ? undefined : entry.backlogMs) ?? timeline.backlogMsOf(entry));
   if (backlogMs <= limitMs / 2) {
     const cause = timeline.failureDuring(entry);
     const silence =

@@ -7,7 +7,12 @@ const topic = "/default/rows";
 const backlog = /queued behind earlier messages for \d+ ms; .*"order".*await ready\(\)/;
 
 /** Sends `count` messages, and resolves with their errors in the order in which they occurred. */
-async function errorsOf(sim: Simulation, { send }: Producer, count: number, intervalMs = 0): Promise<DanubeError[]> {
+async function errorsOf(
+  sim: Simulation,
+  { send }: Pick<Producer, "send">,
+  count: number,
+  intervalMs = 0,
+): Promise<DanubeError[]> {
   const errors: DanubeError[] = [];
   const pending: Promise<unknown>[] = [];
   for (let i = 0; i < count; i++) {
@@ -49,6 +54,21 @@ scenario.each([
   const errors = await errorsOf(sim, await danube.createProducer({ topic, sendTimeoutMs: 1_000, ...options }), 60);
   expect(errors[0]?.outcome).toBe("unknown");
   expectBacklog(errors);
+});
+
+scenario("attributes timeouts to the queue if concurrent sends wait behind each other on a slow link", async (sim) => {
+  await sim.startCluster();
+  const danube = sim.spawn({ rttMs: 20, upMbit: 1 }).connect();
+  const { send } = await danube.createProducer({ topic, sendTimeoutMs: 2_000, order: "none" });
+  expectBacklog(await errorsOf(sim, { send: () => send(new Uint8Array(4_000)) }, 100));
+});
+
+scenario("attributes a timeout to a broker that is slow for every message", async (sim) => {
+  const cluster = await sim.startCluster();
+  const producer = await sim.spawn().connect().createProducer({ topic, sendTimeoutMs: 1_000, order: "none" });
+  cluster.fault({ rpc: "SendMessage", delayMs: 900, times: 20 });
+  cluster.fault({ rpc: "SendMessage", delayMs: 1_100, times: 20 });
+  expectOutage(await errorsOf(sim, producer, 40, 50), /no response from the broker$/);
 });
 
 scenario("attributes timeouts to the queue under an overload in which no message is acknowledged", async (sim) => {
