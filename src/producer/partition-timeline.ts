@@ -71,7 +71,8 @@ export class PartitionTimeline {
 
   /** Returns how long a message that is still waiting has been in a queue that was advancing. */
   backlogMsOf({ deadline, limitMs, earlierOutageMs }: TimedMessage): number {
-    return Math.max(0, Math.round(this.#advancedAt - (deadline - limitMs)) - (this.outageMs - earlierOutageMs));
+    const backlogMs = this.#advancedAt - (deadline - limitMs) - (this.outageMs - earlierOutageMs);
+    return backlogMs > 0 ? Math.floor(backlogMs) : 0;
   }
 
   /** Returns the latest failure since the message was queued. */

@@ -96,8 +96,10 @@ export function createQueueLimit({
       if (messages > 0 && (messages >= maxMessages || bytes + required > maxBytes)) {
         return false;
       }
-      promised = Math.max(0, promised - 1);
-      expected = Math.max(0, expected - 1);
+      if (expected > 0) {
+        expected--;
+        promised = Math.max(0, promised - 1);
+      }
       if (messages === 1) {
         rate.begin();
       }

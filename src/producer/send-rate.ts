@@ -38,8 +38,8 @@ export function createSendRate({ horizonMs, concurrency }: SendRateOptions, now:
   const alwaysMessages = Math.max(minMessages, Math.min(initialMessages, concurrency));
   const alwaysBytes = horizonMs * slowBytesPerMs;
   // Number of messages and of bytes that are acknowledged within the horizon.
-  let maxMessages = Math.min(initialMessages, horizonMs / slowRoundTripMs);
-  let maxBytes = 0;
+  let maxMessages = Math.max(alwaysMessages, Math.min(initialMessages, horizonMs / slowRoundTripMs));
+  let maxBytes = alwaysBytes;
   // Average time between acknowledgments, which is infinite until the first sample, and average message size.
   let averageMs = Number.POSITIVE_INFINITY;
   let averageBytes = 0;
@@ -67,12 +67,10 @@ export function createSendRate({ horizonMs, concurrency }: SendRateOptions, now:
       const isFirst = averageMs === Number.POSITIVE_INFINITY;
       averageMs = isFirst ? tookMs : averageMs + weight * steps * (tookMs - averageMs);
       averageBytes = isFirst ? size : averageBytes + weight * (stepBytes - steps * averageBytes);
-      maxMessages = horizonMs / averageMs;
-      maxBytes = maxMessages * averageBytes;
+      maxMessages = Math.max(alwaysMessages, horizonMs / averageMs);
+      maxBytes = Math.max(alwaysBytes, (horizonMs / averageMs) * averageBytes);
       beginSample(at);
     },
-    allows: (messages, bytes) =>
-      messages < minMessages ||
-      (messages < Math.max(alwaysMessages, maxMessages) && bytes < Math.max(alwaysBytes, maxBytes)),
+    allows: (messages, bytes) => messages < minMessages || (messages < maxMessages && bytes < maxBytes),
   };
 }
