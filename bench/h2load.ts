@@ -12,7 +12,7 @@ import { run } from "../scripts/run.ts";
 import { type ConnectOptions, connect } from "../src/entries/main.ts";
 import { prefixed } from "../src/transport/grpc/messages.ts";
 import { nodeConnect } from "../src/transport/node/transport.ts";
-import { freshTopic, payload } from "./loads.ts";
+import { payload as defaultPayload, freshTopic } from "./loads.ts";
 import type { Figures, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
@@ -26,19 +26,29 @@ export async function h2loadRows(server: ServerName, options: ConnectOptions): P
     server,
     name: `h2load, ${inFlight} in flight`,
     inFlight,
-    run: (seconds) => runH2load(options, inFlight, seconds),
+    run: (seconds) => runH2load(options, { inFlight, until: { seconds } }),
   });
   return code === 0 ? [row(1), row(64), row(256)] : [];
 }
 
-async function runH2load(options: ConnectOptions, inFlight: number, seconds: number): Promise<Figures> {
-  const { url, body, answerBytes } = await prepare(options);
+export interface H2loadOptions {
+  inFlight: number;
+  until: { seconds: number } | { count: number };
+  payload?: Uint8Array;
+  /** Returns the URL through which h2load reaches the topic's owner. */
+  mapUrl?(owner: string): string;
+}
+
+export async function runH2load(options: ConnectOptions, given: H2loadOptions): Promise<Figures> {
+  const { inFlight, until } = given;
+  const { url, body, answerBytes } = await prepare(options, given);
   const folder = mkdtempSync(join(tmpdir(), "danube-bench-"));
   try {
     const file = join(folder, "request");
     writeFileSync(file, body);
     const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
-    const load = ["-c1", `-m${inFlight}`, `-D${Math.ceil(seconds)}`, "-d", file, ...headers];
+    const end = "count" in until ? `-n${until.count}` : `-D${Math.ceil(until.seconds)}`;
+    const load = ["-c1", `-m${inFlight}`, end, "-d", file, ...headers];
     // The shell's `times` prints the CPU time of its children.
     const { output } = await run("sh", ["-c", 'h2load "$@" && times', "sh", ...load, url]);
     return read(output, answerBytes, inFlight);
@@ -57,7 +67,10 @@ interface Prepared {
 }
 
 /** Creates a topic and a producer, and builds a request that the server is known to accept. */
-async function prepare(options: ConnectOptions): Promise<Prepared> {
+async function prepare(
+  options: ConnectOptions,
+  { payload = defaultPayload, mapUrl = (url) => url }: H2loadOptions,
+): Promise<Prepared> {
   const topic = freshTopic();
   const name = "bench";
   const danube = connect(options);
@@ -82,7 +95,7 @@ async function prepare(options: ConnectOptions): Promise<Prepared> {
     });
     const { message: answer } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
     return {
-      url: `${owner.url}/${ProducerService.typeName}/${sendMessage.name}`,
+      url: `${mapUrl(owner.url)}/${ProducerService.typeName}/${sendMessage.name}`,
       body: prefixed(toBinary(StreamMessageSchema, message)),
       answerBytes: prefixed(toBinary(MessageResponseSchema, answer)).length,
     };
@@ -95,8 +108,10 @@ async function prepare(options: ConnectOptions): Promise<Prepared> {
 /** Parses the output of h2load and the shell. Throws if any request failed. */
 function read(output: string, answerBytes: number, inFlight: number): Figures {
   const number = (pattern: RegExp) => Number(pattern.exec(output)?.[1] ?? Number.NaN);
-  const perSecond = number(/finished in .*, ([\d.]+) req\/s/);
   const done = number(/, (\d+) done/);
+  // h2load prints two decimals, so the duration is more precise than a low rate.
+  const printed = number(/finished in .*, ([\d.]+) req\/s/);
+  const perSecond = printed < 100 ? done / number(/finished in ([\d.]+)s/) || printed : printed;
   const failed = number(/, (\d+) failed/);
   // h2load sees only the HTTP status, which is 200 even for gRPC errors. Error responses have no body, so count bytes.
   const answers = number(/\((\d+)\) data/) / answerBytes;

@@ -6,6 +6,8 @@
 //   npm run bench -- consume      messages received and acknowledged per second, compared with the Rust client and
 //                                 nats.js; also the latency from send to the handler
 //   npm run bench -- request      request/reply, compared with a single send and its delivery, and with nats.js
+//   npm run bench -- wan          send rates on links of 1, 8 and 100 Mbit/s with messages of 1, 32 and 512 KiB, compared
+//                                 with h2load; exits with 1 if a ratio is below 0.9, or after a retry or a warning
 //   npm run bench -- cold         time from process start to the first acknowledged message in each runtime, compared
 //                                 with an empty script and nats.js; also the CPU time of the import, compared with a
 //                                 single-file bundle
@@ -18,16 +20,17 @@
 //                                 topics on 10 brokers; exits with 1 if the ratio exceeds 1.2
 //   npm run bench -- telemetry    CPU overhead of OpenTelemetry per message
 //
-//   --rounds N          number of rounds (default: 5 for rates, otherwise 10)
-//   --seconds N         duration of each row in each round (default: 2)
+//   --rounds N          number of rounds (default: 5 for rates, 3 for wan, otherwise 10)
+//   --seconds N         duration of each row in each round (default: 10 for wan, otherwise 2)
+//   --rtt N             round-trip time for wan, in milliseconds (default: 150)
 //   --json              print JSON
 //   --transport NAME    node or socket; for rates also fetch (through Envoy, if installed) or workerd (a Worker with
-//                       its own sockets) (default: all)
+//                       its own sockets) (default: all; for wan, socket)
 //   --server NAME       plain or broker, for rates and consume (default: both)
 //   --server-threads N  threads of the plain server (default: one per core)
 //   --rows REGEX        run only matching rows. rates matches "SERVER: ROW", such as "plain: socket: each awaited" or
 //                       "broker: h2load, 64 in flight"; rust matches the names of our rows; cold matches
-//                       "RUNTIME, TRANSPORT"
+//                       "RUNTIME, TRANSPORT"; wan matches cells, such as "8 Mbit/s, 32 KiB"
 //   --against FOLDER    alternate with the library of another built checkout, for rates, consume and cold
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
@@ -79,6 +82,7 @@ import { printRoundTrips } from "./round-trips.ts";
 import { besideRust } from "./rust-client.ts";
 import { scale } from "./scale.ts";
 import { telemetry } from "./telemetry.ts";
+import { wan } from "./wan.ts";
 
 const transportNames = ["node", "socket", "fetch", "workerd"] as const;
 // Transports that run in this process and need no proxy.
@@ -89,7 +93,8 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     rounds: { type: "string" },
-    seconds: { type: "string", default: "2" },
+    seconds: { type: "string" },
+    rtt: { type: "string", default: "150" },
     messages: { type: "string", default: "1000000" },
     json: { type: "boolean", default: false },
     transport: { type: "string", multiple: true, default: [...transportNames] },
@@ -101,12 +106,13 @@ const { values, positionals } = parseArgs({
 });
 const [what = "rates", ...more] = positionals;
 const { json, against } = values;
-const [seconds, messages] = [Number(values.seconds), Number(values.messages)];
-const rounds = Number(values.rounds ?? (what === "rates" ? 5 : 10));
+const [rttMs, messages] = [Number(values.rtt), Number(values.messages)];
+const seconds = Number(values.seconds ?? (what === "wan" ? 10 : 2));
+const rounds = Number(values.rounds ?? (what === "rates" ? 5 : what === "wan" ? 3 : 10));
 const serverThreads = values["server-threads"] === undefined ? undefined : Number(values["server-threads"]);
 const transports = transportNames.filter((name) => values.transport.includes(name));
 const servers = serverNames.filter((name) => values.server.includes(name));
-const positive = [rounds, seconds, messages, serverThreads ?? 1].every((value) => value > 0);
+const positive = [rounds, seconds, rttMs, messages, serverThreads ?? 1].every((value) => value > 0);
 const known = transports.length === values.transport.length && servers.length === values.server.length;
 const rows = pattern(values.rows);
 
@@ -120,6 +126,9 @@ if (more.length > 0 || !positive || !known || !rows) {
   await consume({ against, rounds, seconds, json, servers, serverThreads, rows });
 } else if (what === "request") {
   await requests({ rounds, seconds, json });
+} else if (what === "wan") {
+  const transport = transports.includes("socket") ? "socket" : "node";
+  process.exitCode = (await wan({ rounds, seconds, json, rttMs, transport, rows })) ? 0 : 1;
 } else if (what === "cold") {
   await cold({ against, rounds, json, transports: transports.filter(direct), rows });
 } else if (what === "round-trips") {
@@ -148,6 +157,7 @@ function usage(): void {
   const options = [
     "rounds N",
     "seconds N",
+    "rtt N",
     "messages N",
     "transport NAME",
     "server NAME",
@@ -157,7 +167,7 @@ function usage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `usage: npm run bench -- [rates | rust | consume | request | cold | round-trips | memory | idle | scale | telemetry] ${list} [--json]`,
+    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry] ${list} [--json]`,
   );
   process.exitCode = 2;
 }

@@ -1,7 +1,7 @@
 import { closedError } from "../errors.ts";
 import { now } from "../lib/time.ts";
 import { timeLimit } from "../lib/time-limit.ts";
-import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-transport.ts";
+import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { Lease } from "./connection.ts";
@@ -28,7 +28,7 @@ export interface BrokerCallRequest<A> {
   /** Leases a connection. Default: the target's current connection. */
   lease?(pool: ConnectionPool): Lease;
   /** Sends the request, and reports the result to `call`. */
-  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<A>): Cancelable | undefined;
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<A>): UnaryCallHandle | undefined;
   /** Called just before the request is sent. After this point, a failed request may still have reached the broker. */
   onSending(): void;
   /** Called with the response. The callee must release `lease`. */
@@ -49,7 +49,7 @@ export class BrokerCall<A> implements Cancelable {
   #answersBefore = 0;
   #beganAt = 0;
   #lease: Lease | undefined;
-  #running: Cancelable | undefined = undefined;
+  #running: UnaryCallHandle | undefined = undefined;
   #over = false;
 
   constructor(context: CallContext, request: BrokerCallRequest<A>) {
@@ -112,6 +112,15 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
+  /** Starts measuring how long the connection stays silent. Called again when a queued call is sent. */
+  onStart(): void {
+    const lease = this.#lease;
+    if (lease) {
+      this.#answersBefore = lease.answers;
+      this.#beganAt = lease.transport.silentMs ? 0 : now();
+    }
+  }
+
   /** Normalizes a failure that occurred on `lease`, and redacts secrets from it. */
   understood(reason: unknown, lease: Lease): unknown {
     return reason instanceof CallFailure
@@ -122,6 +131,10 @@ export class BrokerCall<A> implements Cancelable {
   cancel(): void {
     if (!this.#over) {
       this.#over = true;
+      if (this.#running?.isUnsent?.()) {
+        // Time in the queue says nothing about the connection.
+        this.onStart();
+      }
       this.#running?.cancel();
       this.#end(new CallFailure("aborted", "the call was aborted"));
     }
@@ -138,8 +151,7 @@ export class BrokerCall<A> implements Cancelable {
       return;
     }
     this.#lease = lease;
-    this.#answersBefore = lease.answers;
-    this.#beganAt = lease.transport.silentMs ? 0 : now();
+    this.onStart();
     this.#request.onSending();
     try {
       const running = this.#request.send(lease.transport, this.#context.headers(target, authorization), this);

@@ -31,6 +31,8 @@ export interface BrokerClient {
   unary<I, O>(target: Target, rpc: RpcMethod<I, O>, request: Partial<I>, options: CallOptions): Promise<O>;
   /** Creates a unary or streaming call without starting it. The result is passed to the callbacks of `request`. */
   call<A>(request: BrokerCallRequest<A>): Pick<BrokerCall<A>, "begin" | "cancel">;
+  /** Whether any connection is making progress with a backlog. */
+  isTransferring(): boolean;
   status(): ConnectionStatus[];
   /** Waits for the calls that may be creating a topic. Call this before `close`, which resets them. */
   finishCreations: UninterruptedCalls["finish"];
@@ -87,6 +89,7 @@ export function createBrokerClient({ credentials, ...options }: BrokerClientOpti
         ? creations.run(target.url, options, (limits, onSending) => unary(target, rpc, request, limits, onSending))
         : unary(target, rpc, request, options),
     finishCreations: creations.finish,
+    isTransferring: pool.isTransferring,
     status: pool.status,
     close() {
       closed = true;

@@ -64,6 +64,18 @@ export function openBrokerStream<I, O>(
   return stream;
 }
 
+/** Like `expireAfter`, but also waits for incoming data that the response may be queued behind. */
+function expireResponse({ afterIncoming }: BrokerTransport, timeoutMs: number, work: () => void): () => void {
+  let stopWaiting: (() => void) | undefined;
+  const stopTimer = expireAfter(timeoutMs, () => {
+    stopWaiting = afterIncoming ? afterIncoming(timeoutMs, work) : void work();
+  });
+  return () => {
+    stopTimer();
+    stopWaiting?.();
+  };
+}
+
 /** Receives the transport's events for the current attempt. */
 interface AttemptListener {
   opened(): void;
@@ -174,7 +186,7 @@ class StreamingCall<I, O> implements BrokerCallRequest<void>, AttemptListener, B
     const attempt = new Attempt(this, call);
     this.#attempt = attempt;
     this.#endWaiting();
-    this.#stopWaiting = expireAfter(this.timeoutMs, () => {
+    this.#stopWaiting = expireResponse(transport, this.timeoutMs, () => {
       attempt.stream?.cancel();
       call.onFailure(new CallFailure("deadline", `${this.target.url} did not respond in time`));
     });

@@ -62,6 +62,8 @@ export interface ConnectionPool {
   /** Retires a connection, so that future calls and monitored streams use a different connection. */
   replace(one: PooledConnection): void;
   readonly events: EventLog;
+  /** Whether any connection is making progress with a backlog. */
+  isTransferring(): boolean;
   status(): ConnectionStatus[];
   close(): void;
 }
@@ -78,7 +80,8 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
   const current = new Map<string, PooledConnection>();
   // All open connections, including replaced ones that still have calls in flight.
   const all = new Set<PooledConnection>();
-  const others = { proven: new Set<string>(), replace, end };
+  const isTransferring = () => [...current.values()].some(({ transport }) => transport.isTransferring?.());
+  const others = { proven: new Set<string>(), replace, end, isTransferring };
 
   // Caches connections by target object, which avoids building a key when consecutive calls use the same object.
   let byTarget = new WeakMap<Target, PooledConnection>();
@@ -146,6 +149,7 @@ export function createConnectionPool(options: ConnectionPoolOptions): Connection
     assign,
     replace,
     events,
+    isTransferring,
     status: () =>
       [...current.values()].map(({ target, answers, callsInFlight }) => ({
         url: target.url,

@@ -4,6 +4,7 @@ import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { now } from "../lib/time.ts";
 import type { BrokerTransport, CreateTransport } from "../transport/broker-transport.ts";
 import { CallFailure } from "../transport/call-failure.ts";
+import { pacedByResponses } from "../transport/paced-by-responses.ts";
 import type { BrokerTransportOptions } from "../transport/transport-options.ts";
 
 /** A call's handle to a pooled connection. */
@@ -74,6 +75,8 @@ interface Others<T> {
   replace(connection: Connection<T>): void;
   /** Closes a replaced connection. Called when the connection's last call has ended. */
   end(connection: Connection<T>): void;
+  /** Whether any connection is making progress with a backlog. */
+  isTransferring(): boolean;
 }
 
 /** Allowed difference between the timers of a transport and a call, in milliseconds. */
@@ -82,16 +85,17 @@ const soonMs = 500;
 export function openConnection<T extends { url: string }>(
   target: T,
   { createTransport, transportOptions, events, silentMs }: ConnectionOptions,
-  { proven, replace, end }: Others<T>,
+  { proven, replace, end, isTransferring }: Others<T>,
 ): Connection<T> {
   const { url } = target;
-  const transport = createTransport(url, {
+  const created = createTransport(url, {
     ...transportOptions,
     onMaxStreams(count) {
       connection.maxStreams = count;
       connection.onMaxStreams?.();
     },
   });
+  const transport = created.isTransferring ? created : pacedByResponses(created, url, () => connection.current);
   // Tracks how long cancelled calls have waited since the last response. Only used if the transport has no `silentMs`.
   let answersBefore = 0;
   let waitedMs = 0;
@@ -128,9 +132,17 @@ export function openConnection<T extends { url: string }>(
     if (kind === "aborted") {
       return silentFor(call) >= silentMs;
     }
+    // The backlog of another connection on the same link can outlast a short timeout.
+    if (call.timeoutMs < silentMs && isTransferring()) {
+      return false;
+    }
     // The connection is alive if it has responded to other calls or received other data.
-    const isHeard = transport.silentMs && transport.silentMs() + soonMs < call.timeoutMs;
-    return !isHeard && connection.answers === call.answersBefore;
+    const quietMs = transport.silentMs?.();
+    if (quietMs !== undefined && quietMs + soonMs < call.timeoutMs) {
+      return false;
+    }
+    // A call that waited behind a backlog may have seen responses before the connection became silent.
+    return (quietMs ?? 0) > soonMs || connection.answers === call.answersBefore;
   }
 
   /**

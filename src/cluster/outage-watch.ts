@@ -48,7 +48,12 @@ export function createOutageWatch(
   function look(): void {
     const time = now();
     const isLate = (url: string) => time - (asked.get(url)?.since ?? time) >= silentMs;
-    const isSilent = urls.some(isLate) && urls.every((url) => asked.get(url)?.failure || isLate(url));
+    const hasFailed = (url: string) => asked.get(url)?.failure;
+    const isSilent =
+      urls.some(isLate) &&
+      urls.every((url) => hasFailed(url) || isLate(url)) &&
+      // A response that is merely late may be queued behind the client's own traffic, on any connection of the link.
+      (urls.every(hasFailed) || !brokers.isTransferring());
     // Require two consecutive checks, because timers fire before pending responses are read if the event loop was
     // blocked.
     if (isSilent && wasSilent && !silence.told) {

@@ -6,7 +6,7 @@ import { DanubeError, type SendOutcome } from "../errors.ts";
 import type { Due } from "../lib/deadlines.ts";
 import type { InFlightItem } from "../lib/in-flight.ts";
 import { onAbort } from "../lib/on-abort.ts";
-import type { BrokerTransport, Cancelable, Metadata } from "../transport/broker-transport.ts";
+import type { BrokerTransport, Cancelable, Metadata, UnaryCallHandle } from "../transport/broker-transport.ts";
 import { type EncodedMessage, sizeOf } from "./message.ts";
 import type { PartitionTimeline, TimedMessage } from "./partition-timeline.ts";
 import type { BrokerProducer } from "./topic-producer.ts";
@@ -57,8 +57,6 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   message: EncodedMessage;
   /** `true` until the entry is settled. */
   open = true;
-  /** The outcome to report if the message failed now. */
-  outcome: SendOutcome = "not-sent";
   /** The producer used by the latest attempt. */
   producer: BrokerProducer | undefined;
   /** The outcome before the latest attempt. */
@@ -79,6 +77,9 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   /** Removes the listener from the caller's signal. */
   readonly #stopListening: (() => void) | undefined;
   #ended: AbortController | undefined;
+  #outcome: SendOutcome = "not-sent";
+  /** The transport's call for the current attempt. */
+  #attempt: UnaryCallHandle | undefined;
 
   constructor(
     message: EncodedMessage,
@@ -104,6 +105,21 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
       });
   }
 
+  /** The outcome to report if the message failed now. An attempt counts once its request has been sent completely. */
+  get outcome(): SendOutcome {
+    return this.#attempt?.isUnsent?.() ? this.before : this.#outcome;
+  }
+
+  set outcome(outcome: SendOutcome) {
+    this.#attempt = undefined;
+    this.#outcome = outcome;
+  }
+
+  /** Whether the first attempt is waiting for a slow link rather than for the broker. */
+  isDelayed(): boolean {
+    return !this.failure && this.#attempt?.isDelayed?.() === true;
+  }
+
   get key(): string | undefined {
     return this.message.fields.key;
   }
@@ -127,11 +143,11 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
     return this.sender.timeoutMs;
   }
 
-  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): Cancelable {
-    return transport.unary(
-      { rpc: sendMessage, request: this.message.request, header, timeoutMs: this.timeoutMs },
-      call,
-    );
+  send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): UnaryCallHandle {
+    const { message, timeoutMs, listener: producer, sender: partition } = this;
+    const { request } = message;
+    this.#attempt = transport.unary({ rpc: sendMessage, request, header, timeoutMs, producer, partition }, call);
+    return this.#attempt;
   }
 
   onSending(): void {

@@ -27,7 +27,7 @@ interface PartitionProgress {
   readonly sender: PartitionSender;
   added: number;
   answered: number;
-  /** How long the partition has had pending messages without a response. */
+  /** How long the partition has had pending messages without a response, excluding time spent on a slow link. */
   unansweredMs: number;
   /** How long the partition has had no messages. */
   idleMs: number;
@@ -74,7 +74,9 @@ export class SendProgress implements ProgressSource {
   }
 
   sample(): boolean {
-    this.#partitions.forEach(samplePartition);
+    for (const partition of this.#partitions) {
+      samplePartition(partition, this.#queue);
+    }
     // Growth caused by an unresponsive partition is not a throughput problem.
     const isAnswered = this.#partitions.every(({ unansweredMs }) => unansweredMs < longWaitMs);
     const length = this.#length();
@@ -124,12 +126,12 @@ export class SendProgress implements ProgressSource {
   }
 }
 
-function samplePartition(partition: PartitionProgress): void {
+function samplePartition(partition: PartitionProgress, queue: SendQueue): void {
   const { added, settled, answered } = partition.sender.counts;
   partition.idleMs = added > settled || added > partition.added ? 0 : partition.idleMs + sampleMs;
   if (answered > partition.answered || partition.idleMs >= forgetAfterMs) {
     partition.unansweredMs = 0;
-  } else if (partition.idleMs === 0) {
+  } else if (partition.idleMs === 0 && !queue.isDelayed(partition.sender)) {
     partition.unansweredMs += sampleMs;
   }
   partition.added = added;

@@ -34,6 +34,8 @@ export interface SendQueue {
   giveUp(error: (entry: QueueEntry) => DanubeError): void;
   /** Age of the oldest message in milliseconds, or 0 if the queue is empty. */
   oldestAgeMs(): number;
+  /** Whether the oldest message of `sender` is waiting for a slow link rather than for the broker. */
+  isDelayed(sender: PartitionSender): boolean;
   acknowledged(): number;
   failed(): number;
 }
@@ -105,6 +107,14 @@ export function createSendQueue(
     oldestAgeMs() {
       const oldest = outstanding.oldest();
       return oldest ? now() - oldest.deadline + oldest.limitMs : 0;
+    },
+    isDelayed(sender) {
+      for (const entry of outstanding) {
+        if (entry.sender === sender) {
+          return entry.isDelayed();
+        }
+      }
+      return false;
     },
     acknowledged: () => acknowledged,
     failed: () => failed,

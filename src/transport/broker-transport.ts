@@ -7,6 +7,9 @@ export const prefixBytes = 5;
 /** Maximum size of a response, in bytes. This limit is far larger than any response that a broker sends. */
 export const maxReceiveBytes: number = 64 * 1024 * 1024;
 
+/** A backlog counts as moving for this many milliseconds after its last progress. */
+export const progressMs = 2_000;
+
 /** Maximum call timeout in milliseconds. The `grpc-timeout` header holds at most eight digits. */
 export const maxTimeoutMs = 99_999_999;
 
@@ -28,6 +31,12 @@ export interface UnaryRequest {
   header: Metadata;
   /** Timeout in milliseconds, after which the call fails with a {@link CallFailure} of kind `"deadline"`. */
   timeoutMs: number;
+  /**
+   * Identify the source of a message. Messages are paced to the speed of the link, and their sources take turns. All
+   * other calls are sent ahead of them.
+   */
+  producer?: object | undefined;
+  partition?: object | undefined;
 }
 
 /** Receives the result of a call exactly once, possibly synchronously. Its methods must not throw. */
@@ -36,6 +45,8 @@ export interface UnaryListener {
   onAnswer(answer: Uint8Array): void;
   /** Called if the call fails. */
   onFailure(failure: CallFailure): void;
+  /** Called when a call that was queued is sent. Only transports without `silentMs` need to report this. */
+  onStart?(): void;
 }
 
 /** A call in flight. */
@@ -44,8 +55,16 @@ export interface Cancelable {
   cancel(): void;
 }
 
+/** A unary call in flight. */
+export interface UnaryCallHandle extends Cancelable {
+  /** Whether the request is still incomplete, so that the broker cannot have processed it. */
+  isUnsent?(): boolean;
+  /** Whether the call is waiting for the link rather than for the broker. */
+  isDelayed?(): boolean;
+}
+
 /** An encoded server-streaming request. */
-export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs"> {
+export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs" | "producer" | "partition"> {
   /**
    * Timeout in milliseconds, after which the stream fails with a {@link CallFailure} of kind `"deadline"`. `undefined`
    * disables the timeout.
@@ -77,7 +96,7 @@ export interface MessageStream extends Cancelable {
 /** A transport to one broker. It uses callbacks, because the overhead of promises would dominate the cost of a call. */
 export interface BrokerTransport {
   /** Starts a unary call. Throws if the metadata is invalid. */
-  unary(call: UnaryRequest, listener: UnaryListener): Cancelable;
+  unary(call: UnaryRequest, listener: UnaryListener): UnaryCallHandle;
   /** Opens a stream. Throws if the metadata is invalid. Omitted in entry points that never read streams. */
   stream?(call: StreamRequest, listener: StreamListener): MessageStream;
   /**
@@ -86,6 +105,14 @@ export interface BrokerTransport {
    * is not reported as unresponsive.
    */
   silentMs?(): number;
+  /** Whether the link is making progress with a backlog. Implemented by transports that pace their calls. */
+  isTransferring?(): boolean;
+  /**
+   * Runs `work` once the data that the broker has already sent has arrived, or has stopped arriving. A call whose
+   * `timeoutMs` has expired waits for this, because its response may be queued behind that data. May run `work`
+   * synchronously. Returns a function that cancels the wait.
+   */
+  afterIncoming?(timeoutMs: number, work: () => void): () => void;
   /** Closes the connection and fails all calls on it. */
   close(): void;
 }

@@ -8,8 +8,9 @@ import { createFrameReader } from "./frame-reader.ts";
 import { createFrameWriter } from "./frame-writer.ts";
 import { createGivenUp } from "./given-up.ts";
 import { createIncoming } from "./incoming.ts";
+import { createMarkers, type Marker } from "./markers.ts";
 import { createOutgoing } from "./outgoing.ts";
-import { createResets } from "./resets.ts";
+import { createResets, type Resets } from "./resets.ts";
 import * as Setting from "./setting.ts";
 import { initialSettings } from "./settings.ts";
 import { type Http2StreamListener, ignored, newStream, type Stream } from "./stream.ts";
@@ -19,9 +20,15 @@ export interface Http2Connection<Head> {
   /**
    * Starts a request. `head` is passed to `encodeHead`. If `more` is true, the caller sends the rest of the body with
    * `write()`. If the connection no longer accepts requests, the listener is notified synchronously with a failure of
-   * kind `"refused"`.
+   * kind `"refused"`. A request with a `flow` is paced by the send window, and must have a complete, non-empty body.
    */
-  request(head: Head, body: Uint8Array | undefined, more: boolean, listener: Http2StreamListener): Stream<Head>;
+  request(
+    head: Head,
+    body: Uint8Array | undefined,
+    more: boolean,
+    listener: Http2StreamListener,
+    flow?: object,
+  ): Stream<Head>;
   /** Sends the next chunk of a request body. The listener's `onDrain` is called when all queued data has been sent. */
   write(stream: Stream<Head>, bytes: Uint8Array | undefined, end: boolean): void;
   /** Releases flow-control credit for bytes that the reader has consumed. */
@@ -42,6 +49,12 @@ export interface Http2Connection<Head> {
   sent(): number;
   /** Upper bound on the request bytes that the peer has not yet read. */
   untaken(): number;
+  /** When the link last made progress with a backlog, in either direction. */
+  progressAt(): number;
+  /** When a stream last waited for a backlog that was making progress. Stops advancing once the peer has read it. */
+  delayedAt(stream: Stream<Head>): number;
+  /** Returns a marker whose acknowledgement arrives after everything that the peer has sent so far. */
+  mark(): Marker;
 
   // The code that performs the I/O calls the following methods.
   /** Processes received bytes. */
@@ -100,6 +113,9 @@ export interface Http2ConnectionOptions<Head> {
   firstStreamId?: number;
 }
 
+/** Number of received bytes that count as progress. A keepalive or an occasional response is not a backlog. */
+const progressBytes = 4_096;
+
 export function createConnection<Head>(options: Http2ConnectionOptions<Head>): Http2Connection<Head> {
   const { streamWindow = 1 << 20, connectionWindow = 1 << 24, maxHeaderBytes = 1 << 16, now } = options;
   const settings = initialSettings();
@@ -112,6 +128,9 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   // Activity is tracked with counters, which are cheaper than timestamps.
   let received = 0;
   let sent = 0;
+  let receivedSinceProgress = 0;
+  let progressAt = Number.NEGATIVE_INFINITY;
+  let ackedAt = Number.NEGATIVE_INFINITY;
 
   const writer = createFrameWriter({
     ...options,
@@ -122,18 +141,20 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       }
     },
   });
+  const markers = createMarkers({ write: () => writer.settings([]), onBegin: () => resets.onSettingsAck(), now });
   const outgoing = createOutgoing<Head>({
     ...options,
     writer,
+    markers,
     settings,
     firstStreamId: options.firstStreamId ?? 1,
     onSent: guard.sent,
     onExhausted: () => drain(maxStreamId),
   });
-  const resets = createResets<Stream<Head>>({
+  const resets: Resets<Stream<Head>> = createResets({
     ...options,
     reset: (stream) => giveUp(stream, ErrorCode.cancel),
-    ask: () => writer.settings([]),
+    ask: () => markers.send(resets.onSettingsAck),
   });
   const read = createFrameReader(
     createIncoming<Head>({
@@ -148,7 +169,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       onPadding: consume,
       onEnd: finish,
       onFailure: fail,
-      onSettingsAck: resets.onSettingsAck,
+      onSettingsAck,
       onGoaway: drain,
     }),
   );
@@ -164,10 +185,28 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   ]);
   writer.windowUpdate(0, connectionWindow - 65_535);
 
+  function onSettingsAck(): void {
+    if (markers.onAck()) {
+      progressAt = ackedAt = now();
+    }
+    outgoing.sendBacklog();
+  }
+
+  function delayedAt(stream: Stream<Head>): number {
+    const { flow, marker } = stream;
+    if (flow && outgoing.backlog.has(flow, stream)) {
+      // Incoming data delays the backlog only if an acknowledgement is queued behind that data.
+      return markers.isPending() ? progressAt : ackedAt;
+    }
+    return marker ? (marker.readAt ?? progressAt) : Number.NEGATIVE_INFINITY;
+  }
+
   /** Handles the end of a response. Any unsent part of the request is discarded. */
   function finish(stream: Stream<Head>): void {
     resets.onAnswer(stream);
-    if (!stream.sentEnd) {
+    if (stream.sentEnd) {
+      markers.read(stream.position);
+    } else {
       // §8.1: the peer does not need the rest of the request.
       writer.rstStream(stream.id, ErrorCode.noError);
     }
@@ -212,7 +251,9 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     if (code !== ErrorCode.noError) {
       leave = { code, words };
     }
-    const unprocessed = [...outgoing.waiting, ...outgoing.open.all()].filter(({ id }) => id === 0 || id > lastStreamId);
+    const unprocessed = [...outgoing.unstarted(), ...outgoing.open.all()].filter(
+      ({ id }) => id === 0 || id > lastStreamId,
+    );
     for (const stream of unprocessed) {
       // A listener may cancel other streams.
       if (!stream.done) {
@@ -225,7 +266,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   }
 
   function load(): number {
-    return outgoing.open.size() + outgoing.waiting.size - resets.size();
+    return outgoing.open.size() + outgoing.unstartedCount() - resets.size();
   }
 
   /** Releases flow-control credit (§6.9), batching window updates and skipping closed streams. */
@@ -270,10 +311,11 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   }
 
   return {
-    request(head, body, more, listener) {
+    request(head, body, more, listener, flow) {
       const stream = newStream(head, body && body.length > 0 ? [body] : [], listener);
       stream.credit = streamWindow;
       stream.ending = !more;
+      stream.flow = flow;
       // Send any pending resets that are now due, to free stream slots.
       resets.next();
       if (draining || over) {
@@ -312,15 +354,23 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     ping: () => writer.ping(new Uint8Array(8), false),
     takesRequests: () => !draining && !over,
     load,
-    queued: () => outgoing.waiting.size,
+    queued: () => (outgoing.hasSlot() ? 0 : outgoing.unstartedCount()),
     received: () => received,
     sent: () => sent,
     untaken: outgoing.untaken,
+    progressAt: () => progressAt,
+    delayedAt,
+    mark: markers.mark,
     receive(chunk) {
       if (over) {
         return;
       }
       received++;
+      receivedSinceProgress += chunk.length;
+      if (receivedSinceProgress >= progressBytes) {
+        receivedSinceProgress = 0;
+        progressAt = now();
+      }
       try {
         read(chunk);
         resets.next();

@@ -1,7 +1,9 @@
+import { createFairQueue, type FairQueue } from "../../lib/fair-queue.ts";
 import { defaultWindow, maxStreamId, maxWindow } from "./constants.ts";
 import * as ErrorCode from "./error-code.ts";
 import { ConnectionError, StreamError } from "./failures.ts";
 import type { FrameWriter } from "./frame-writer.ts";
+import type { Markers } from "./markers.ts";
 import { createOpenStreams, type OpenStreams } from "./open-streams.ts";
 import type { PeerSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
@@ -9,9 +11,17 @@ import type { Stream } from "./stream.ts";
 /** The sending half of a connection, which tracks open streams and applies flow control. */
 export interface Outgoing<Head> {
   readonly open: OpenStreams<Stream<Head>>;
-  /** Streams that are queued because of the peer's concurrency limit (§5.1.2). */
-  readonly waiting: Set<Stream<Head>>;
-  /** Starts a stream, or queues it if the peer's limit on concurrent streams has been reached. */
+  /** Paced streams that are waiting for their turn to start or to send more data. */
+  readonly backlog: Pick<FairQueue<Stream<Head>>, "has">;
+  /** Returns the streams that have not started. */
+  unstarted(): Stream<Head>[];
+  /** Number of streams that have not started. */
+  unstartedCount(): number;
+  /** Whether the peer's concurrency limit allows another stream. */
+  hasSlot(): boolean;
+  /** Sends as much of the backlog as the send window and flow control allow. */
+  sendBacklog(): void;
+  /** Starts a stream, or queues it if the peer's limit on concurrent streams or the send window has been reached. */
   begin(stream: Stream<Head>): void;
   /** Sends as much of a stream's pending data as flow control allows. */
   pump(stream: Stream<Head>): void;
@@ -42,21 +52,30 @@ export interface OutgoingOptions<Head> {
   onSent(): void;
   /** Called when stream IDs are exhausted (§5.1.1). */
   onExhausted(): void;
+  /** Tracks paced bytes. Required if streams have a `flow`. */
+  markers?: Markers;
   /** The ID of the first stream. */
   firstStreamId: number;
 }
 
 export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<Head> {
-  const { writer, settings, encodeHead, onSent, onExhausted } = options;
+  const { writer, settings, encodeHead, onSent, onExhausted, markers } = options;
   const open = createOpenStreams<Stream<Head>>();
+  // Unpaced streams that are queued because of the peer's concurrency limit (§5.1.2).
   const waiting = new Set<Stream<Head>>();
   // Streams that are blocked only by the connection. Streams whose own window is exhausted are excluded. Otherwise, a
   // peer could force a scan of all streams with each one-byte update of the connection window.
   const blocked = new Set<Stream<Head>>();
+  const backlog = createFairQueue<Stream<Head>>();
+  // The streams in the backlog that have started.
+  const partlySent = new Set<Stream<Head>>();
   let window = defaultWindow;
   let widest = window;
   let held = false;
   let nextId = options.firstStreamId;
+
+  const hasSlot = () => open.size() < settings.maxConcurrentStreams && nextId <= maxStreamId;
+  const maySendPaced = () => !held && window > 0 && (markers as Markers).hasRoom();
 
   function start(stream: Stream<Head>): void {
     stream.id = nextId;
@@ -64,8 +83,9 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     nextId += 2;
     open.add(stream);
     const onlyHead = stream.ending && stream.outgoing.length === 0;
-    writer.headers(stream.id, encodeHead(stream.head), onlyHead, settings.maxFrameSize);
-    onSent();
+    const block = encodeHead(stream.head);
+    writer.headers(stream.id, block, onlyHead, settings.maxFrameSize);
+    wrote(stream, block.length);
     stream.sentEnd = onlyHead;
     pump(stream);
     if (nextId > maxStreamId) {
@@ -73,9 +93,17 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     }
   }
 
+  function wrote(stream: Stream<Head>, bytes: number): void {
+    onSent();
+    if (stream.flow && markers) {
+      stream.position = markers.wrote(bytes);
+      stream.marker = markers.latest();
+    }
+  }
+
   function startWaiting(): void {
     for (const stream of waiting) {
-      if (open.size() >= settings.maxConcurrentStreams || nextId > maxStreamId) {
+      if (!hasSlot()) {
         return;
       }
       waiting.delete(stream);
@@ -85,39 +113,92 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   }
 
   function pump(stream: Stream<Head>): void {
-    const { outgoing } = stream;
+    if (stream.flow) {
+      pumpPaced(stream, stream.flow);
+      return;
+    }
     blocked.delete(stream);
     while (!stream.sentEnd && stream.id !== 0 && !stream.done) {
-      const piece = outgoing[0];
-      if (!piece) {
+      if (stream.outgoing.length === 0) {
         if (stream.ending) {
           writer.data(stream.id, nothing, 0, 0, true);
           stream.sentEnd = true;
         }
         return;
       }
-      const left = piece.length - stream.sent;
       if (held || window <= 0 || stream.window <= 0) {
         if (stream.window > 0) {
           blocked.add(stream);
         }
         return;
       }
-      const length = Math.min(left, stream.window, window, settings.maxFrameSize);
-      const end = stream.ending && length === left && outgoing.length === 1;
-      writer.data(stream.id, piece, stream.sent, length, end);
-      onSent();
-      stream.sent += length;
-      stream.window -= length;
-      window -= length;
-      stream.sentEnd = end;
-      if (length === left) {
-        outgoing.shift();
-        stream.sent = 0;
-        if (outgoing.length === 0) {
-          stream.listener.onDrain?.();
-        }
+      sendFrame(stream, settings.maxFrameSize);
+    }
+  }
+
+  /** Sends the next DATA frame of a stream. Returns its length. */
+  function sendFrame(stream: Stream<Head>, maxBytes: number): number {
+    const { outgoing } = stream;
+    const piece = outgoing[0] as Uint8Array;
+    const left = piece.length - stream.sent;
+    const length = Math.min(left, stream.window, window, maxBytes);
+    const end = stream.ending && length === left && outgoing.length === 1;
+    writer.data(stream.id, piece, stream.sent, length, end);
+    wrote(stream, length);
+    stream.sent += length;
+    stream.window -= length;
+    window -= length;
+    stream.sentEnd = end;
+    if (length === left) {
+      outgoing.shift();
+      stream.sent = 0;
+      if (outgoing.length === 0) {
+        stream.listener.onDrain?.();
       }
+    }
+    return length;
+  }
+
+  const hasPacedData = (stream: Stream<Head>) => stream.outgoing.length > 0 && stream.window > 0;
+  const sendPacedFrame = (stream: Stream<Head>) =>
+    sendFrame(stream, Math.min(settings.maxFrameSize, (markers as Markers).spacing()));
+
+  /** Sends a started, paced stream directly if nothing is ahead of it, and adds the rest to the backlog. */
+  function pumpPaced(stream: Stream<Head>, flow: object): void {
+    while (backlog.size() === 0 && hasPacedData(stream) && maySendPaced()) {
+      sendPacedFrame(stream);
+    }
+    if (hasPacedData(stream) && !backlog.has(flow, stream)) {
+      // A stream that was stopped by its own window has given up its place, and must not queue behind its flow again.
+      stream.flow = backlog.size() === 0 ? flow : stream;
+      backlog.add(stream.flow, stream);
+      partlySent.add(stream);
+    }
+  }
+
+  function sendBacklog(): void {
+    while (backlog.size() > 0 && maySendPaced()) {
+      const stream = hasSlot() ? backlog.peek() : partlySent.values().next().value;
+      if (!stream) {
+        return;
+      }
+      if (stream.id === 0) {
+        partlySent.add(stream);
+        start(stream);
+        stream.listener.onStart?.();
+      }
+      if (!stream.done && hasPacedData(stream)) {
+        backlog.charge(stream.flow as object, sendPacedFrame(stream));
+      }
+      if (!hasPacedData(stream)) {
+        leaveBacklog(stream);
+      }
+    }
+  }
+
+  function leaveBacklog(stream: Stream<Head>): void {
+    if (stream.flow && backlog.delete(stream.flow, stream)) {
+      partlySent.delete(stream);
     }
   }
 
@@ -129,13 +210,22 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       // If the connection blocks the stream again, the stream moves to the end of the queue.
       pump(stream);
     }
+    sendBacklog();
   }
+
+  const unstarted = () => [...waiting, ...backlog.all().filter(({ id }) => id === 0)];
 
   return {
     open,
-    waiting,
+    backlog,
+    unstarted,
+    unstartedCount: () => waiting.size + backlog.size() - partlySent.size,
+    hasSlot,
+    sendBacklog,
     begin(stream) {
-      if (open.size() >= settings.maxConcurrentStreams) {
+      if (stream.flow && !(backlog.size() === 0 && hasSlot() && maySendPaced())) {
+        backlog.add(stream.flow, stream);
+      } else if (open.size() >= settings.maxConcurrentStreams) {
         waiting.add(stream);
       } else {
         start(stream);
@@ -144,15 +234,18 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
     pump,
     drop(stream) {
       blocked.delete(stream);
+      leaveBacklog(stream);
       stream.outgoing.length = 0;
     },
     leave(stream) {
       blocked.delete(stream);
+      leaveBacklog(stream);
       open.delete(stream.id);
       if (waiting.size > 0) {
         waiting.delete(stream);
         startWaiting();
       }
+      sendBacklog();
     },
     widen(stream, increment) {
       if (stream) {
@@ -161,6 +254,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
         }
         stream.window += increment;
         pump(stream);
+        sendBacklog();
         return;
       }
       if (window + increment > maxWindow) {
@@ -179,6 +273,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
         pump(stream);
       }
       startWaiting();
+      sendBacklog();
     },
     hold(on) {
       held = on;
@@ -187,7 +282,8 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
       }
     },
     clear() {
-      const streams = { waiting: [...waiting], open: open.all() };
+      const streams = { waiting: unstarted(), open: open.all() };
+      backlog.all().forEach(leaveBacklog);
       waiting.clear();
       open.clear();
       blocked.clear();

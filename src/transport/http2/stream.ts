@@ -1,5 +1,6 @@
 import type { StreamFailure } from "./failures.ts";
 import type { HeaderFields } from "./fields.ts";
+import type { Marker } from "./markers.ts";
 
 /** Receives the events of a stream in order. No events follow the end or a failure. */
 export interface Http2StreamListener {
@@ -42,6 +43,11 @@ export interface Stream<Head> {
    */
   credit: number;
   consumed: number;
+  /** Set if the stream is paced. Streams of one flow are sent in order, and flows take turns. */
+  flow: object | undefined;
+  /** The position after the last paced byte that the stream has sent, and the latest marker at that time. */
+  position: number;
+  marker: Marker | undefined;
   /** Whether the stream has completed, failed or been canceled. */
   done: boolean;
 }
@@ -59,6 +65,9 @@ export function newStream<Head>(head: Head, outgoing: Uint8Array[], listener: Ht
     window: 0,
     credit: 0,
     consumed: 0,
+    flow: undefined,
+    position: 0,
+    marker: undefined,
     done: false,
   };
 }

@@ -55,6 +55,8 @@ export interface SocketSession {
   take(): Peer | CallFailure;
   /** Returns how many milliseconds pending calls have waited since data last arrived on the current connection. */
   silentMs(): number;
+  /** Returns the current connection without opening one. */
+  current(): Peer | undefined;
   /** Closes the connection and fails all calls on it. */
   close(): void;
 }
@@ -75,11 +77,13 @@ export abstract class SocketCall implements Http2StreamListener {
    * retried, because part of the body may have been sent.
    */
   #body: Uint8Array | undefined;
+  readonly #flow: object | undefined;
   #attempts = 0;
   #isOver = false;
 
   /** Creates a call without starting it. `body` is `undefined` for a streamed body. */
-  constructor(session: SocketSession, head: RequestHead, body: Uint8Array | undefined) {
+  constructor(session: SocketSession, head: RequestHead, body: Uint8Array | undefined, flow?: object) {
+    this.#flow = flow;
     this.#session = session;
     this.#head = head;
     this.#body = body;
@@ -95,7 +99,7 @@ export abstract class SocketCall implements Http2StreamListener {
       this.failed(peer);
     } else {
       this.peer = peer;
-      this.stream = peer.connection.request(this.#head, this.#body, !this.#body, this);
+      this.stream = peer.connection.request(this.#head, this.#body, !this.#body, this, this.#flow);
       peer.updateRef();
     }
     return this;

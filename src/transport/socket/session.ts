@@ -199,6 +199,7 @@ export function createSocketSession({ url, options, dial, quiet }: SocketSession
       }
       return current;
     },
+    current: () => current,
     silentMs: () => current?.silentMs() ?? 0,
     close() {
       closed = true;

@@ -2,9 +2,16 @@ import { concat } from "../../lib/concat.ts";
 import { createDeadlines, type Due } from "../../lib/deadlines.ts";
 import type { LinkedList } from "../../lib/linked-list.ts";
 import { now } from "../../lib/time.ts";
-import type { BrokerTransport, Cancelable, UnaryListener } from "../broker-transport.ts";
+import {
+  type BrokerTransport,
+  progressMs,
+  type UnaryCallHandle,
+  type UnaryListener,
+  type UnaryRequest,
+} from "../broker-transport.ts";
 import { CallFailure } from "../call-failure.ts";
 import type { HeaderFields } from "../http2/fields.ts";
+import { afterIncoming } from "./after-incoming.ts";
 import { type RequestHead, requestHeads, SocketCall } from "./call.ts";
 import type { SocketSession } from "./session.ts";
 import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.ts";
@@ -12,21 +19,40 @@ import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.t
 // Unary calls that bypass Connect. Every message requires a call, and Connect's overhead exceeds the cost of the call
 // itself. Interceptors and compression are not supported.
 
+/**
+ * A larger request has no `grpc-timeout` header. The broker's timer would start with the first byte, and could expire
+ * while a slow link is still carrying the rest. The client resets the stream when the call times out.
+ */
+const maxTimedBytes = 16_384;
+
 /** Creates a transport for unary calls on one session. Responses larger than `maxBytes` are rejected. */
 export function createSocketUnary(session: SocketSession, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<UnaryCall>((call) => call.expire());
   const shared: CallsInCommon = { session, url, maxBytes, open: deadlines.group(), isGood: createAnswerCheck(url) };
   const headOf = requestHeads(url);
+  const untimedHeadOf = requestHeads(url);
 
   return {
-    unary: ({ rpc, request, header, timeoutMs }, listener) =>
-      new UnaryCall(shared, headOf(rpc.path, header, timeoutMs), request, timeoutMs, listener).begin(),
+    unary(call, listener) {
+      const { rpc, request, header, timeoutMs, producer } = call;
+      const head =
+        producer && request.length > maxTimedBytes
+          ? untimedHeadOf(rpc.path, header, undefined)
+          : headOf(rpc.path, header, timeoutMs);
+      return new UnaryCall(shared, head, call, listener).begin();
+    },
     silentMs: session.silentMs,
+    isTransferring: () => isRecent(session.current()?.connection.progressAt()),
+    afterIncoming: (timeoutMs, work) => afterIncoming(session.current(), timeoutMs, work),
     close() {
       session.close();
       deadlines.close();
     },
   };
+}
+
+function isRecent(at: number | undefined): boolean {
+  return at !== undefined && now() - at < progressMs;
 }
 
 const none: HeaderFields = [];
@@ -46,7 +72,7 @@ interface CallsInCommon {
  * A unary call. Implemented as a class, because an instance is created for every message and instances share their
  * methods.
  */
-class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
+class UnaryCall extends SocketCall implements UnaryCallHandle, Due<UnaryCall> {
   deadline = 0;
   older: UnaryCall | undefined;
   newer: UnaryCall | undefined;
@@ -59,9 +85,16 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   #answer: Uint8Array = empty;
   #more: Uint8Array[] | undefined;
   #length = 0;
+  // Set while the call has expired, but its response may be queued behind other incoming data.
+  #stopWaiting: (() => void) | undefined;
 
-  constructor(shared: CallsInCommon, head: RequestHead, body: Uint8Array, timeoutMs: number, listener: UnaryListener) {
-    super(shared.session, head, body);
+  constructor(
+    shared: CallsInCommon,
+    head: RequestHead,
+    { request, timeoutMs, producer }: UnaryRequest,
+    listener: UnaryListener,
+  ) {
+    super(shared.session, head, request, producer);
     this.#shared = shared;
     this.#timeoutMs = timeoutMs;
     this.#listener = listener;
@@ -70,9 +103,15 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
 
   /** Starts the timeout. Called again when a queued call is sent, so that queueing time does not count. */
   onStart(): void {
-    this.#shared.open.delete(this);
-    this.deadline = now() + this.#timeoutMs;
-    this.#shared.open.add(this);
+    this.#startTimer(now());
+  }
+
+  isUnsent(): boolean {
+    return this.stream?.sentEnd === false;
+  }
+
+  isDelayed(): boolean {
+    return this.#stopWaiting !== undefined || isRecent(this.#delayedAt());
   }
 
   protected gotHeaders(fields: HeaderFields, end: boolean): void {
@@ -106,17 +145,42 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   }
 
   protected failed(failure: CallFailure): void {
-    this.#shared.open.delete(this);
+    this.#stopTimer();
     this.#listener.onFailure(failure);
   }
 
   override cancel(): void {
-    this.#shared.open.delete(this);
+    this.#stopTimer();
     super.cancel();
   }
 
-  /** Fails the call at its deadline. */
+  /** Handles the deadline. The time that the call spent behind a moving backlog does not count. */
   expire(): void {
+    const delayedAt = this.#delayedAt();
+    if (delayedAt !== undefined && delayedAt + this.#timeoutMs > now()) {
+      this.#startTimer(delayedAt);
+    } else {
+      this.#stopWaiting = afterIncoming(this.peer, this.#timeoutMs, () => this.#timeOut());
+    }
+  }
+
+  #delayedAt(): number | undefined {
+    return this.stream && this.peer?.connection.delayedAt(this.stream);
+  }
+
+  #startTimer(from: number): void {
+    this.#stopTimer();
+    this.deadline = from + this.#timeoutMs;
+    this.#shared.open.add(this);
+  }
+
+  #stopTimer(): void {
+    this.#shared.open.delete(this);
+    this.#stopWaiting?.();
+    this.#stopWaiting = undefined;
+  }
+
+  #timeOut(): void {
     const [kind, did] =
       this.stream?.id === 0 ? (["refused", "accept the call"] as const) : (["deadline", "respond"] as const);
     this.#giveUp(new CallFailure(kind, `${this.#shared.url} did not ${did} in time`));
@@ -128,7 +192,7 @@ class UnaryCall extends SocketCall implements Cancelable, Due<UnaryCall> {
   }
 
   #end(): void {
-    this.#shared.open.delete(this);
+    this.#stopTimer();
     const body = this.#more ? concat(this.#more) : this.#answer;
     const failure = failureOf(this.#shared.url, this.#shared.isGood, this.#header, this.#trailer, body);
     if (failure) {

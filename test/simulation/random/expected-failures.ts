@@ -9,14 +9,6 @@ type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
     kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
-  "slow-uplink-looks-like-outage": ({ kind, process, send }, { history }) =>
-    /healthy (send failed|application (not ready|warned (NO_BROKER_ANSWERS|SEND_STALLED)))|duplicate publish/.test(
-      kind,
-    ) &&
-    history.sends.some(
-      (one) =>
-        one.process === (process ?? send?.process) && one.spec.bytes >= 2_000 && /dsl|mobile/.test(one.spec.link),
-    ),
   "token-outage-is-final": ({ kind, message }) =>
     kind.endsWith("UNAUTHENTICATED") || /the token (function|must)/.test(message),
   "hung-token-function-is-not-retried": ({ kind }, { scenario }) =>
