@@ -144,9 +144,12 @@ export class QueueEntry implements InFlightItem, Due<QueueEntry>, BrokerCallRequ
   }
 
   send(transport: BrokerTransport, header: Metadata, call: BrokerCall<unknown>): UnaryCallHandle {
-    const { message, timeoutMs, listener: producer, sender: partition } = this;
+    const { message, timeoutMs, limitMs, listener: producer, sender: partition } = this;
     const { request } = message;
-    this.#attempt = transport.unary({ rpc: sendMessage, request, header, timeoutMs, producer, partition }, call);
+    this.#attempt = transport.unary(
+      { rpc: sendMessage, request, header, timeoutMs, limitMs, producer, partition },
+      call,
+    );
     return this.#attempt;
   }
 

@@ -7,9 +7,6 @@ export const prefixBytes = 5;
 /** Maximum size of a response, in bytes. This limit is far larger than any response that a broker sends. */
 export const maxReceiveBytes: number = 64 * 1024 * 1024;
 
-/** A backlog counts as moving for this many milliseconds after its last progress. */
-export const progressMs = 2_000;
-
 /** Maximum call timeout in milliseconds. The `grpc-timeout` header holds at most eight digits. */
 export const maxTimeoutMs = 99_999_999;
 
@@ -31,6 +28,8 @@ export interface UnaryRequest {
   header: Metadata;
   /** Timeout in milliseconds, after which the call fails with a {@link CallFailure} of kind `"deadline"`. */
   timeoutMs: number;
+  /** How long the caller may wait in total, including the time that a slow link needs. Default: `timeoutMs`. */
+  limitMs?: number | undefined;
   /**
    * Identify the source of a message. Messages are paced to the speed of the link, and their sources take turns. All
    * other calls are sent ahead of them.
@@ -64,7 +63,7 @@ export interface UnaryCallHandle extends Cancelable {
 }
 
 /** An encoded server-streaming request. */
-export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs" | "producer" | "partition"> {
+export interface StreamRequest extends Omit<UnaryRequest, "timeoutMs" | "limitMs" | "producer" | "partition"> {
   /**
    * Timeout in milliseconds, after which the stream fails with a {@link CallFailure} of kind `"deadline"`. `undefined`
    * disables the timeout.

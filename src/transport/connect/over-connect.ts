@@ -2,13 +2,13 @@ import type { DescMessage, DescMethodServerStreaming, DescMethodUnary } from "@b
 import { fromBinary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import type { Transport } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
-import { expireAfter } from "../../lib/expiry.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
 import { maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
-import { CallFailure } from "../call-failure.ts";
+import { CallFailure, isAnswer } from "../call-failure.ts";
 import { prefixed } from "../grpc/messages.ts";
 import { promisedStream } from "../grpc/promised-stream.ts";
 import { methodOf } from "./methods.ts";
+import { createResponseTimers } from "./response-timer.ts";
 import { unmistakable } from "./unmistakable.ts";
 
 /** A closable Connect transport whose calls reject with {@link CallFailure}. */
@@ -18,8 +18,8 @@ export interface ConnectTransport extends Transport {
 
 /**
  * Milliseconds added to the timeout that is passed to Connect. After the process stalls, Connect's timer would
- * otherwise fire before pending responses are read. Connect's timeout is only a fallback for transports that ignore the
- * abort signal.
+ * otherwise fire before pending responses are read. Connect's timeout also covers transports that ignore the abort
+ * signal, and limits how long a call waits behind incoming messages.
  */
 const laterMs = 10_000;
 
@@ -28,22 +28,23 @@ const laterMs = 10_000;
  * and custom transports.
  */
 export function overConnect(transport: ConnectTransport, url: string): StreamingTransport {
+  const timers = createResponseTimers();
   return {
     unary({ rpc, request, header, timeoutMs }, listener) {
       const ended = new AbortController();
       let over = false;
-      const stopWaiting = expireAfter(timeoutMs, () => {
+      const stopWaiting = timers.start(timeoutMs, () => {
         cancel();
         listener.onFailure(new CallFailure("deadline", `${url} did not respond in time`));
       });
       function cancel(): void {
         over = true;
-        stopWaiting();
+        stopWaiting(false);
         ended.abort();
       }
       /** Stops the timer and returns whether the caller is still waiting for the result. */
-      function end(): boolean {
-        stopWaiting();
+      function end(isAnswered: boolean): boolean {
+        stopWaiting(isAnswered);
         return !over;
       }
       async function call(): Promise<Uint8Array> {
@@ -53,8 +54,8 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
         return encoded(method.output, answer);
       }
       call().then(
-        (answer) => end() && listener.onAnswer(answer),
-        (reason) => end() && listener.onFailure(reason),
+        (answer) => end(true) && listener.onAnswer(answer),
+        (reason) => end(isAnswer(reason)) && listener.onFailure(reason),
       );
       return { cancel };
     },
@@ -66,6 +67,7 @@ export function overConnect(transport: ConnectTransport, url: string): Streaming
         const answer = await transport.stream(method, signal, backstopMs, [...header], createAsyncIterable(messages));
         onOpen();
         for await (const message of answer.message) {
+          timers.onMessage();
           const full = onMessage(encoded(method.output, { message }));
           if (full) {
             await full;

@@ -4,7 +4,7 @@ import type { LinkedList } from "../../lib/linked-list.ts";
 import { now } from "../../lib/time.ts";
 import {
   type BrokerTransport,
-  progressMs,
+  maxTimeoutMs,
   type UnaryCallHandle,
   type UnaryListener,
   type UnaryRequest,
@@ -20,24 +20,27 @@ import { type AnswerCheck, createAnswerCheck, failureOf } from "./unary-answer.t
 // itself. Interceptors and compression are not supported.
 
 /**
- * A larger request has no `grpc-timeout` header. The broker's timer would start with the first byte, and could expire
- * while a slow link is still carrying the rest. The client resets the stream when the call times out.
+ * A larger message may be sent in several frames. The broker's `grpc-timeout` starts with the first of them, and must
+ * not expire while a slow link is still carrying the rest. The client resets the stream when the attempt times out.
  */
-const maxTimedBytes = 16_384;
+const singleFrameBytes = 4_096;
+
+/** A backlog counts as moving for this many milliseconds after its last progress. */
+const progressMs = 2_000;
 
 /** Creates a transport for unary calls on one session. Responses larger than `maxBytes` are rejected. */
 export function createSocketUnary(session: SocketSession, url: string, maxBytes: number): BrokerTransport {
   const deadlines = createDeadlines<UnaryCall>((call) => call.expire());
   const shared: CallsInCommon = { session, url, maxBytes, open: deadlines.group(), isGood: createAnswerCheck(url) };
   const headOf = requestHeads(url);
-  const untimedHeadOf = requestHeads(url);
+  const largeHeadOf = requestHeads(url);
 
   return {
     unary(call, listener) {
-      const { rpc, request, header, timeoutMs, producer } = call;
+      const { rpc, request, header, timeoutMs, limitMs = timeoutMs } = call;
       const head =
-        producer && request.length > maxTimedBytes
-          ? untimedHeadOf(rpc.path, header, undefined)
+        request.length > singleFrameBytes
+          ? largeHeadOf(rpc.path, header, Math.min(maxTimeoutMs, Math.max(timeoutMs, Math.ceil(limitMs))))
           : headOf(rpc.path, header, timeoutMs);
       return new UnaryCall(shared, head, call, listener).begin();
     },

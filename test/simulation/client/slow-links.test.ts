@@ -200,6 +200,14 @@ describe("slow downlinks", () => {
     expect(cluster.calls("Ack")).toBe(16);
   });
 
+  scenario("with interceptors, acknowledgements that queue behind incoming messages do not time out", async (sim) => {
+    const { app, cluster, received } = await download(sim, 1, { ...transports.intercepted, attemptTimeoutMs: 2_500 });
+    await sim.until(() => received.length === 16);
+    await cluster.acknowledged(topic, "s");
+    expect(troubleOf(app)).toEqual([]);
+    expect(cluster.calls("Ack")).toBe(16);
+  });
+
   scenario("a hung call times out while messages keep arriving", async (sim) => {
     const { cluster, producer, received } = await download(sim, 0.5);
     const { send } = producer;

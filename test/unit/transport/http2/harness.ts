@@ -18,6 +18,13 @@ export interface Call {
   failure: StreamFailure | undefined;
 }
 
+interface CallOptions {
+  more?: boolean;
+  head?: Uint8Array;
+  consume?: boolean;
+  flow?: object;
+}
+
 export interface Harness {
   connection: Http2Connection<Uint8Array>;
   /** Delivers bytes from the peer. */
@@ -27,7 +34,7 @@ export interface Harness {
   /** Like `frames`, but returns summaries. */
   sent(): string[];
   /** Starts a request. With `more`, the body continues in later writes. */
-  call(body?: Uint8Array | undefined, options?: { more?: boolean; head?: Uint8Array; consume?: boolean }): Call;
+  call(body?: Uint8Array | undefined, options?: CallOptions): Call;
   /** Connection events: begin, draining, end and table sizes. */
   told: string[];
   clock: { ms: number };
@@ -115,24 +122,30 @@ export function harness(options: Partial<Http2ConnectionOptions<Uint8Array>> = {
 
   function call(
     body: Uint8Array | undefined = undefined,
-    { more = false, head: block = head, consume = true }: { more?: boolean; head?: Uint8Array; consume?: boolean } = {},
+    { more = false, head: block = head, consume = true, flow }: CallOptions = {},
   ): Call {
     const call: Call = { stream: undefined as never, events: [], received: [], failure: undefined };
-    call.stream = connection.request(block, body, more, {
-      onHeaders: (fields, end) => void call.events.push(`headers ${fields.join(" ")}${end ? " end" : ""}`),
-      onData(bytes, end) {
-        call.received.push(bytes);
-        call.events.push(`data ${bytes.length}${end ? " end" : ""}`);
-        if (consume) {
-          connection.consume(call.stream, bytes.length);
-        }
+    call.stream = connection.request(
+      block,
+      body,
+      more,
+      {
+        onHeaders: (fields, end) => void call.events.push(`headers ${fields.join(" ")}${end ? " end" : ""}`),
+        onData(bytes, end) {
+          call.received.push(bytes);
+          call.events.push(`data ${bytes.length}${end ? " end" : ""}`);
+          if (consume) {
+            connection.consume(call.stream, bytes.length);
+          }
+        },
+        onDrain: () => void call.events.push("drain"),
+        onFailure(failure) {
+          call.failure = failure;
+          call.events.push(`failed ${failure.kind} ${failure.code ?? ""}`.trim());
+        },
       },
-      onDrain: () => void call.events.push("drain"),
-      onFailure(failure) {
-        call.failure = failure;
-        call.events.push(`failed ${failure.kind} ${failure.code ?? ""}`.trim());
-      },
-    });
+      flow,
+    );
     return call;
   }
 

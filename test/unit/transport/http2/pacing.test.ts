@@ -1,0 +1,120 @@
+import { expect, test } from "vitest";
+import { answer, DATA, goaway, HEADERS, SETTINGS, settings, settingsAck, windowUpdate } from "./frames.ts";
+import { type Harness, harness } from "./harness.ts";
+
+const KiB = 1_024;
+const flow = {};
+
+/** Creates a connection whose peer's flow control is not the limit, unless `given` says so. */
+function open(...given: [id: number, value: number][]): Harness {
+  const peer = harness();
+  peer.feed(settings([4, 1 << 24], ...given), windowUpdate(0, 1 << 28));
+  peer.frames();
+  return peer;
+}
+
+/** Summarizes the frames sent since the last call. */
+function sent({ frames }: Harness) {
+  const all = frames();
+  const data = all.filter(({ type }) => type === DATA);
+  return {
+    started: all.filter(({ type }) => type === HEADERS).map(({ id }) => id),
+    order: data.map(({ id }) => id),
+    bytes: data.reduce((sum, { payload }) => sum + payload.length, 0),
+    acks: all.filter(({ type, flags }) => type === SETTINGS && flags === 0).map(() => settingsAck),
+  };
+}
+
+test("sends one window of a paced request, and more as the peer reads it", () => {
+  const peer = open();
+  peer.call(new Uint8Array(4_096 * KiB), { flow });
+  const first = sent(peer);
+  expect(first.bytes).toBe(64 * KiB);
+  peer.wait(250);
+  peer.feed(...first.acks);
+  expect(sent(peer).bytes / KiB).toBeCloseTo(256, -2);
+});
+
+test("shrinks the window when the peer reads more slowly", () => {
+  const peer = open();
+  peer.call(new Uint8Array(4_096 * KiB), { flow });
+  peer.feed(...sent(peer).acks);
+  const fast = sent(peer);
+  expect(fast.bytes).toBeGreaterThan(512 * KiB);
+  peer.wait(8_000);
+  peer.feed(...fast.acks);
+  expect(sent(peer).bytes).toBeLessThan(fast.bytes / 6);
+});
+
+test("sends no markers while responses show that the peer keeps up", () => {
+  const peer = open();
+  for (let id = 1; id < 400; id += 2) {
+    peer.call(new Uint8Array(KiB), { flow });
+    peer.feed(answer(id));
+  }
+  expect(sent(peer).acks).toEqual([]);
+});
+
+test("sends an unpaced request ahead of the backlog", () => {
+  const peer = open();
+  peer.call(new Uint8Array(512 * KiB), { flow });
+  peer.call(new Uint8Array(KiB), { flow });
+  sent(peer);
+  peer.call(new Uint8Array(10));
+  expect(sent(peer)).toMatchObject({ started: [3], bytes: 10 });
+});
+
+test("sends the requests of a flow in order, and lets flows take turns", () => {
+  const peer = open();
+  peer.call(new Uint8Array(72 * KiB), { flow });
+  peer.call(new Uint8Array(4 * KiB), { flow });
+  peer.call(new Uint8Array(4 * KiB), { flow: {} });
+  const { acks } = sent(peer);
+  peer.wait(5_000);
+  peer.feed(...acks);
+  expect(sent(peer).order).toEqual([1, 3, 1, 5]);
+});
+
+test("continues a started request while the stream limit holds back the others", () => {
+  const peer = open([3, 1]);
+  peer.call(new Uint8Array(100 * KiB), { flow });
+  peer.call(new Uint8Array(KiB), { flow: {} });
+  peer.feed(...sent(peer).acks);
+  expect(sent(peer)).toMatchObject({ started: [], bytes: 36 * KiB });
+  expect([peer.connection.load(), peer.connection.queued()]).toEqual([2, 1]);
+  peer.feed(answer(1));
+  expect(sent(peer)).toMatchObject({ started: [3], bytes: KiB });
+});
+
+test("does not let a stream that the peer does not read block its flow", () => {
+  const peer = open([4, 8 * KiB]);
+  peer.call(new Uint8Array(10 * KiB), { flow });
+  peer.call(new Uint8Array(KiB), { flow });
+  expect(sent(peer)).toMatchObject({ started: [1, 3], bytes: 9 * KiB });
+  peer.feed(windowUpdate(1, 8 * KiB));
+  expect(sent(peer)).toMatchObject({ order: [1], bytes: 2 * KiB });
+});
+
+test("never sends the rest of a cancelled request, or a cancelled request that has not started", () => {
+  const peer = open();
+  const calls = [100, 1, 2].map((size) => peer.call(new Uint8Array(size * KiB), { flow }));
+  const { acks } = sent(peer);
+  for (const { stream } of calls.slice(0, 2)) {
+    peer.connection.cancel(stream);
+  }
+  peer.feed(...acks);
+  expect(sent(peer)).toMatchObject({ started: [3], bytes: 2 * KiB });
+  expect(peer.connection.load()).toBe(1);
+});
+
+test.each([
+  ["GOAWAY", (peer: Harness) => peer.feed(goaway(1))],
+  ["a lost connection", (peer: Harness) => peer.connection.ended()],
+])("reports a request that has not started as refused after %s", (_, end) => {
+  const peer = open();
+  peer.call(new Uint8Array(100 * KiB), { flow });
+  const queued = peer.call(new Uint8Array(KiB), { flow });
+  end(peer);
+  expect(queued.failure?.kind).toBe("refused");
+  expect(sent(peer).started).not.toContain(3);
+});
