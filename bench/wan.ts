@@ -103,7 +103,7 @@ async function upload(
     mapBrokerUrl: (url) => (relays.includes(url) ? url : urlOf(url)),
     transport,
     onEvent({ type }) {
-      troubles += ["retry", "disconnected", "warning"].includes(type) ? 1 : 0;
+      troubles += ["retrying", "disconnected", "warning"].includes(type) ? 1 : 0;
     },
   });
   const { ready, send } = await danube.createProducer({ ...topic, order: "none", maxInFlight: inFlight });

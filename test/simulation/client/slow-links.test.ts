@@ -40,7 +40,7 @@ async function timed(sim: Simulation, work: Promise<unknown>): Promise<number> {
 
 /** Returns the events that a healthy application never sees. */
 function troubleOf({ events }: Application): unknown[] {
-  return events.filter(({ type }) => ["warning", "retry", "disconnected", "recovered"].includes(type));
+  return events.filter(({ type }) => ["warning", "retrying", "disconnected", "recovered"].includes(type));
 }
 
 describe("slow uplinks", () => {
