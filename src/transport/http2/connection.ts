@@ -49,6 +49,8 @@ export interface Http2Connection<Head> {
   sent(): number;
   /** Upper bound on the request bytes that the peer has not yet read. */
   untaken(): number;
+  /** Number of paced bytes that the peer may have to read before it sends anything. */
+  untilConfirmation(): number;
   /** When the link last made progress with a backlog, in either direction. */
   progressAt(): number;
   /** When a stream last waited for a backlog that was making progress. Stops advancing once the peer has read it. */
@@ -129,8 +131,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   let received = 0;
   let sent = 0;
   let receivedSinceProgress = 0;
-  let progressAt = Number.NEGATIVE_INFINITY;
-  let ackedAt = Number.NEGATIVE_INFINITY;
+  let receivedAt = Number.NEGATIVE_INFINITY;
 
   const writer = createFrameWriter({
     ...options,
@@ -186,26 +187,29 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
   writer.windowUpdate(0, connectionWindow - 65_535);
 
   function onSettingsAck(): void {
-    if (markers.onAck()) {
-      progressAt = ackedAt = now();
-    }
+    markers.onAck();
     outgoing.sendBacklog();
   }
 
+  const progressAt = () => Math.max(receivedAt, markers.confirmedAt());
+
   function delayedAt(stream: Stream<Head>): number {
     const { flow, marker } = stream;
-    if (flow && outgoing.backlog.has(flow, stream)) {
-      // Incoming data delays the backlog only if an acknowledgement is queued behind that data.
-      return markers.isPending() ? progressAt : ackedAt;
+    if (!flow) {
+      return Number.NEGATIVE_INFINITY;
     }
-    return marker ? (marker.readAt ?? progressAt) : Number.NEGATIVE_INFINITY;
+    if (marker?.readAt !== undefined && !outgoing.backlog.has(flow, stream)) {
+      return marker.readAt;
+    }
+    // Incoming data delays the stream only if an acknowledgement is queued behind that data.
+    return markers.isPending() ? progressAt() : markers.confirmedAt();
   }
 
   /** Handles the end of a response. Any unsent part of the request is discarded. */
   function finish(stream: Stream<Head>): void {
     resets.onAnswer(stream);
     if (stream.sentEnd) {
-      markers.read(stream.position);
+      markers.confirm(stream.position);
     } else {
       // §8.1: the peer does not need the rest of the request.
       writer.rstStream(stream.id, ErrorCode.noError);
@@ -358,7 +362,8 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
     received: () => received,
     sent: () => sent,
     untaken: outgoing.untaken,
-    progressAt: () => progressAt,
+    untilConfirmation: markers.untilConfirmation,
+    progressAt,
     delayedAt,
     mark: markers.mark,
     receive(chunk) {
@@ -369,7 +374,7 @@ export function createConnection<Head>(options: Http2ConnectionOptions<Head>): H
       receivedSinceProgress += chunk.length;
       if (receivedSinceProgress >= progressBytes) {
         receivedSinceProgress = 0;
-        progressAt = now();
+        receivedAt = now();
       }
       try {
         read(chunk);

@@ -8,9 +8,10 @@ export interface Marker {
 }
 
 /**
- * Tracks how far the peer has read. A marker is an empty SETTINGS frame, which the peer acknowledges once it has read
- * all earlier frames (§6.5.3). PING would work too, but some servers, such as grpc-go, close the connection after a few
- * pings. WINDOW_UPDATE would not: brokers send one only every 512 KiB.
+ * Tracks how far the peer has read. A response confirms all bytes up to the end of its request. Where responses are too
+ * rare, a marker is sent as an empty SETTINGS frame, which the peer acknowledges once it has read all earlier frames
+ * (§6.5.3). PING would work too, but some servers, such as grpc-go, close the connection after a few pings.
+ * WINDOW_UPDATE would not, because brokers send it too rarely.
  */
 export interface Markers {
   /** Sends a marker. `onRead` is called when the peer acknowledges it. */
@@ -19,16 +20,23 @@ export interface Markers {
   mark(): Marker;
   /** The most recent marker. */
   latest(): Marker;
-  /** Records paced bytes that were written, and sends a marker if one is due. Returns the position after the bytes. */
-  wrote(bytes: number): number;
-  /** Records that the peer has read up to `position`, which a response proves. */
-  read(position: number): void;
-  /** Handles a SETTINGS acknowledgement. Returns whether paced bytes were ahead of its marker. */
-  onAck(): boolean;
-  /** Whether a marker has not been acknowledged yet. */
+  /**
+   * Records paced bytes that were written as part of a request of `requestBytes`, and sets a marker if one is due.
+   * Returns the position after the bytes.
+   */
+  wrote(bytes: number, requestBytes: number): number;
+  /** Records that the peer has read up to `position`. */
+  confirm(position: number): void;
+  /** When the peer last confirmed a marker with paced bytes ahead of it. */
+  confirmedAt(): number;
+  /** Handles a SETTINGS acknowledgement. */
+  onAck(): void;
+  /** Whether a marker was sent and has not been acknowledged yet. */
   isPending(): boolean;
-  /** Whether the {@link createSendWindow send window} allows more paced bytes. */
+  /** Whether the send window allows more paced bytes. */
   hasRoom(): boolean;
+  /** Number of paced bytes that the peer may have to read before it confirms any. */
+  untilConfirmation(): number;
   /** Number of paced bytes between two markers. */
   spacing(): number;
 }
@@ -41,10 +49,13 @@ export interface MarkersOptions {
   now(): number;
 }
 
-interface SentMarker extends Marker {
+interface PlacedMarker extends Marker {
   readAt: number | undefined;
-  readonly sentAt: number;
   readonly position: number;
+}
+
+interface SentMarker extends PlacedMarker {
+  readonly sentAt: number;
   /** Number of unread bytes ahead of the marker when it was sent. */
   readonly ahead: number;
   readonly onRead: (() => void) | undefined;
@@ -54,55 +65,89 @@ interface SentMarker extends Marker {
 const markersPerWindow = 16;
 /** Applies to fast links, which can become slow at any time. */
 const maxSpacing = 32_768;
+/** Callers of `mark` share a marker for this many milliseconds. */
 const shareMs = 100;
 
 export function createMarkers({ write, onBegin, now }: MarkersOptions): Markers {
   const window = createSendWindow();
   const pending = createQueue<SentMarker>();
+  // Markers without a frame, which only responses and later markers confirm.
+  const unsent: PlacedMarker[] = [];
   let written = 0;
   let read = 0;
-  let latest = add(onBegin);
+  let confirmedAt = Number.NEGATIVE_INFINITY;
+  let spacing = spacingFor(window.size());
+  let latestSent = expectAck(onBegin);
+  let latest: PlacedMarker = latestSent;
 
-  function add(onRead: (() => void) | undefined): SentMarker {
-    const marker = { readAt: undefined, sentAt: now(), position: written, ahead: written - read, onRead };
+  function expectAck(onRead: (() => void) | undefined): SentMarker {
+    const marker = { readAt: undefined, position: written, sentAt: now(), ahead: written - read, onRead };
     pending.push(marker);
     return marker;
   }
 
   function send(onRead?: () => void): Marker {
-    latest = add(onRead);
+    latest = latestSent = expectAck(onRead);
     write();
     return latest;
   }
 
-  const spacing = () => Math.min(maxSpacing, Math.floor(window.size() / markersPerWindow));
+  const hasRoom = () => written - read < window.size();
+
+  function confirm(position: number): void {
+    read = Math.max(read, position);
+    while (unsent.length > 0 && (unsent[0] as PlacedMarker).position <= read) {
+      confirmedAt = now();
+      (unsent.shift() as PlacedMarker).readAt = confirmedAt;
+    }
+  }
 
   return {
     send,
-    mark: () => (latest.readAt === undefined && now() - latest.sentAt < shareMs ? latest : send()),
+    mark: () => (latestSent.readAt === undefined && now() - latestSent.sentAt < shareMs ? latestSent : send()),
     latest: () => latest,
-    wrote(bytes) {
+    wrote(bytes, requestBytes) {
       written += bytes;
-      if (written - Math.max(read, latest.position) >= spacing()) {
+      if (written - Math.max(read, latest.position) < spacing) {
+        return written;
+      }
+      // Each acknowledgement costs both sides a wake-up, so small requests that are far from filling the window rely on
+      // their responses.
+      if (requestBytes > 2 * spacing || written - read >= window.size() / 4) {
         send();
+      } else {
+        latest = { readAt: undefined, position: written };
+        unsent.push(latest);
       }
       return written;
     },
-    read(position) {
-      read = Math.max(read, position);
-    },
+    confirm,
+    confirmedAt: () => confirmedAt,
     onAck() {
       const marker = pending.shift();
-      if (marker) {
-        marker.readAt = now();
-        read = Math.max(read, marker.position);
-        window.measured(marker.ahead, marker.readAt - marker.sentAt);
-        marker.onRead?.();
+      if (!marker) {
+        return;
       }
-      return marker !== undefined && marker.ahead > 0;
+      marker.readAt = now();
+      confirm(marker.position);
+      if (marker.ahead > 0) {
+        confirmedAt = marker.readAt;
+      }
+      window.measured(marker.ahead, marker.readAt - marker.sentAt);
+      spacing = spacingFor(window.size());
+      if (!hasRoom() && pending.size() === 0) {
+        // The window has shrunk below bytes that may never get a response.
+        send();
+      }
+      marker.onRead?.();
     },
     isPending: () => pending.size() > 0,
-    hasRoom: () => written - read < window.size(),
-    spacing,
+    hasRoom,
+    untilConfirmation: () => Math.min(written - read, 2 * spacing),
+    spacing: () => spacing,
   };
+}
+
+function spacingFor(windowBytes: number): number {
+  return Math.min(maxSpacing, Math.floor(windowBytes / markersPerWindow));
 }

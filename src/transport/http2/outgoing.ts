@@ -96,7 +96,7 @@ export function createOutgoing<Head>(options: OutgoingOptions<Head>): Outgoing<H
   function wrote(stream: Stream<Head>, bytes: number): void {
     onSent();
     if (stream.flow && markers) {
-      stream.position = markers.wrote(bytes);
+      stream.position = markers.wrote(bytes, stream.outgoing[0]?.length ?? 0);
       stream.marker = markers.latest();
     }
   }

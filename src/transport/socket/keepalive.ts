@@ -63,7 +63,8 @@ export interface Watch {
   stop(): void;
 }
 
-export interface Watched extends Pick<Http2Connection<never>, "load" | "ping" | "received" | "sent" | "untaken"> {
+export interface Watched
+  extends Pick<Http2Connection<never>, "load" | "ping" | "received" | "sent" | "untaken" | "untilConfirmation"> {
   /** Number of calls waiting for a response, excluding open streams and queued calls. */
   waiting(): number;
   /** Called repeatedly while a ping is unanswered, until data arrives. */
@@ -120,9 +121,16 @@ export function watchOver(peer: Watched, quiet: Pick<Quiet, "ms">): Watch {
     } else if (silentTicks * tickMs >= longMs + patienceMs) {
       stop();
       peer.onGone();
-    } else if (silentTicks - askedAt > Math.min(sent - sentBefore, peer.untaken()) / bytesATick) {
+    } else if (silentTicks - askedAt > transferTicks()) {
       peer.onDoubt();
     }
+  }
+
+  /** Estimates for how many ticks the client's own data may keep the peer from responding. */
+  function transferTicks(): number {
+    const recent = Math.min(sent - sentBefore, peer.untaken());
+    // Paced data may have been sent long ago, if a fast link has become slow.
+    return Math.max(recent, 2 * peer.untilConfirmation()) / bytesATick;
   }
 
   function stop(): void {

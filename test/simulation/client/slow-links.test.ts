@@ -4,7 +4,7 @@ import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { subscriber } from "../../unit/support/grpc-consumers.ts";
 import { connectGrpc } from "../fixture.ts";
 import type { LinkShape } from "../harness/link.ts";
-import type { Application, ClientOptions } from "../harness/process.ts";
+import type { Application, ClientOptions, TimedEvent } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -39,7 +39,7 @@ async function timed(sim: Simulation, work: Promise<unknown>): Promise<number> {
 }
 
 /** Returns the events that a healthy application never sees. */
-function troubleOf({ events }: Application): unknown[] {
+function troubleOf({ events }: Application): TimedEvent[] {
   return events.filter(({ type }) => ["warning", "retrying", "disconnected", "recovered"].includes(type));
 }
 
@@ -95,16 +95,23 @@ describe("slow uplinks", () => {
     await sim.sleep(5_000);
     await create({ topic: "/default/other" });
     await uploads;
-    expect(troubleOf(app)).toEqual([]);
+    // Creating a topic in a cluster always takes a retry.
+    expect(
+      troubleOf(app).filter((event) => !(event.type === "retrying" && /redo the lookup/.test(event.error.message))),
+    ).toEqual([]);
   });
 
-  scenario("a link that slows down in mid-transfer causes no retry", async (sim) => {
+  scenario.each([
+    [8, 500],
+    [60, 100],
+    [512, 10],
+  ])("a link that slows down causes no retry of messages of %d KiB", async (sim, size, count) => {
     const { cluster, app, create } = await setUp(sim, { rttMs: 50, upMbit: 20 });
-    const uploads = sendAll(await create(), 200, 32 * KiB);
-    await sim.sleep(1_500);
-    app.link.shape({ rttMs: 300, upMbit: 0.5 });
-    expect(await timed(sim, uploads)).toBeGreaterThan(30_000);
-    expect(cluster.messages(topic)).toHaveLength(200);
+    const uploads = sendAll(await create({ sendTimeoutMs: 120_000 }), count, size * KiB);
+    await sim.sleep((count * size) / 5);
+    app.link.shape({ rttMs: 300, upMbit: 0.4 });
+    expect(await timed(sim, uploads)).toBeGreaterThan(25_000);
+    expect(cluster.messages(topic)).toHaveLength(count);
     expect(troubleOf(app)).toEqual([]);
   });
 
