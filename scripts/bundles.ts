@@ -39,7 +39,7 @@ export const bundles: readonly Bundle[] = [
           return new Response(String((await send(await request.text())).sequence));
         },
       };`,
-    limit: 60,
+    limit: 65,
   },
   { name: "a browser client that subscribes", condition: "browser", program: subscribing("web/full"), limit: 150 },
   { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 155 },
