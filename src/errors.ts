@@ -51,7 +51,7 @@ export type DanubeErrorCode =
    * - The handler for a request failed. The requester receives the error.
    */
   | "HANDLER_FAILED"
-  /** Credentials are missing, or the broker rejected them. */
+  /** Credentials are missing, the broker rejected them, or the token function failed until the call timed out. */
   | "UNAUTHENTICATED"
   /**
    * The credentials lack the required permission. Also reported when the runtime denies network access, as Deno does

@@ -12,7 +12,8 @@ export type StallCode =
   | "WINDOW_BLOCKED"
   | "ACK_MISSING"
   | "SUBSCRIPTION_SUSPECT"
-  | "BACKLOG_SUSPECT";
+  | "BACKLOG_SUSPECT"
+  | "TOKEN_UNAVAILABLE";
 
 /** Describes a producer or subscription that has stopped making progress or may have lost messages. */
 export interface Stall {
@@ -285,6 +286,7 @@ const recurring: ReadonlySet<WarningEvent["code"]> = new Set([
   "SEND_QUEUE_GROWING",
   "RUN_FAILED",
   "WINDOW_BLOCKED",
+  "TOKEN_UNAVAILABLE",
   "ACK_MISSING",
   "SUBSCRIPTION_SUSPECT",
   "BACKLOG_SUSPECT",

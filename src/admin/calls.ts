@@ -12,6 +12,7 @@ import { createAddressResolver } from "../cluster/address-resolver.ts";
 import { createBrokerClient } from "../cluster/broker-client.ts";
 import { directTarget } from "../cluster/connection-pool.ts";
 import { createCredentials, tokensOf } from "../cluster/credentials.ts";
+import { isTokenFailure } from "../cluster/token-failure.ts";
 import { closedError, type DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
 import { unlessAborted } from "../lib/single-flight.ts";
@@ -24,6 +25,7 @@ import { adminAddressOf } from "./admin-address.ts";
 import { has, judgeAdmin } from "./errors.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 import { findOwnPort } from "./own-port.ts";
+import { retryTokenFailures } from "./token-retries.ts";
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
@@ -53,10 +55,15 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   const { urls, tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs } = options;
   const closing = new AbortController();
   const sweeper = createSweeper(sweepMs);
+  const credentials = createCredentials(token === undefined ? undefined : tokensOf(token), {
+    allowInsecure,
+    attemptTimeoutMs: timeoutMs,
+    closed: closing.signal,
+  });
   const brokers = createBrokerClient({
     createTransport,
     transportOptions: { tls, proxy, patienceMs: timeoutMs / 2 },
-    credentials: createCredentials(token === undefined ? undefined : tokensOf(token), { allowInsecure }),
+    credentials,
     // Discard events, because every failure is already reported as a rejected call.
     events: createEventLog(() => {}),
     sweeper,
@@ -79,7 +86,8 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   async function call<I, O>(rpc: RpcMethod<I, O>, request: I, about: string, url: string): Promise<O> {
     try {
       const limits = { timeoutMs, signal: closing.signal, mayCreateTopic: rpc.name === "CreateTopic" };
-      return await unlessAborted(brokers.unary(directTarget(url), rpc, request, limits), closing.signal);
+      const attempt = () => brokers.unary(directTarget(url), rpc, request, limits);
+      return await unlessAborted(retryTokenFailures(attempt, timeoutMs, closing.signal), closing.signal);
     } catch (reason) {
       throw closing.signal.aborted ? closedError("the admin client") : judgeAdmin(rpc.name, reason, about).error;
     }
@@ -119,6 +127,10 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
           place.splice(0, place.length, url);
           return at;
         } catch (error) {
+          if (isTokenFailure(error)) {
+            // The other URLs need the same token.
+            throw error;
+          }
           failures.push(error);
         }
       }

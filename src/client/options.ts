@@ -59,7 +59,8 @@ export interface ConnectOptions<Tls extends TlsSource = TlsOptions> {
    * Danube 0.10 and earlier, the `Bearer` prefix is omitted.
    *
    * The client caches the function's result until the token expires or a broker responds with `UNAUTHENTICATED`.
-   * Concurrent calls share a single token refresh.
+   * Concurrent calls share a single token refresh. If the function throws or hangs, calls retry until their timeout,
+   * and open subscriptions retry indefinitely.
    *
    * This option is equivalent to `with_token` in the Rust client and `WithTokenSupplier` in the Go client.
    */

@@ -44,7 +44,8 @@ export function judgeFor({ name, permission = "ManageTopic", instead, details }:
 
 /** Whether `askOwner` failed because the broker is too old or the client lacks the permission. */
 export function isUnavailableFeature(error: unknown): boolean {
-  return isDanubeError(error) && ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"].includes(error.code);
+  const codes = ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"];
+  return isDanubeError(error) && codes.includes(error.code) && !error.retryable;
 }
 
 export type TimedAsk = <I, O>(rpc: RpcMethod<I, O>, request: Partial<I>, timeoutMs?: number) => Promise<O>;

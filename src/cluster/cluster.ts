@@ -5,7 +5,7 @@ import type { CreateTransport } from "../transport/broker-transport.ts";
 import { apiKeyTokens } from "./api-key.ts";
 import { type BrokerClient, createBrokerClient } from "./broker-client.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
-import { createCredentials, type Tokens, tokensOf } from "./credentials.ts";
+import { type Credentials, createCredentials, type Tokens, tokensOf } from "./credentials.ts";
 import { createLookup } from "./lookup.ts";
 import type { ClusterOptions } from "./options.ts";
 import { createOutageWatch, type OutageWatch } from "./outage-watch.ts";
@@ -20,6 +20,7 @@ export interface Cluster {
   /** The configured seed brokers. They receive all queries that do not require a specific broker. */
   readonly seeds: Seeds;
   readonly outages: OutageWatch;
+  readonly tokenOutage: Credentials["outage"];
   readonly stalls: StallMonitor;
   readonly ownership: Ownership;
   /** Queries the seeds for a topic's partition layout. Rejects with `CallFailure`. */
@@ -53,6 +54,8 @@ export function createCluster(
   const { tls, proxy, interceptors, backoff, attemptTimeoutMs, createTimeoutMs, sendTimeoutMs } = options;
   const { seeds, events, tokenState, addressing, tokenForm: form, creationState } = clientState;
   const sweeper = createSweeper(sweepMs);
+  const closed = new AbortController();
+  const credentials = createCredentials(tokens(), { ...options, form, tokenState, closed: closed.signal });
   const brokers: BrokerClient = createBrokerClient({
     createTransport(url, transportOptions) {
       onConnect?.();
@@ -67,11 +70,7 @@ export function createCluster(
       onDoubt: () => outages.doubt(),
       patienceMs: 0.5 * Math.min(attemptTimeoutMs, createTimeoutMs, sendTimeoutMs),
     },
-    credentials: createCredentials(tokens(), {
-      ...options,
-      form,
-      tokenState,
-    }),
+    credentials,
     events,
     sweeper,
     // A call that is cancelled before the attempt timeout never reaches the deadline that reveals a dead connection, so
@@ -92,10 +91,10 @@ export function createCluster(
   const ownership = createOwnership(lookup, events, sweeper);
   const shape = createShapeLookup({ ...options, seeds, brokers });
   const stalls = createStallMonitor(events);
-  const closed = new AbortController();
   return {
     seeds,
     outages,
+    tokenOutage: credentials.outage,
     stalls,
     ownership,
     shape,

@@ -1,8 +1,8 @@
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
-import { singleFlight } from "../lib/single-flight.ts";
 import { isLoopback } from "./broker-url.ts";
 import { createTokenForm, type TokenForm } from "./token-form.ts";
+import { createTokenRenewal, type TokenOutage, type TokenRenewalOptions } from "./token-renewal.ts";
 
 /** A JWT with its expiry time. */
 export interface ExpiringToken {
@@ -33,11 +33,13 @@ export interface Credentials {
    * the call should be retried with a different header.
    */
   refused(header: string, times: number): boolean;
+  /** Returns the outage of the token service, if it has left the client without a valid token. */
+  outage(): Readonly<TokenOutage> | undefined;
   /** Redacts recently used tokens from `text`. */
   hide(text: string): string;
 }
 
-export interface CredentialsOptions {
+export interface CredentialsOptions extends TokenRenewalOptions {
   /** Whether the token may be sent without TLS to other machines. */
   allowInsecure: boolean;
   /** The format of the `authorization` header. By default, the `Bearer` prefix is used until a broker rejects it. */
@@ -70,31 +72,33 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
   const { allowInsecure, form = createTokenForm({ alone: false }), apiKey } = options;
   const { tokenState = { kept: undefined, used: [] } } = options;
   const canRenew = typeof source === "function";
-  const renewal = singleFlight<"token", string>();
+  const renewal = createTokenRenewal(fetchToken, options);
 
-  async function renew(abandoned: AbortSignal): Promise<string> {
-    const before = tokenState.kept;
+  async function fetchToken(abandoned: AbortSignal): Promise<string> {
+    const given = canRenew ? await source(abandoned) : (source as string);
+    // A function that has worked before is not misconfigured. It has probably read an error response as a token.
+    const kept = checkToken(given, canRenew && tokenState.used.length > 0);
+    tokenState.kept = kept;
+    tokenState.used = [kept.token, ...tokenState.used.filter((other) => other !== kept.token)].slice(0, remembered);
+    return kept.token;
+  }
+
+  /** Returns the cached token, unless it expires within `marginMs`. */
+  function validToken(marginMs = 0): string | undefined {
+    const { kept } = tokenState;
+    return kept && Date.now() < kept.expiresAtMs - marginMs ? kept.token : undefined;
+  }
+
+  async function renewedHeader(signal: AbortSignal): Promise<string> {
     try {
-      const given = canRenew ? await source(abandoned) : (source as string);
-      const { token: found = given, expiresAtMs = found === given ? Number.POSITIVE_INFINITY : Number.NaN } = Object(
-        given,
-      ) as Partial<ExpiringToken>;
-      if (!isToken(found)) {
-        throw new DanubeError("UNAUTHENTICATED", `the token must be ${tokenForm}`);
-      }
-      const token = found.trim();
-      if (typeof expiresAtMs !== "number" || Number.isNaN(expiresAtMs)) {
-        throw new DanubeError("UNAUTHENTICATED", `the token's "expiresAtMs" must be a number`);
-      }
-      tokenState.kept = { token, expiresAtMs };
-      tokenState.used = [token, ...tokenState.used.filter((other) => other !== token)].slice(0, remembered);
-      return form.header(token);
+      return form.header(await renewal.renew(signal));
     } catch (error) {
       // Fall back to the old token while it is still valid.
-      if (before && tokenState.kept === before && Date.now() < before.expiresAtMs) {
-        return form.header(before.token);
+      const token = signal.aborted ? undefined : validToken();
+      if (token === undefined) {
+        throw error;
       }
-      throw error;
+      return form.header(token);
     }
   }
 
@@ -109,12 +113,10 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
           options: ["allowInsecure"],
         });
       }
-      const { kept } = tokenState;
-      if (kept && Date.now() < kept.expiresAtMs - expiryMarginMs) {
-        return form.header(kept.token);
-      }
-      return (signal) => renewal("token", renew, signal);
+      const token = validToken(renewal.isPaused() ? 0 : expiryMarginMs);
+      return token === undefined ? renewedHeader : form.header(token);
     },
+    outage: () => (validToken() === undefined ? renewal.outage() : undefined),
     refused(header, times) {
       // First renew the token, if possible, then try the other header format.
       const changing = canRenew ? 2 : 1;
@@ -136,6 +138,21 @@ export function createCredentials(source: Tokens | undefined, options: Credentia
       return secrets.reduce((hidden, secret) => hidden.replaceAll(secret, "[secret]"), text);
     },
   };
+}
+
+/** Validates the result of a token request. The error omits the result, which may be a secret. */
+function checkToken(given: string | ExpiringToken, retryable: boolean): ExpiringToken {
+  const { token = given, expiresAtMs = token === given ? Number.POSITIVE_INFINITY : Number.NaN } = Object(
+    given,
+  ) as Partial<ExpiringToken>;
+  const problem = retryable ? "the token function returned no usable token; " : "";
+  if (!isToken(token)) {
+    throw new DanubeError("UNAUTHENTICATED", `${problem}the token must be ${tokenForm}`, { retryable });
+  }
+  if (typeof expiresAtMs !== "number" || Number.isNaN(expiresAtMs)) {
+    throw new DanubeError("UNAUTHENTICATED", `${problem}the token's "expiresAtMs" must be a number`, { retryable });
+  }
+  return { token: token.trim(), expiresAtMs };
 }
 
 /** Converts the `token` option to a token provider that wraps errors from the user's function. */

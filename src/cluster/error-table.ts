@@ -19,6 +19,7 @@ import {
   Unavailable,
   Unimplemented,
 } from "../wire/code.ts";
+import { isTokenFailure } from "./token-failure.ts";
 import { nameHint } from "./topic-name.ts";
 
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
@@ -181,8 +182,9 @@ export function judgeWith<C extends string = never>(
 function judgeBy<C extends string>(table: readonly Row<C>[]): Judge<C> {
   return (call, reason, topic) => {
     if (reason instanceof DanubeError) {
-      // The error is already classified. It is retryable if, for example, the token function failed.
-      return { error: reason, action: reason.retryable ? "again" : "fail" };
+      // The error is already classified.
+      const action = reason.retryable ? "again" : "fail";
+      return { error: reason, action: isTokenFailure(reason) ? "repeat" : action };
     }
     if (!(reason instanceof CallFailure)) {
       return {

@@ -2,6 +2,7 @@ import { closedError, DanubeError, isDanubeError } from "../errors.ts";
 import { type TopicOperation, withDetails } from "../lib/error-details.ts";
 import { timeLimit } from "../lib/time-limit.ts";
 import type { Cluster } from "./cluster.ts";
+import { tokenTimeout } from "./token-failure.ts";
 
 /** The timeout and abort signals of a public operation that waits for brokers. */
 export interface CallLimits {
@@ -17,12 +18,12 @@ export interface CallLimits {
 }
 
 /**
- * Runs `work` until it completes, times out (`TIMEOUT`), the client closes (`CLOSED`) or the caller aborts
- * (`CANCELED`). Other errors are rethrown. The signal passed to `work` is always aborted afterwards, to cancel any
- * remaining calls.
+ * Runs `work` until it completes, times out (`TIMEOUT`, or `UNAUTHENTICATED` while the token function fails), the client
+ * closes (`CLOSED`) or the caller aborts (`CANCELED`). Other errors are rethrown. The signal passed to `work` is always
+ * aborted afterwards, to cancel any remaining calls.
  */
 export async function withinTime<T>(
-  { outages }: Cluster,
+  { outages, tokenOutage }: Cluster,
   { name, operation, timeoutMs, closing, signal }: CallLimits,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
@@ -38,10 +39,15 @@ export async function withinTime<T>(
       throw closedError("the client");
     }
     if (limit.isOver()) {
+      const what = `${name} timed out after ${timeoutMs} ms`;
+      const tokenFailure = tokenOutage()?.error;
+      if (tokenFailure) {
+        throw tokenTimeout(what, tokenFailure);
+      }
       const cause = isDanubeError(reason) ? reason : undefined;
       const why = cause?.message ?? "no response received";
       throw withDetails(
-        new DanubeError("TIMEOUT", `${name} timed out after ${timeoutMs} ms: ${why}`, { cause }),
+        new DanubeError("TIMEOUT", `${what}: ${why}`, { cause }),
         operation && { timeout: { operation, ms: timeoutMs } },
       );
     }

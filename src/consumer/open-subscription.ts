@@ -25,6 +25,7 @@ import { checkDispatch, warnOfClose, watchKeys } from "./diagnostics/advice.ts";
 import { explain } from "./diagnostics/explain.ts";
 import { type Finding, findingsOf } from "./diagnostics/findings.ts";
 import { stallsOf } from "./diagnostics/stalls.ts";
+import { tokenStall } from "./diagnostics/token-stall.ts";
 import { Dispatcher, type DispatcherHost } from "./dispatcher.ts";
 import { Duplicates } from "./duplicates.ts";
 import { batchesOf, messagesOf } from "./loops.ts";
@@ -102,7 +103,7 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
     this.options = options;
     this.deadLetters = createDeadLetters<T>(context, this.events, options);
     this.temporary = options.temporary ? new TemporarySubscription(context.cluster, options) : undefined;
-    this.#writers = createWriterSchemas(context.cluster, options.schema);
+    this.#writers = createWriterSchemas(context.cluster, options.schema, () => this.#closed !== undefined);
   }
 
   get tasks(): Tasks {
@@ -275,7 +276,10 @@ export class OpenSubscription<T> implements PartitionListener, DispatcherHost<T>
   }
 
   stalls(): StallReport[] {
-    return stallsOf(this.#dispatcher, this.#consumers.all(), this.options);
+    return [
+      ...tokenStall(this.context.cluster.tokenOutage(), this.options),
+      ...stallsOf(this.#dispatcher, this.#consumers.all(), this.options),
+    ];
   }
 
   isStopped(): boolean {

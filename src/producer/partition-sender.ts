@@ -216,7 +216,16 @@ export function createPartitionSender(
     window.add(entry);
   }
 
-  return { add, counts, drop: settle, trouble: topicProducer.trouble, timeoutMs, acknowledged, failed };
+  return {
+    add,
+    counts,
+    drop: settle,
+    trouble: topicProducer.trouble,
+    tokenFailure: () => cluster.tokenOutage()?.error,
+    timeoutMs,
+    acknowledged,
+    failed,
+  };
 }
 
 function describeAttempt({ result, target, message }: QueueEntry): SentMessage {

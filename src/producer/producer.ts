@@ -20,6 +20,7 @@ export interface Producer<T = Payload> {
    * `outcome` property indicates whether the broker may have received the message. Common codes are:
    *
    * - `TIMEOUT`: the message was not acknowledged within `timeoutMs`.
+   * - `UNAUTHENTICATED`: the token was rejected, or the token function failed until `timeoutMs` had passed.
    * - `QUEUE_FULL`: the send queue is full.
    * - `MESSAGE_TOO_LARGE`: the message exceeds the size limit.
    * - `SCHEMA_REJECTED`: the payload does not match the schema.

@@ -25,6 +25,8 @@ export interface MessageSender extends AttemptListener {
   drop(entry: QueueEntry, error: DanubeError): void;
   /** Returns the latest error that occurred while contacting the topic's owner, or `undefined` while connected. */
   trouble(): DanubeError | undefined;
+  /** Returns the token function's failure, while it prevents all calls. */
+  tokenFailure(): DanubeError | undefined;
 }
 
 /** Receives a notification when a queue entry is settled or expires. */

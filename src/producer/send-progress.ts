@@ -141,8 +141,13 @@ function samplePartition(partition: PartitionProgress, queue: SendQueue): void {
 function describeStalled(stalled: readonly PartitionProgress[]): string {
   const names = stalled.map(({ name }) => name).join(", ");
   const seconds = Math.max(...stalled.map(({ unansweredMs }) => unansweredMs)) / 1_000;
+  const problem = `no message to ${names} was acknowledged for ${seconds} s`;
+  const tokenFailure = stalled[0]?.sender.tokenFailure();
+  if (tokenFailure) {
+    return `${problem} (${tokenFailure.message}); check the token service`;
+  }
   const trouble = stalled.map(({ sender }) => sender.trouble()).find(Boolean);
   const fix =
     'check that the broker is running; if it is, a subscription may be blocking the topic (a known issue after a failover on Danube 0.15 and earlier), so pass "admin" to subscribe() or delete the subscription';
-  return `no message to ${names} was acknowledged for ${seconds} s (${trouble?.message ?? "no response from the broker"}); ${fix}`;
+  return `${problem} (${trouble?.message ?? "no response from the broker"}); ${fix}`;
 }

@@ -1,3 +1,4 @@
+import { tokenTimeout } from "../cluster/token-failure.ts";
 import { DanubeError } from "../errors.ts";
 import type { Order } from "./options.ts";
 import type { QueueEntry } from "./queue-entry.ts";
@@ -24,6 +25,10 @@ export function timeOut(entry: QueueEntry, topic: string, order: Order): DanubeE
   const ownCause = trouble && !backlogTimeouts.has(trouble) ? trouble : failure;
   if (ownCause) {
     timeline.onFailure(ownCause);
+  }
+  const tokenFailure = sender.tokenFailure();
+  if (tokenFailure) {
+    return tokenTimeout(problem, tokenFailure, outcome);
   }
 
   const isWaiting = !failure && (outcome === "not-sent" || timeline.isCongested(entry));

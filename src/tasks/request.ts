@@ -1,3 +1,5 @@
+import type { Cluster } from "../cluster/cluster.ts";
+import { tokenTimeout } from "../cluster/token-failure.ts";
 import type { Message } from "../consumer/message.ts";
 import { closedError, DanubeError } from "../errors.ts";
 import type { EventLog } from "../events.ts";
@@ -21,6 +23,7 @@ export interface RequestRoute<T, R> {
   readonly inbox: ReplyInbox;
   readonly replyTopic: string;
   readonly events: EventLog;
+  readonly tokenOutage: Cluster["tokenOutage"];
   readonly decode: PayloadDecoder<R>["decode"] | undefined;
   readonly closed: AbortSignal;
 }
@@ -75,6 +78,11 @@ export async function request<T, R>(
   }
 
   function timedOut(): DanubeError {
+    const what = `no reply from ${topic} within ${timeoutMs} ms`;
+    const tokenFailure = route.tokenOutage()?.error;
+    if (tokenFailure && stage !== "published") {
+      return tokenTimeout(what, tokenFailure);
+    }
     const reasons = {
       waiting: "the request was still queued behind other requests",
       sending: "no broker acknowledged the request",
@@ -82,7 +90,7 @@ export async function request<T, R>(
         ? `the request was published, but its reply may be queued behind replies for other clients in ${replyTopic}; set a dedicated "replyTopic"`
         : "the request was published; check that a consumer is running and calls message.reply()",
     };
-    return new DanubeError("TIMEOUT", `no reply from ${topic} within ${timeoutMs} ms: ${reasons[stage]}`);
+    return new DanubeError("TIMEOUT", `${what}: ${reasons[stage]}`);
   }
 
   try {

@@ -123,6 +123,7 @@ export function createRequesters(
       inbox,
       replyTopic,
       events: cluster.events,
+      tokenOutage: cluster.tokenOutage,
       decode,
       closed: closed.signal,
     } as RequestRoute<T, R>;

@@ -1,8 +1,10 @@
 import type { Cluster } from "../../cluster/cluster.ts";
+import { isTokenFailure } from "../../cluster/token-failure.ts";
 import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import { createRegistry } from "../../registry/registry.ts";
+import type { RegisteredSchema } from "../../registry/schemas.ts";
 import { sameDefinition } from "../../schema/definitions.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
@@ -26,6 +28,7 @@ const patienceMs = 10_000;
 export function createWriterSchemas(
   cluster: Cluster,
   schema: PayloadDecoder<unknown> | undefined,
+  isClosed: () => boolean,
 ): WriterSchemas | undefined {
   const { decode, decodeWith, definition = "" } = schema ?? {};
   if (!decode || !decodeWith) {
@@ -42,17 +45,35 @@ export function createWriterSchemas(
   const keyOf = ({ schemaId, schemaVersion }: DeliveredMessage) =>
     schemaId === undefined ? undefined : `${schemaId} ${schemaVersion ?? ""}`;
 
+  /**
+   * Waits for as long as the client has no token. Messages keep arriving on the open stream meanwhile, and a message
+   * whose schema fails to load is not retried.
+   */
+  async function fetchSchema(schemaId: bigint, version: number | undefined): Promise<RegisteredSchema> {
+    for (;;) {
+      const limit = timeLimit(patienceMs);
+      const outageAtStart = cluster.tokenOutage();
+      try {
+        return await registry.get(schemaId, version, limit.signal);
+      } catch (error) {
+        const lackedToken = isTokenFailure(error) || outageAtStart || cluster.tokenOutage();
+        if (!limit.isOver() || !lackedToken || isClosed()) {
+          throw error;
+        }
+      } finally {
+        limit.end();
+      }
+    }
+  }
+
   async function load(key: string, { schemaId = 0n, schemaVersion }: DeliveredMessage): Promise<void> {
-    const limit = timeLimit(patienceMs);
     try {
-      const writer = await registry.get(schemaId, schemaVersion, limit.signal);
+      const writer = await fetchSchema(schemaId, schemaVersion);
       decoders.set(key, sameDefinition(writer.definition, definition) ? own : withOther(writer.definition));
       failures.delete(key);
     } catch (cause) {
       const words = `cannot load the writer schema (ID ${schemaId}, version ${schemaVersion}): ${errorText(cause)}`;
       failures.set(key, new DanubeError("SCHEMA_REJECTED", words, { cause }));
-    } finally {
-      limit.end();
     }
   }
 

@@ -3,6 +3,7 @@ import type { BrokerCall, BrokerCallRequest } from "../../cluster/broker-call.ts
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Lease } from "../../cluster/connection.ts";
 import { type Target, targetKey } from "../../cluster/connection-pool.ts";
+import { isTokenFailure } from "../../cluster/token-failure.ts";
 import { endOfTurn } from "../../lib/end-of-turn.ts";
 import { sleep } from "../../lib/sleep.ts";
 import { now } from "../../lib/time.ts";
@@ -65,7 +66,11 @@ export class Acknowledger {
   }
 
   readonly #onOver = (call: AckCall, failure?: { reason: unknown }): void => {
-    const { closing } = this.#session;
+    const { closing, stream } = this.#session;
+    if (failure && this.#lacksToken(failure.reason) && !stream?.result) {
+      // The wait for a token has no limit while the stream is open. On a later stream, the message is redelivered.
+      call.since = now();
+    }
     if (failure && !closing.isOver && this.#mayPass(call, failure.reason)) {
       const waitMs = Math.min(lastRetryMs, firstRetryMs * 2 ** call.retries++);
       const again = () => (closing.isOver ? this.#onOver(call, failure) : this.#cluster.brokers.call(call).begin());
@@ -82,12 +87,20 @@ export class Acknowledger {
     }
   };
 
+  /** Whether the token request failed or timed out. */
+  #lacksToken(reason: unknown): boolean {
+    return isTokenFailure(reason) || this.#cluster.tokenOutage() !== undefined;
+  }
+
   /**
    * Whether retrying the Ack may succeed. Most error responses mean that the broker is not waiting for the Ack. No
    * retry is needed in that case or after a topic move, because the message is redelivered.
    */
   #mayPass({ target, since }: AckCall, reason: unknown): boolean {
-    const isUnanswered = reason instanceof CallFailure && (reason.kind !== "status" || reason.status === Unavailable);
+    const isUnanswered =
+      reason instanceof CallFailure
+        ? reason.kind !== "status" || reason.status === Unavailable
+        : isTokenFailure(reason);
     const isOwner = targetKey(this.#session.stream?.owner.target ?? target) === targetKey(target);
     return isUnanswered && isOwner && now() - since < giveUpMs;
   }
@@ -98,8 +111,9 @@ class AckCall implements BrokerCallRequest<unknown> {
   readonly target: Target;
   readonly timeoutMs: number;
   readonly request: Uint8Array;
-  readonly since = now();
   readonly onOver: (call: AckCall, failure?: { reason: unknown }) => void;
+  /** The start of the time limit for retries. */
+  since = now();
   number = 0;
   retries = 0;
   onEnd: OnEnd | undefined;

@@ -39,6 +39,7 @@ class BrokerDriver implements Driver {
   readonly session: Session;
   readonly events: Driver["events"];
   readonly disconnected: AbortSignal;
+  readonly tokenOutage: Cluster["tokenOutage"];
   readonly #cluster: Cluster;
   readonly #stopNeeding: () => void;
   #acknowledger: Acknowledger | undefined;
@@ -48,6 +49,7 @@ class BrokerDriver implements Driver {
   constructor(cluster: Cluster, options: PartitionOptions) {
     this.events = cluster.events;
     this.disconnected = cluster.closed;
+    this.tokenOutage = cluster.tokenOutage;
     this.#cluster = cluster;
     this.#stopNeeding = cluster.ownership.need(options.topicName);
     this.session = new Session(options, this, rulesFor(options.type, options.isDisposable));

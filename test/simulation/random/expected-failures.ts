@@ -9,12 +9,6 @@ type Matcher = (violation: Violation, analysis: Analysis) => boolean;
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
   "new-partition-makes-service-unready": ({ kind, message }, { history }) =>
     kind === "healthy application not ready" && history.growths.some(({ partition }) => message.endsWith(partition)),
-  "token-outage-is-final": ({ kind, message }) =>
-    kind.endsWith("UNAUTHENTICATED") || /the token (function|must)/.test(message),
-  "hung-token-function-is-not-retried": ({ kind }, { scenario }) =>
-    /did not|handle left open|message lost/.test(kind) &&
-    scenario.cluster.tokenLifetimeS !== null &&
-    scenario.events.some((event) => event.kind === "token-outage" && event.outage === "hang"),
   "short-lived-producers-hide-stalls": ({ kind, send }) =>
     kind === "send stall not reported" && (send?.spec.lifetime === "per-message" || send?.spec.timeoutS === 5),
   "silent-broker-is-not-reported": ({ kind }) => kind === "consumer stall not reported",

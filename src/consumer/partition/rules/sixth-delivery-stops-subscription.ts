@@ -1,0 +1,35 @@
+import { now } from "../../../lib/time.ts";
+import type { SessionView } from "../ports.ts";
+import type { Rule } from "./rule.ts";
+
+/** The time without a token after which the stream is closed, in ack timeouts. */
+const maxAckTimeouts = 2;
+
+/**
+ * Brokers stall a subscription once a message has been delivered six times. A client without a token keeps receiving on
+ * its open stream but cannot acknowledge, so a long outage of the token service would use up the deliveries. This
+ * workaround closes the stream, and the session resubscribes when it has a token again. An idle stream is closed too,
+ * because it would receive the messages of the other replicas.
+ */
+export class SixthDeliveryStopsSubscription implements Rule {
+  #deliveries = 0;
+
+  onMessage(): undefined {
+    this.#deliveries++;
+  }
+
+  onTick({ driver, messages, stream, options: { ackTimeoutMs = 30_000 } }: SessionView): void {
+    const outage = driver.tokenOutage?.();
+    if (!outage || !messages || now() - outage.since < maxAckTimeouts * ackTimeoutMs) {
+      return;
+    }
+    const { ledger, leases } = messages;
+    // A non-reliable topic needs no acknowledgements. A single delivery at offset 0 does not reveal the dispatch mode.
+    const isReliable = ledger.hasOffsets() || (ledger.isReliable() && this.#deliveries > 1);
+    // Closing the stream would hand a long job to another consumer, although its lease may outlast the outage.
+    const hasExtendedLease = ledger.current().some((one) => now() - one.sentAt > ackTimeoutMs && !leases.isOver(one));
+    if (isReliable && !hasExtendedLease) {
+      stream?.end({ why: "resubscribe" });
+    }
+  }
+}
