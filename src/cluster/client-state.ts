@@ -2,6 +2,7 @@ import { createEventLog, type EventLog } from "../events.ts";
 import { newest, type ProtocolState } from "../wire/generation.ts";
 import { type AddressResolver, createAddressResolver } from "./address-resolver.ts";
 import type { TokenState } from "./credentials.ts";
+import type { FailoverRecords } from "./failovers.ts";
 import type { ClusterOptions } from "./options.ts";
 import { createSeeds, type Seeds } from "./seeds.ts";
 import { createTokenForm, type TokenForm } from "./token-form.ts";
@@ -18,6 +19,7 @@ export interface ClientState {
   readonly tokenState: TokenState;
   readonly tokenForm: TokenForm;
   readonly creationState: CreationState;
+  readonly failovers: FailoverRecords;
   readonly protocolState: ProtocolState;
 }
 
@@ -31,6 +33,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.
     tokenForm: createTokenForm({ alone: apiKey !== undefined }),
     creationState: new Map(),
+    failovers: new Map(),
     protocolState: { generation: newest },
   };
 }

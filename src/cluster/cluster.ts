@@ -6,6 +6,7 @@ import { apiKeyTokens } from "./api-key.ts";
 import { type BrokerClient, createBrokerClient } from "./broker-client.ts";
 import { type ClientState, createClientState } from "./client-state.ts";
 import { type Credentials, createCredentials, type Tokens, tokensOf } from "./credentials.ts";
+import type { FailoverRecords } from "./failovers.ts";
 import { createLookup } from "./lookup.ts";
 import type { ClusterOptions } from "./options.ts";
 import { createOutageWatch, type OutageWatch } from "./outage-watch.ts";
@@ -26,6 +27,7 @@ export interface Cluster {
   /** Queries the seeds for a topic's partition layout. Rejects with `CallFailure`. */
   shape(topic: string, signal: AbortSignal): Promise<TopicShape>;
   readonly creations: TopicCreations;
+  readonly failovers: FailoverRecords;
   readonly brokers: BrokerClient;
   readonly events: EventLog;
   /** Periodically releases unused resources. */
@@ -99,6 +101,7 @@ export function createCluster(
     ownership,
     shape,
     creations,
+    failovers: clientState.failovers,
     brokers,
     events,
     sweeper,

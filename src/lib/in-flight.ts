@@ -28,6 +28,8 @@ export interface InFlightWindow<T> {
   done(item: T): void;
   /** Removes an item that has not started. Returns whether it was still waiting. */
   remove(item: T): boolean;
+  /** Returns the items that have not started, in no particular order. */
+  waiting(): T[];
 }
 
 export function createInFlightWindow<T extends InFlightItem>({
@@ -99,5 +101,6 @@ export function createInFlightWindow<T extends InFlightItem>({
       }
       return true;
     },
+    waiting: () => [runnable, ...(busy?.values() ?? [])].flatMap((queue) => queue.toArray()),
   };
 }

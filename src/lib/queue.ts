@@ -6,6 +6,8 @@ export interface Queue<T> {
   /** Removes an item, which must be in the queue. */
   remove(item: T): void;
   size(): number;
+  /** Returns the items, oldest first. */
+  toArray(): T[];
 }
 
 /** Creates a queue backed by an array that is compacted when half of it is unused, so operations are amortized O(1). */
@@ -48,5 +50,6 @@ export function createQueue<T extends object>(): Queue<T> {
       compact();
     },
     size: () => items.length - head - (removed?.size ?? 0),
+    toArray: () => (items.slice(head) as T[]).filter((item) => !removed?.has(item)),
   };
 }

@@ -177,6 +177,13 @@ export interface ProducerOptions<T = Payload> {
    * therefore exceed it.
    */
   maxQueuedBytes?: number | undefined;
+  /**
+   * Maximum time to hold messages after a failover, in milliseconds. Brokers can lose the messages that a topic's new
+   * owner accepts before the consumers have reconnected. After an outage that made the broker forget the producer, the
+   * producer therefore waits for as long as the outage lasted, up to this limit. Messages that are close to their
+   * timeout are sent earlier. Planned topic moves are not delayed. Set to 0 to disable the hold. Default: 3,000.
+   */
+  failoverHoldMs?: number | undefined;
   /** Timeout for `createProducer`, in milliseconds. Default: the client's `createTimeoutMs`. */
   createTimeoutMs?: number | undefined;
   /** Timeout for `send`, in milliseconds. Default: the client's `sendTimeoutMs`. */
@@ -251,6 +258,7 @@ export interface ResolvedProducerOptions {
   maxInFlight: number;
   maxQueuedMessages: number;
   maxQueuedBytes: number;
+  failoverHoldMs: number;
   createTimeoutMs: number;
   sendTimeoutMs: number;
   signal: AbortSignal | undefined;
@@ -278,6 +286,7 @@ export function resolveProducerOptions<T>(
     maxInFlight = 256,
     maxQueuedMessages = 65_536,
     maxQueuedBytes = 64 * 1024 * 1024,
+    failoverHoldMs = 3_000,
     createTimeoutMs = defaults.createTimeoutMs,
     sendTimeoutMs = defaults.sendTimeoutMs,
     signal,
@@ -298,6 +307,7 @@ export function resolveProducerOptions<T>(
     maxInFlight,
     maxQueuedMessages,
     maxQueuedBytes,
+    failoverHoldMs,
     createTimeoutMs,
     sendTimeoutMs,
     signal,
@@ -318,6 +328,7 @@ export function resolveProducerOptions<T>(
   checkOneOf("order", order, ["partition", "key", "none"]);
   checkOneOf("resend", resend, ["always", "never"]);
   checkGiven(checkInteger, { maxInFlight, maxQueuedMessages, maxQueuedBytes, createTimeoutMs, sendTimeoutMs });
+  checkInteger("failoverHoldMs", failoverHoldMs, 0);
   checkGiven(checkSignal, { signal });
   checkGiven(checkSubscriptions, { subscriptions });
   checkGiven(checkAdmin, { admin });

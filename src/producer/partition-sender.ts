@@ -3,16 +3,19 @@ import type { BrokerCall } from "../cluster/broker-call.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { brokerUrlOf } from "../cluster/connection-pool.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
+import type { Failover } from "../cluster/failovers.ts";
 import { recover } from "../cluster/recovery.ts";
 import { DanubeError, withOutcome } from "../errors.ts";
 import { createInFlightWindow } from "../lib/in-flight.ts";
 import { nextMicrotask } from "../lib/next-microtask.ts";
 import { now } from "../lib/time.ts";
 import { maxTimeoutMs } from "../transport/broker-transport.ts";
+import { FailoverHold } from "./failover-hold.ts";
 import type { SendAttemptHook, SentMessage } from "./hooks.ts";
 import { isFor, type MessageId, readdressed, release, sizeOf } from "./message.ts";
 import type { Order, Resend } from "./options.ts";
 import type { MessageSender, QueueEntry } from "./queue-entry.ts";
+import { SendLatency } from "./send-latency.ts";
 import type { BrokerProducer, TopicProducer } from "./topic-producer.ts";
 
 export interface PartitionSenderOptions {
@@ -20,6 +23,7 @@ export interface PartitionSenderOptions {
   order: Order;
   resend: Resend;
   maxInFlight: number;
+  failoverHoldMs: number;
   maxMessageBytes: number;
   onSendAttempt: SendAttemptHook | undefined;
 }
@@ -31,6 +35,8 @@ export interface PartitionSenderOptions {
 export interface PartitionSender extends MessageSender {
   /** Queues a message. It is settled asynchronously, exactly once. */
   add(entry: QueueEntry): void;
+  /** Announces that pending messages will be failed in `timeoutMs`, so that a failover hold ends in time. */
+  closeWithin(timeoutMs: number): void;
   readonly counts: Readonly<SenderCounts>;
 }
 
@@ -49,13 +55,34 @@ export function createPartitionSender(
   topicProducer: TopicProducer,
   options: PartitionSenderOptions,
 ): PartitionSender {
-  const { topic, order, resend, maxInFlight, maxMessageBytes, onSendAttempt } = options;
+  const { topic, order, resend, maxInFlight, failoverHoldMs, maxMessageBytes, onSendAttempt } = options;
   const { brokers, events, backoff } = cluster;
   const timeoutMs = Math.min(maxTimeoutMs, cluster.attemptTimeoutMs);
   // The producer whose in-flight messages are timing out, and the time of the first timeout. Reset on acknowledgment.
   let doubt: { producer: BrokerProducer; since: number } | undefined;
   const counts: SenderCounts = { added: 0, settled: 0, answered: 0 };
   const window = createInFlightWindow<QueueEntry>({ order, maxInFlight, keyOf: (entry) => entry.key, start });
+  const latency = new SendLatency();
+  let closeAt = Number.POSITIVE_INFINITY;
+  let failover: Failover | undefined;
+  let hold: FailoverHold | undefined;
+
+  /** Returns the hold that follows the latest failover, until it is over. */
+  function currentHold(): FailoverHold | undefined {
+    const latest = topicProducer.failover();
+    if (latest && latest !== failover) {
+      failover = latest;
+      // With `order: "key"`, all messages may have the same key.
+      const concurrency = order === "none" ? maxInFlight : 1;
+      const roundTripMs = () => latency.averageMs;
+      hold = new FailoverHold(latest, { failoverHoldMs, concurrency, roundTripMs, closeAt: () => closeAt });
+      hold.protectAll(hold.isOver() ? [] : window.waiting());
+    }
+    if (hold?.isOver()) {
+      hold = undefined;
+    }
+    return hold;
+  }
 
   function createCall(entry: QueueEntry): Pick<BrokerCall<unknown>, "begin" | "cancel"> {
     onSendAttempt?.(describeAttempt(entry));
@@ -64,6 +91,7 @@ export function createPartitionSender(
 
   function acknowledged(entry: QueueEntry): void {
     doubt = undefined;
+    latency.onAcknowledged(entry);
     entry.call = undefined;
     entry.open = false;
     counts.settled++;
@@ -75,6 +103,7 @@ export function createPartitionSender(
   }
 
   function failed(entry: QueueEntry, reason: unknown): void {
+    latency.onFailed(entry);
     entry.call = undefined;
     void deliver(entry, [reason]);
   }
@@ -82,8 +111,9 @@ export function createPartitionSender(
   /** Starts sending a message. If the producer is known, the call starts synchronously and bypasses the retry loop. */
   function start(entry: QueueEntry): void {
     const producer = topicProducer.current();
-    if (producer && isFor(entry.message, producer.address, producer.codec)) {
+    if (producer && isFor(entry.message, producer.address, producer.codec) && !currentHold()) {
       entry.producer = producer;
+      latency.onStart(entry);
       const call = createCall(entry);
       // Assign before `begin()`, which runs user callbacks that may cancel the message.
       entry.call = call;
@@ -109,6 +139,7 @@ export function createPartitionSender(
     entry.settle(error);
     const { call } = entry;
     if (call) {
+      latency.onFailed(entry);
       entry.call = undefined;
       call.cancel();
       // Free the slot later, so that canceling several messages at once does not start sending the next canceled one.
@@ -150,7 +181,7 @@ export function createPartitionSender(
         throw tried.pop();
       }
       entry.producer = undefined;
-      const producer = await topicProducer.get(entry.signal);
+      const producer = await producerAfterHold(entry);
       entry.message = readdressed(entry.message, producer.address, producer.codec);
       // The encoded message contains the owner's URL, so it can grow when the topic moves.
       const size = sizeOf(entry.message);
@@ -190,6 +221,20 @@ export function createPartitionSender(
     });
   }
 
+  /** Returns the producer, once the message is no longer held. Another failover may happen during the hold. */
+  async function producerAfterHold(entry: QueueEntry): Promise<BrokerProducer> {
+    for (;;) {
+      const producer = await topicProducer.get(entry.signal);
+      const held = currentHold();
+      if (held) {
+        await held.wait(entry);
+      }
+      if (!held || !entry.open || topicProducer.current() === producer) {
+        return producer;
+      }
+    }
+  }
+
   /** Fails the message without a retry. If the topic may have moved, also invalidates the cached owner. */
   function giveUp({ error, action }: Verdict, entry: QueueEntry, producer: BrokerProducer): Verdict {
     entry.outcome = "unknown";
@@ -214,10 +259,19 @@ export function createPartitionSender(
   function add(entry: QueueEntry): void {
     counts.added++;
     window.add(entry);
+    if (entry.waitsIn) {
+      currentHold()?.protect(entry, counts.added - counts.settled - 1);
+    }
+  }
+
+  function closeWithin(ms: number): void {
+    closeAt = Math.min(closeAt, now() + ms);
+    currentHold()?.protectAll(window.waiting());
   }
 
   return {
     add,
+    closeWithin,
     counts,
     drop: settle,
     trouble: topicProducer.trouble,

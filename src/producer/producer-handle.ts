@@ -180,6 +180,9 @@ export function createProducerHandle<T>(
     closed ??= beginClose();
     if (closeOptions.timeoutMs !== undefined) {
       closed.giveUpAfter(closeOptions.timeoutMs);
+      for (const { sender } of pipeline?.partitions ?? []) {
+        sender.closeWithin(closeOptions.timeoutMs);
+      }
     }
     await closed.done;
   }

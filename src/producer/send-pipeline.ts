@@ -42,9 +42,10 @@ export function createSendPipeline(
   const late = (messages: number, bytes: number) => !rate.allows(messages, bytes) || queue.oldestAgeMs() > horizonMs;
   const limit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, late, rate });
   const queue = createSendQueue(options, limit, deadlines, cluster.events.tally);
+  const { failoverHoldMs } = options;
   const partitions = topicProducers.map((topicProducer) => {
     const { topic: name } = topicProducer;
-    const senderOptions = { topic: name, order, resend, maxInFlight, maxMessageBytes, onSendAttempt };
+    const senderOptions = { topic: name, order, resend, maxInFlight, failoverHoldMs, maxMessageBytes, onSendAttempt };
     return {
       name,
       sender: createPartitionSender(cluster, topicProducer, senderOptions),

@@ -6,6 +6,7 @@ import {
 import { atOwner } from "../cluster/at-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
+import { type Failover, failoverRecordOf, recordCreation, recordFailure } from "../cluster/failovers.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import { DanubeError, topicNotFound } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
@@ -82,6 +83,8 @@ export interface TopicProducer {
   trouble(): DanubeError | undefined;
   /** When the producer was lost, as Unix time in milliseconds. Valid only while `trouble` returns an error. */
   troubledSince(): number;
+  /** Returns the latest failover of the producer, however long ago it was. */
+  failover(): Failover | undefined;
   dispatch(): Dispatch;
   readonly state: TopicProducerState;
   /** Releases the reference to the topic's owner when the producer closes. */
@@ -102,6 +105,8 @@ export function createTopicProducer(
   let flight: SingleFlight<"attach", BrokerProducer> | undefined;
   let trouble: DanubeError | undefined;
   let troubledAt = 0;
+  const record = failoverRecordOf(cluster.failovers, topic, name);
+  record.producerId ??= state.last?.producerId;
   const troubledForMs = () => Math.round(now() - troubledAt);
 
   async function create(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
@@ -112,6 +117,7 @@ export function createTopicProducer(
       isNew: !owner.assigned,
     };
     const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: wanted.isNew };
+    const startedAt = now();
     const { producerId, mark, codec, dispatch } = await createOnBroker(owner.target, wanted, limits);
     if (dispatch && dispatch !== state.dispatch) {
       if (!adopting) {
@@ -119,6 +125,7 @@ export function createTopicProducer(
       }
       state.dispatch = dispatch;
     }
+    recordCreation(record, producerId, now() - startedAt);
     const confirmed = ownership.confirm(owner);
     creations.served(topic);
     const address = { topic, producerName: name, producerId, brokerUrl: confirmed.brokerUrl, schema: mark };
@@ -186,6 +193,7 @@ export function createTopicProducer(
       troubledAt = now();
     }
     trouble = error;
+    recordFailure(record, error, attemptTimeoutMs);
   }
 
   if (state.last) {
@@ -221,6 +229,7 @@ export function createTopicProducer(
     latest: () => state.last as BrokerProducer,
     trouble: () => trouble,
     troubledSince: () => Date.now() - troubledForMs(),
+    failover: () => record.latest,
     dispatch: () => state.dispatch,
     state,
     leave: ownership.need(topic),

@@ -1,5 +1,6 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { checkOptions } from "../../lib/check.ts";
+import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/time-limit.ts";
 import { errorMessage } from "../../lib/user-callbacks.ts";
 import { checkSendOptions } from "../../producer/options.ts";
@@ -33,7 +34,7 @@ export interface Replies {
 /** A no-op implementation for subscriptions with `replies: false`. */
 export const noReplies: Replies = { send: async () => {}, fail: async () => undefined, isUnreachable: () => false };
 
-export function createReplies(createProducer: CreateProducer): Replies {
+export function createReplies(createProducer: CreateProducer, sendTimeoutMs: number): Replies {
   const withProducer = replyProducers(createProducer);
   const answered = new WeakSet<Delivery>();
   const unreachable = new WeakSet<Delivery>();
@@ -85,17 +86,21 @@ export function createReplies(createProducer: CreateProducer): Replies {
     }
     const { signal: cancellation, timeoutMs } = limitsOfCall(handler, leftMs);
     const limit = timeLimit(timeoutMs, cancellation);
+    const deadline = now() + timeoutMs;
+    // The producer must know the deadline, or it would hold the reply for too long after a failover.
+    const sendLimitMs = () => Math.max(1, Math.min(sendTimeoutMs, Math.ceil(deadline - now())));
     try {
       await withProducer(topic, limit.signal, ({ send }) =>
-        send(bytes, { attributes, controlAttributes: "keep", signal: limit.signal }),
+        send(bytes, { attributes, controlAttributes: "keep", signal: limit.signal, timeoutMs: sendLimitMs() }),
       );
     } catch (error) {
-      if (limit.isOver() && timeoutMs === leftMs) {
+      const isOver = limit.isOver() || now() >= deadline;
+      if (isOver && timeoutMs === leftMs) {
         // The request has timed out, so the requester is no longer waiting.
         return;
       }
       const message = `the reply to request ${publicId(request)} was cancelled because its handler was aborted`;
-      throw limit.signal.aborted ? new DanubeError("CANCELED", message, { cause: handler.reason }) : error;
+      throw isOver || limit.signal.aborted ? new DanubeError("CANCELED", message, { cause: handler.reason }) : error;
     } finally {
       limit.end();
     }

@@ -16,7 +16,7 @@ export interface Tasks {
 export function createTasks(client: ClientContext, createReplyProducer: CreateProducer): Tasks {
   return {
     checkpoint: createCheckpoints(client),
-    replies: createReplies(createReplyProducer),
+    replies: createReplies(createReplyProducer, client.options.sendTimeoutMs),
     createCancelWatch: () => new CancelWatch(client),
   };
 }

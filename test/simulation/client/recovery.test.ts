@@ -15,6 +15,7 @@ const billing = { topic, subscription: "billing" };
 const rttMs = 2;
 /** A failover takes 24 to 40 s, including the client's backoff. */
 const maxFailoverMs = 40_000;
+const holdMs = 3_000;
 /** The limit for "about 2 s". */
 const aboutTwoSecondsMs = 3_000;
 
@@ -87,12 +88,12 @@ const brokerFailures: [string, (cluster: SimulatedCluster, broker: number) => un
 ];
 
 describe.each(brokerFailures)("a broker in a cluster %s", (_, fail) => {
-  scenario("an in-flight send is acknowledged after the failover", async (sim) => {
+  scenario("an in-flight send is acknowledged after the failover and the hold", async (sim) => {
     const { cluster, owner, send, stored } = await startProducer(sim);
     const sending = timeOf(sim, send("after"));
     await fail(cluster, owner);
-    expect(await sending).toBeGreaterThan(failoverMs);
-    expect(await sending).toBeLessThan(maxFailoverMs);
+    expect(await sending).toBeGreaterThan(failoverMs + holdMs);
+    expect(await sending).toBeLessThan(maxFailoverMs + holdMs);
     expect(stored()).toEqual(["before", "after"]);
   });
 

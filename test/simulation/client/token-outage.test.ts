@@ -132,9 +132,9 @@ scenario("an admin call retries the token function until its timeout", async (si
   const admin = app.connectAdmin({ token });
   void sim.sleep(15_000).then(tokens.fail());
   const startedAt = sim.now();
-  expect(await rejection(admin.topics.list())).toMatchObject({ code: "UNAUTHENTICATED", retryable: true });
+  expect(await rejection(admin.namespaces.list())).toMatchObject({ code: "UNAUTHENTICATED", retryable: true });
   expect(sim.now() - startedAt).toBeCloseTo(10_000, -3);
-  await admin.topics.list();
+  await admin.namespaces.list();
 });
 
 describe("a subscription", () => {

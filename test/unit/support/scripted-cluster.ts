@@ -52,6 +52,8 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   const sweeper = { add() {}, close() {} };
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
+    tokenOutage: () => undefined,
+    failovers: new Map(),
     outages: { trying: () => () => {}, doubt() {}, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
