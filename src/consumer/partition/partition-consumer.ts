@@ -29,6 +29,7 @@ import type { Driver, PartitionConsumer, PartitionOptions } from "./ports.ts";
 import { rulesFor } from "./rules/index.ts";
 import { Session } from "./session.ts";
 import { monitorOf } from "./stream-monitor.ts";
+import { TokenOutageGuard } from "./token-outage-guard.ts";
 
 export function createPartitionConsumer(cluster: Cluster, options: PartitionOptions): PartitionConsumer {
   return new BrokerDriver(cluster, options).session;
@@ -39,7 +40,6 @@ class BrokerDriver implements Driver {
   readonly session: Session;
   readonly events: Driver["events"];
   readonly disconnected: AbortSignal;
-  readonly tokenOutage: Cluster["tokenOutage"];
   readonly #cluster: Cluster;
   readonly #stopNeeding: () => void;
   #acknowledger: Acknowledger | undefined;
@@ -49,10 +49,10 @@ class BrokerDriver implements Driver {
   constructor(cluster: Cluster, options: PartitionOptions) {
     this.events = cluster.events;
     this.disconnected = cluster.closed;
-    this.tokenOutage = cluster.tokenOutage;
     this.#cluster = cluster;
     this.#stopNeeding = cluster.ownership.need(options.topicName);
-    this.session = new Session(options, this, rulesFor(options.type, options.isDisposable));
+    const rules = rulesFor(options.type, options.isDisposable).concat(new TokenOutageGuard(cluster.tokenOutage));
+    this.session = new Session(options, this, rules);
   }
 
   atOwner<T>(work: (owner: Owner) => Promise<T>, signal: AbortSignal) {

@@ -1,7 +1,6 @@
 // The interfaces between a session and its subscription, its I/O driver, and its workarounds for broker bugs (rules).
 
 import type { CallOptions } from "../../cluster/broker-client.ts";
-import type { Credentials } from "../../cluster/credentials.ts";
 import type { Owner } from "../../cluster/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
@@ -111,7 +110,6 @@ export interface Driver extends JoinCalls {
   readonly events: Pick<EventLog, "emit" | "warn">;
   /** Aborted when the client has closed its connections. */
   readonly disconnected?: AbortSignal;
-  readonly tokenOutage?: Credentials["outage"];
   /**
    * Runs `work` against the topic's owner until it succeeds or fails permanently. Calls the session's `onRetry` before
    * each retry.

@@ -9,7 +9,6 @@ import { NewSubscriptionWaitsForPublish } from "./new-subscription-waits-for-pub
 import { RedeliveryWaitsForPublish } from "./redelivery-waits-for-publish.ts";
 import { ReplayGoesToFirstStream } from "./replay-goes-to-first-stream.ts";
 import type { Rule } from "./rule.ts";
-import { SixthDeliveryStopsSubscription } from "./sixth-delivery-stops-subscription.ts";
 import { SubscribeCountsAsConnected } from "./subscribe-counts-as-connected.ts";
 import { UnreadStreamBlocksTopic } from "./unread-stream-blocks-topic.ts";
 
@@ -19,7 +18,6 @@ export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
     new UnreadStreamBlocksTopic(),
     new SubscribeCountsAsConnected(),
     new CursorIsStoredLate(isDisposable),
-    new SixthDeliveryStopsSubscription(),
   ];
   return type === "key-shared"
     ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages())

@@ -1,6 +1,7 @@
-import { now } from "../../../lib/time.ts";
-import type { SessionView } from "../ports.ts";
-import type { Rule } from "./rule.ts";
+import type { Credentials } from "../../cluster/credentials.ts";
+import { now } from "../../lib/time.ts";
+import type { SessionView } from "./ports.ts";
+import type { Rule } from "./rules/rule.ts";
 
 /** The time without a token after which the stream is closed, in ack timeouts. */
 const maxAckTimeouts = 2;
@@ -8,18 +9,23 @@ const maxAckTimeouts = 2;
 /**
  * Brokers stall a subscription once a message has been delivered six times. A client without a token keeps receiving on
  * its open stream but cannot acknowledge, so a long outage of the token service would use up the deliveries. This
- * workaround closes the stream, and the session resubscribes when it has a token again. An idle stream is closed too,
+ * guard closes the stream, and the session resubscribes when it has a token again. An idle stream is closed too,
  * because it would receive the messages of the other replicas.
  */
-export class SixthDeliveryStopsSubscription implements Rule {
+export class TokenOutageGuard implements Rule {
+  readonly #tokenOutage: Credentials["outage"];
   #deliveries = 0;
+
+  constructor(tokenOutage: Credentials["outage"]) {
+    this.#tokenOutage = tokenOutage;
+  }
 
   onMessage(): undefined {
     this.#deliveries++;
   }
 
-  onTick({ driver, messages, stream, options: { ackTimeoutMs = 30_000 } }: SessionView): void {
-    const outage = driver.tokenOutage?.();
+  onTick({ messages, stream, options: { ackTimeoutMs = 30_000 } }: SessionView): void {
+    const outage = this.#tokenOutage();
     if (!outage || !messages || now() - outage.since < maxAckTimeouts * ackTimeoutMs) {
       return;
     }
