@@ -79,6 +79,11 @@ interface Others<T> {
   isTransferring(): boolean;
 }
 
+/**
+ * A call with a shorter timeout is a probe that expects to time out, and counts like a cancelled call. Replacing the
+ * connection would reopen its streams, and non-reliable topics drop the messages that are published meanwhile.
+ */
+const probeMs = 2_000;
 /** Allowed difference between the timers of a transport and a call, in milliseconds. */
 const soonMs = 500;
 
@@ -129,7 +134,7 @@ export function openConnection<T extends { url: string }>(
     if (!call || connection.maxStreams === 0) {
       return false;
     }
-    if (kind === "aborted") {
+    if (kind === "aborted" || call.timeoutMs < Math.min(probeMs, silentMs)) {
       return silentFor(call) >= silentMs;
     }
     // The backlog of another connection on the same link can outlast a short timeout.

@@ -30,7 +30,7 @@ export type FailoverRecords = Map<string, FailoverRecord>;
 const maxRecords = 1_000;
 /** A topic that has no owner for longer than this is not merely moving, even if every broker responds. */
 const longestMoveMs = 3_000;
-/** Time after which a failure that nobody has retried no longer indicates an outage. */
+/** Time after which a failure without a retry no longer indicates an outage. */
 const forgetAfterMs = 60_000;
 
 export function failoverRecordOf(records: FailoverRecords, topic: string, producerName: string): FailoverRecord {

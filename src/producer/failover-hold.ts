@@ -62,7 +62,7 @@ export class FailoverHold {
     }
   }
 
-  /** Like {@link protect}, for all pending messages. `queued` are those that wait for their turn, in any order. */
+  /** Like `protect`, for all pending messages. `queued` are those that wait for their turn, in any order. */
   protectAll(queued: readonly QueueEntry[]): void {
     const bySequence = (a: QueueEntry, b: QueueEntry) => a.message.fields.sequence - b.message.fields.sequence;
     for (const entry of this.#held.keys()) {

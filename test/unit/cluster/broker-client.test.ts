@@ -305,6 +305,16 @@ describe("call failures", () => {
     expect(made).toMatchObject([{ closed: 1 }]);
   });
 
+  test("keeps the transport after a probe with a short timeout has timed out", async () => {
+    const { made, brokers, calls, succeed } = setUp();
+    await succeed(a);
+    const probe = watch(brokers.unary(a, healthCheck, {}, { timeoutMs: 200 }));
+    await vi.advanceTimersByTimeAsync(200);
+    (calls.at(-1) as FakeCall).fail(failure("deadline"));
+    await settled();
+    expect([probe.state, made]).toMatchObject(["rejected", [{ closed: 0 }]]);
+  });
+
   test("closes the transport after a total of 10 s of waiting without a response", async () => {
     const { made, begin, succeed } = setUp();
     const giveUpAfter = async (ms: number) => {
