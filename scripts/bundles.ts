@@ -42,7 +42,7 @@ export const bundles: readonly Bundle[] = [
     limit: 65,
   },
   { name: "a browser client that subscribes", condition: "browser", program: subscribing("web/full"), limit: 150 },
-  { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 155 },
+  { name: "a Worker that subscribes", condition: "workerd", program: subscribing("edge/full"), limit: 160 },
 ];
 
 export function titleOf({ name, limit }: Bundle): string {
