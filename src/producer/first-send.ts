@@ -12,7 +12,16 @@ export function withFirstSendCheck(
   let checking: Promise<unknown> | undefined;
   let isChecked = false;
   return {
-    ...topicProducer,
+    topic: topicProducer.topic,
+    state: topicProducer.state,
+    lost: (producer, because) => topicProducer.lost(producer, because),
+    alive: (producer, signal) => topicProducer.alive(producer, signal),
+    latest: () => topicProducer.latest(),
+    trouble: () => topicProducer.trouble(),
+    troubledSince: () => topicProducer.troubledSince(),
+    failover: () => topicProducer.failover(),
+    dispatch: () => topicProducer.dispatch(),
+    leave: topicProducer.leave,
     current: () => (isChecked ? topicProducer.current() : undefined),
     async get(signal) {
       // The check outlives a message that times out, so that short timeouts cannot restart it forever.

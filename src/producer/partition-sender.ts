@@ -274,7 +274,7 @@ export function createPartitionSender(
     closeWithin,
     counts,
     drop: settle,
-    trouble: topicProducer.trouble,
+    trouble: () => topicProducer.trouble(),
     tokenFailure: () => cluster.tokenOutage()?.error,
     timeoutMs,
     acknowledged,

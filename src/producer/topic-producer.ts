@@ -6,7 +6,13 @@ import {
 import { atOwner } from "../cluster/at-owner.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { judge, type Verdict } from "../cluster/error-table.ts";
-import { type Failover, failoverRecordOf, recordCreation, recordFailure } from "../cluster/failovers.ts";
+import {
+  type Failover,
+  type FailoverRecord,
+  failoverRecordOf,
+  recordCreation,
+  recordFailure,
+} from "../cluster/failovers.ts";
 import type { Owner } from "../cluster/ownership.ts";
 import { DanubeError, topicNotFound } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
@@ -96,66 +102,139 @@ export function createTopicProducer(
   createOnBroker: CreateProducerCall,
   options: TopicProducerOptions,
 ): TopicProducer {
-  const { ownership, creations, brokers, events, attemptTimeoutMs } = cluster;
-  const { topic, name, plain, likely } = options;
-  const dispatch = options.dispatch ?? likely ?? "non-reliable";
-  const state: TopicProducerState = options.state ?? { current: undefined, last: undefined, dispatch };
-  const adopting = options.dispatch === undefined;
-  // Allocated only while attaching, because applications may have thousands of producers.
-  let flight: SingleFlight<"attach", BrokerProducer> | undefined;
-  let trouble: DanubeError | undefined;
-  let troubledAt = 0;
-  const record = failoverRecordOf(cluster.failovers, topic, name);
-  record.producerId ??= state.last?.producerId;
-  const troubledForMs = () => Math.round(now() - troubledAt);
+  return new OwnerProducer(cluster, createOnBroker, options);
+}
 
-  async function create(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
-    const wanted = {
-      ...options,
-      dispatch: state.dispatch,
-      dispatchIsKnown: state.last?.dispatchIsSure ?? likely !== undefined,
-      isNew: !owner.assigned,
-    };
-    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: wanted.isNew };
-    const startedAt = now();
-    const { producerId, mark, codec, dispatch } = await createOnBroker(owner.target, wanted, limits);
-    if (dispatch && dispatch !== state.dispatch) {
-      if (!adopting) {
-        throw new DanubeError("DISPATCH_MISMATCH", dispatch);
-      }
-      state.dispatch = dispatch;
+/** A class rather than closures, because applications may have thousands of producers. */
+class OwnerProducer implements TopicProducer {
+  readonly topic: string;
+  readonly state: TopicProducerState;
+  readonly leave: () => void;
+  readonly #cluster: Cluster;
+  readonly #createOnBroker: CreateProducerCall;
+  readonly #options: TopicProducerOptions;
+  readonly #record: FailoverRecord;
+  /** Allocated only while attaching. */
+  #flight: SingleFlight<"attach", BrokerProducer> | undefined;
+  #trouble: DanubeError | undefined;
+  #troubledAt = 0;
+
+  constructor(cluster: Cluster, createOnBroker: CreateProducerCall, options: TopicProducerOptions) {
+    const { topic, name, likely } = options;
+    const dispatch = options.dispatch ?? likely ?? "non-reliable";
+    this.topic = topic;
+    this.state = options.state ?? { current: undefined, last: undefined, dispatch };
+    this.#cluster = cluster;
+    this.#createOnBroker = createOnBroker;
+    this.#options = options;
+    this.#record = failoverRecordOf(cluster.failovers, topic, name);
+    this.#record.producerId ??= this.state.last?.producerId;
+    if (this.state.last) {
+      cluster.ownership.suppose(this.state.last.owner);
     }
-    recordCreation(record, producerId, now() - startedAt);
-    const confirmed = ownership.confirm(owner);
-    creations.served(topic);
-    const address = { topic, producerName: name, producerId, brokerUrl: confirmed.brokerUrl, schema: mark };
-    return { owner: confirmed, producerId, address, codec, dispatchIsSure: dispatch !== undefined };
+    this.leave = cluster.ownership.need(topic);
   }
 
-  async function createOnOwner(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
+  current(): BrokerProducer | undefined {
+    return this.state.current;
+  }
+
+  async get(signal: AbortSignal): Promise<BrokerProducer> {
     try {
-      await checkTopic(owner, signal);
-      return owner.assigned
-        ? await create(owner, signal)
-        : await creations.attempt(topic, () => create(owner, signal), signal);
+      if (this.state.current) {
+        return this.state.current;
+      }
+      this.#flight ??= singleFlight();
+      return await this.#flight("attach", (abandoned) => this.#attach(abandoned), signal);
     } catch (reason) {
-      if (adopting && judge("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
+      throw signal.aborted && this.#trouble ? this.#trouble : reason;
+    }
+  }
+
+  lost(producer: BrokerProducer, because: DanubeError): void {
+    if (this.state.current === producer) {
+      this.state.current = undefined;
+      this.#noteTrouble(because);
+      this.#cluster.ownership.forget(producer.owner, because);
+    }
+  }
+
+  async alive({ owner, producerId }: BrokerProducer, signal: AbortSignal): Promise<boolean> {
+    const { brokers, attemptTimeoutMs: timeoutMs } = this.#cluster;
+    const request = { client: ClientType.Producer, id: producerId };
+    const response = await brokers.unary(owner.target, healthCheck, request, { timeoutMs, signal });
+    return response.status === ClientStatus.OK;
+  }
+
+  latest(): BrokerProducer {
+    return this.state.last as BrokerProducer;
+  }
+
+  trouble(): DanubeError | undefined {
+    return this.#trouble;
+  }
+
+  troubledSince(): number {
+    return Date.now() - this.#troubledForMs();
+  }
+
+  failover(): Failover | undefined {
+    return this.#record.latest;
+  }
+
+  dispatch(): Dispatch {
+    return this.state.dispatch;
+  }
+
+  async #attach(signal: AbortSignal): Promise<BrokerProducer> {
+    const { topic, state } = this;
+    const result = await atOwner(this.#cluster, {
+      topic,
+      signal,
+      call: (owner) => this.#createOnOwner(owner, signal),
+      judge: (reason, owner) =>
+        explain(judge(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
+      onRetry: (error) => this.#noteTrouble(error),
+    });
+    if (this.#trouble && state.last) {
+      const { url } = result.owner.target;
+      this.#cluster.events.emit({ type: "recovered", topic, url, tookMs: this.#troubledForMs() });
+    }
+    this.#trouble = undefined;
+    this.#flight = undefined;
+    state.current = result;
+    state.last = result;
+    state.changed?.();
+    return result;
+  }
+
+  async #createOnOwner(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
+    const { topic, state } = this;
+    try {
+      await this.#checkTopic(owner, signal);
+      return owner.assigned
+        ? await this.#create(owner, signal)
+        : await this.#cluster.creations.attempt(topic, () => this.#create(owner, signal), signal);
+    } catch (reason) {
+      const isAdopting = this.#options.dispatch === undefined;
+      if (isAdopting && judge("CreateProducer", reason, topic).error.code === "DISPATCH_MISMATCH") {
         // The caller did not request a dispatch strategy, so switch to the strategy of the existing topic.
         state.dispatch = state.dispatch === "reliable" ? "non-reliable" : "reliable";
-        return create(owner, signal);
+        return this.#create(owner, signal);
       }
       throw reason;
     }
   }
 
   /** Rejects if CreateProducer could create or load a topic that it must not. */
-  async function checkTopic({ assigned, certain }: Owner, signal: AbortSignal): Promise<void> {
-    const mayBePartitioned = plain && !state.last && !certain;
-    if (assigned && !mayBePartitioned && !options.mustExist) {
+  async #checkTopic({ assigned, certain }: Owner, signal: AbortSignal): Promise<void> {
+    const { topic, plain, mustExist, shape: prefetched } = this.#options;
+    const mayBePartitioned = plain && !this.state.last && !certain;
+    if (assigned && !mayBePartitioned && !mustExist) {
       return;
     }
-    const shape = await currentShape(cluster, topic, mayBePartitioned ? options.shape : undefined, signal);
-    if (shape.kind === "none" && options.mustExist) {
+    const shape = await currentShape(this.#cluster, topic, mayBePartitioned ? prefetched : undefined, signal);
+    if (shape.kind === "none" && mustExist) {
       throw topicNotFound(topic);
     }
     if (shape.kind === "partitioned" && mayBePartitioned) {
@@ -168,72 +247,43 @@ export function createTopicProducer(
     }
   }
 
-  async function attach(signal: AbortSignal): Promise<BrokerProducer> {
-    const result = await atOwner(cluster, {
-      topic,
-      signal,
-      call: (owner) => createOnOwner(owner, signal),
-      judge: (reason, owner) =>
-        explain(judge(owner ? "CreateProducer" : "TopicLookup", reason, topic), owner, state.dispatch),
-      onRetry: noteTrouble,
-    });
-    if (trouble && state.last) {
-      events.emit({ type: "recovered", topic, url: result.owner.target.url, tookMs: troubledForMs() });
+  async #create(owner: Owner, signal: AbortSignal): Promise<BrokerProducer> {
+    const { topic, state } = this;
+    const { ownership, creations, attemptTimeoutMs } = this.#cluster;
+    const options = this.#options;
+    const wanted = {
+      ...options,
+      dispatch: state.dispatch,
+      dispatchIsKnown: state.last?.dispatchIsSure ?? options.likely !== undefined,
+      isNew: !owner.assigned,
+    };
+    const limits = { timeoutMs: attemptTimeoutMs, signal, mayCreateTopic: wanted.isNew };
+    const startedAt = now();
+    const { producerId, mark, codec, dispatch } = await this.#createOnBroker(owner.target, wanted, limits);
+    if (dispatch && dispatch !== state.dispatch) {
+      if (options.dispatch !== undefined) {
+        throw new DanubeError("DISPATCH_MISMATCH", dispatch);
+      }
+      state.dispatch = dispatch;
     }
-    trouble = undefined;
-    flight = undefined;
-    state.current = result;
-    state.last = result;
-    state.changed?.();
-    return result;
+    recordCreation(this.#record, producerId, now() - startedAt);
+    const confirmed = ownership.confirm(owner);
+    creations.served(topic);
+    const address = { topic, producerName: options.name, producerId, brokerUrl: confirmed.brokerUrl, schema: mark };
+    return { owner: confirmed, producerId, address, codec, dispatchIsSure: dispatch !== undefined };
   }
 
-  function noteTrouble(error: DanubeError): void {
-    if (!trouble) {
-      troubledAt = now();
+  #noteTrouble(error: DanubeError): void {
+    if (!this.#trouble) {
+      this.#troubledAt = now();
     }
-    trouble = error;
-    recordFailure(record, error, attemptTimeoutMs);
+    this.#trouble = error;
+    recordFailure(this.#record, error, this.#cluster.attemptTimeoutMs);
   }
 
-  if (state.last) {
-    ownership.suppose(state.last.owner);
+  #troubledForMs(): number {
+    return Math.round(now() - this.#troubledAt);
   }
-  return {
-    current: () => state.current,
-    async get(signal) {
-      try {
-        if (state.current) {
-          return state.current;
-        }
-        flight ??= singleFlight();
-        return await flight("attach", attach, signal);
-      } catch (reason) {
-        throw signal.aborted && trouble ? trouble : reason;
-      }
-    },
-    lost(which, because) {
-      if (state.current === which) {
-        state.current = undefined;
-        noteTrouble(because);
-        ownership.forget(which.owner, because);
-      }
-    },
-    async alive({ owner, producerId }, signal) {
-      const request = { client: ClientType.Producer, id: producerId };
-      const limits = { timeoutMs: attemptTimeoutMs, signal };
-      const answer = await brokers.unary(owner.target, healthCheck, request, limits);
-      return answer.status === ClientStatus.OK;
-    },
-    topic,
-    latest: () => state.last as BrokerProducer,
-    trouble: () => trouble,
-    troubledSince: () => Date.now() - troubledForMs(),
-    failover: () => record.latest,
-    dispatch: () => state.dispatch,
-    state,
-    leave: ownership.need(topic),
-  };
 }
 
 /** Replaces unclear broker errors with actionable messages. */
