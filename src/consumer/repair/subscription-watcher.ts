@@ -211,7 +211,9 @@ export class SubscriptionWatcher {
 
   #readySince(): number | undefined {
     const consumer = this.#watched.consumer;
-    const isReady = consumer.status().unacknowledged === 0 && this.#pause?.aborted !== false;
+    // Without a token, acknowledgements wait in the client while they fill the window.
+    const isPaused = this.#pause?.aborted === false || this.#context.cluster.tokenOutage() !== undefined;
+    const isReady = consumer.status().unacknowledged === 0 && !isPaused;
     return isReady ? consumer.receivingSince() : undefined;
   }
 
