@@ -193,11 +193,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     test: { include: ["test/faults/*.test.ts"], testTimeout: 60_000 },
     runs: [
       ...onEachRuntime({ transport: "socket" }),
-      // The other files do not depend on the transport.
-      ...onEachRuntime(
-        { transport: "node" },
-        { include: ["test/faults/{accounting,payloads,recovery,silence,streams}.test.ts"] },
-      ),
+      // The other files do not depend on the transport. The contract suite covers this transport on Deno and Bun.
+      ...onNodeByDefault({ transport: "node" }).map((run) => ({
+        ...run,
+        include: ["test/faults/{accounting,payloads,recovery,silence,streams}.test.ts"],
+      })),
     ],
   },
   errors: {
