@@ -74,7 +74,7 @@ export function readingTrial({ isManual = false }: { isManual?: boolean } = {}):
   const partition = fakePartition();
   const events: DanubeEvent[] = [];
   const dispatcher = new Dispatcher<string>({
-    tasks: createTasks({} as never, () => ({}) as never),
+    tasks: createTasks({ options: { sendTimeoutMs: 60_000 } } as never, () => ({}) as never),
     events: createEventLog((event) => events.push(event)),
     options: { topic: "/default/t", ack: isManual ? "manual" : "auto" },
     onBegin() {},
