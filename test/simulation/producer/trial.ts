@@ -158,6 +158,8 @@ export class Trial {
   async recover(): Promise<void> {
     this.transport.faults.rate = 0;
     await this.#sim.sleep(100);
+    // A failover hold can keep `ready()` callers waiting, and `flush()` does not cover their later messages.
+    await this.#sim.until(() => this.waiting === 0, sendTimeoutMs);
     await this.#producer.flush();
     expect(this.checkQueue().messages).toBe(0);
     const first = this.sends.length;
