@@ -116,7 +116,6 @@ export class Repairer implements WatchedSubscription {
     await reconnected;
     await this.#finishing;
     if (outcome === "deleted") {
-      this.watcher.onDeleted();
       await (deletion.backfilled ?? this.#replaceConsumer());
       reportRenewal(this.#context, deletion.backfilled ?? { count: 0, isComplete: false, evicted: 0 });
     } else if (outcome === "refused") {

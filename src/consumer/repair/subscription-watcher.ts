@@ -24,6 +24,8 @@ const minDeliveries = 50;
 const reopenMs = 2_000;
 /** The maximum time by which the witness and the admin API delay Subscribe. */
 const prepareMs = 1_500;
+/** A broker unloads a deleted subscription before it deletes the cursor. An early Subscribe would load it again. */
+const cursorDeletionMs = 500;
 const firstRetryMs = 2_000;
 const maxRetryMs = 60_000;
 
@@ -82,6 +84,7 @@ export class SubscriptionWatcher {
       .catch(() => signal.throwIfAborted());
     if (isLoaded === false) {
       this.#evidence.onFirstConsumer();
+      await sleep(this.#watched.isRepairing() ? cursorDeletionMs : 0, signal);
     }
     return isLoaded === "blocked" ? "no-response" : undefined;
   }
@@ -115,18 +118,13 @@ export class SubscriptionWatcher {
     }
   }
 
-  /** Called when this process has deleted the subscription. Its successor cannot stall until the topic is reloaded. */
-  onDeleted(): void {
-    this.#policy.isResumed = false;
-  }
-
   /** Called when a new consumer has taken over and the undelivered messages have been backfilled. */
   onReplaced(): void {
     this.#evidence.onProgress();
     this.undelivered.clear();
-    // The topic may have been reloaded during the repair. If the witness fails to open, `#watch` tries again.
-    const isNeeded = this.#policy.isResumed && !this.#stopping.signal.aborted;
-    (isNeeded ? this.#openWitness() : this.#closeWitness()).catch(() => {});
+    // The new subscription may have found the old cursor, or the topic may have been reloaded during the repair. If the
+    // witness fails to open, `#watch` tries again.
+    (this.#stopping.signal.aborted ? this.#closeWitness() : this.#openWitness()).catch(() => {});
   }
 
   /** Removes and returns the undelivered messages, unless they may be waiting behind the jobs of another consumer. */
@@ -193,12 +191,10 @@ export class SubscriptionWatcher {
   async #watch(signal: AbortSignal): Promise<void> {
     await unlessAborted(this.#policy.load(signal), signal);
     // Only a subscription that was resumed from a stored cursor can stall, and it can do so at any time.
-    const mayStall = () => this.#policy.isResumed && this.#policy.isKnown();
-    const isAffected = mayStall() && (await needsRepairs(this.#context, signal));
+    if (!this.#policy.isResumed || !this.#policy.isKnown() || !(await needsRepairs(this.#context, signal))) {
+      return this.#closeWitness();
+    }
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      if (!isAffected || !mayStall()) {
-        return this.#closeWitness();
-      }
       await (this.#isBlocked() ? this.#schedule.tickWhileBlocked(signal) : this.#schedule.tick(signal));
       if (this.#watched.consumer.status().state === "standby") {
         await this.#closeWitness();

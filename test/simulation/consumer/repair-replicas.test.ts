@@ -256,6 +256,24 @@ describe("a dead subscription", () => {
     expect(deletions(cluster)).toHaveLength(1);
   });
 
+  scenario("is recreated again if its successor is dead too", async (sim) => {
+    const { cluster, handled, startReplica, publishFor, storeCursor } = await startCluster(sim, staleCursor);
+    const app = sim.spawn();
+    const real = app.connectAdmin();
+    // The first deletion has no lasting effect, as if the next Subscribe had still found the cursor.
+    let attempts = 0;
+    const unsubscribe: Admin["subscriptions"]["unsubscribe"] = async (name, subscription) =>
+      (subscription === "workers" && attempts++ === 0) || real.subscriptions.unsubscribe(name, subscription);
+    const admin = { ...real, subscriptions: { ...real.subscriptions, unsubscribe } };
+    await startReplica({}, { type: "exclusive", admin });
+    await storeCursor();
+    await cluster.kill(2);
+    await sim.sleep(3_000);
+    await publishFor(20_000);
+    expect([attempts, deletions(cluster).length]).toEqual([2, 1]);
+    await sim.eventually(() => expect(handled).toContain("job 99"), 5_000);
+  });
+
   scenario("is recreated through another broker if the only admin URL has died", async (sim) => {
     const { cluster, handled, publishFor, storeCursor } = await startCluster(sim);
     const app = sim.spawn();

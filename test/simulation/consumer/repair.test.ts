@@ -351,5 +351,5 @@ scenario("repairs a subscription that stalls some time after its topic has moved
     await sim.sleep(200);
     expect(texts).toContain("later");
   }, 30_000);
-  expect(repairs(app)).toHaveLength(1);
+  await sim.eventually(() => expect(repairs(app)).toHaveLength(1), soon);
 });
