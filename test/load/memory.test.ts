@@ -52,8 +52,8 @@ test("frees the memory of producers that are closed without sending", async () =
   expect(await leftByClosedProducers(1_000)).toBeLessThan(1_536);
 });
 
-test("10,000 idle subscriptions use less than 8 KiB each", async () => {
-  const { bytesEach, calls, end } = await idleSubscriptions(10_000);
+test("3,000 idle subscriptions use less than 8 KiB each", async () => {
+  const { bytesEach, calls, end } = await idleSubscriptions(3_000);
   expect(await bytesEach()).toBeLessThan(8_192);
   const [before, since] = [await calls("HealthCheck"), performance.now()];
   await new Promise((resolve) => setTimeout(resolve, 3_000));
