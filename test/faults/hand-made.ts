@@ -72,7 +72,7 @@ export async function handMade(
     stream.resume();
     stream.on("end", () => {
       const given = answer(call);
-      if (given) {
+      if (given && !stream.destroyed) {
         respond(stream, given);
       }
     });

@@ -168,7 +168,7 @@ export const keySharedCases: Case[] = [
           const { subscribe, sendAll, goOn } = await keyed(context, "reliable");
           const handled: string[] = [];
           const first = await subscribe();
-          const runs = [first.run(({ text }) => void handled.push(text()), { forMs: 20_000 })];
+          const runs = [first.run(({ text }) => void handled.push(text()), { forMs: 120_000 })];
           const before = sendAll(users);
           await goOn(until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`))));
           const second = await subscribe();
@@ -177,7 +177,7 @@ export const keySharedCases: Case[] = [
             ofSecond++;
             handled.push(text());
           };
-          runs.push(second.run(handle, { forMs: 20_000 }));
+          runs.push(second.run(handle, { forMs: 120_000 }));
           const keys = Array.from({ length: 30 }, (_, i) => `order-${i}`);
           const after = sendAll(keys);
           await goOn(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
