@@ -58,7 +58,7 @@ export function createPresenceQueries(
     });
   }
 
-  function askAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
+  function queryAdmin(client: Admin, name: string, subscription: string, signal: AbortSignal) {
     return unlessAborted(client.subscriptions.exists(name, subscription), signal).then(
       (exists): Presence => (exists ? "exists" : "missing"),
       (error) => {
@@ -76,7 +76,7 @@ export function createPresenceQueries(
             (error) => (signal.aborted ? Promise.reject(error) : undefined),
           )
         : undefined;
-      return ofOwner ?? (admin && askAdmin(admin, name, subscription, signal));
+      return ofOwner ?? (admin && queryAdmin(admin, name, subscription, signal));
     },
     async isLoaded(name, subscription, signal) {
       const probe = () =>

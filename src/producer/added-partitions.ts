@@ -119,7 +119,7 @@ async function copySubscriptions(
   signal: AbortSignal,
 ): Promise<Set<string>> {
   const onOwner = <T>(name: string, work: (ask: Ask) => Promise<T>) => askOwner(cluster, feature, name, signal, work);
-  const doubtful = new Set<string>();
+  const unverified = new Set<string>();
 
   async function copy(subscription: string): Promise<void> {
     const policyOf = async (ask: Ask, topic: string) =>
@@ -139,7 +139,7 @@ async function copySubscriptions(
         if (!subscriptions.includes(subscription)) {
           await onOwner(topic, (ask) => ask(seekSubscription, { topic, subscription, toOffset: 0n }));
           if (!failurePolicy) {
-            doubtful.add(subscription);
+            unverified.add(subscription);
           }
         } else if (!copiesPolicy || (await onOwner(topic, (ask) => policyOf(ask, topic)))) {
           return;
@@ -152,7 +152,7 @@ async function copySubscriptions(
   }
 
   await Promise.all([...new Set(partitions.flatMap(({ subscriptions }) => subscriptions))].map(copy));
-  return doubtful;
+  return unverified;
 }
 
 /**

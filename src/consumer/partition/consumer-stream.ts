@@ -15,7 +15,7 @@ export type StreamEnd =
   | { why: "failed"; reason: unknown }
   /** The broker no longer recognizes the consumer. */
   | { why: "moved" }
-  /** The same consumer should open a new stream, after the `after` signal has aborted if it is set. */
+  /** The same consumer should open a new stream. `after` marks a suspension, which `flush` does not wait for. */
   | { why: "renew"; after?: AbortSignal }
   /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */
   | { why: "resubscribe"; after?: AbortSignal }
