@@ -22,9 +22,14 @@ interface Silence {
   /** The time until which the silence is reported as a stall. */
   stalledUntil: number;
   cause: DanubeError | undefined;
+  /** Set if only a creation has waited so far. The silence ends then, unless a send continues it. */
+  expiresAt?: number | undefined;
 }
 
-/** The silences of a client, by destination name. Plain data, so that the requests of a Worker can share it. */
+/**
+ * The silences of a client, by destination name. The name of a partitioned topic stands for all of its partitions,
+ * because rare sends may each go to another one. Plain data, so that the requests of a Worker can share it.
+ */
 export type Silences = Map<string, Silence>;
 
 /** An evicted silence starts again with the next failure, which delays its report. */
@@ -51,9 +56,10 @@ export class SendStalls implements ConditionSource {
   }
 
   /** Called for every message that a broker acknowledges. */
-  onResponse({ name }: Destination): void {
+  onResponse({ name, topic }: Destination): void {
     if (this.#silences.size > 0) {
       this.#silences.delete(name);
+      this.#silences.delete(topic);
     }
   }
 
@@ -74,7 +80,7 @@ export class SendStalls implements ConditionSource {
 
   /** Called at each sample while calls are pending, with the time for which they have had no response. */
   onWaiting(destination: Destination, waitedMs: number, cause: DanubeError | undefined): void {
-    const silence = this.#silences.get(destination.name);
+    const silence = this.#current(destination.name) ?? this.#current(destination.topic);
     if (waitedMs >= stalledAfterMs || (silence && (isStalled(silence) || waitedMs >= continuedAfterMs))) {
       this.#record(destination, waitedMs, cause);
     }
@@ -102,7 +108,7 @@ export class SendStalls implements ConditionSource {
     stalls.watch(source);
     try {
       const created = await create();
-      this.onResponse(destination);
+      this.#onCreated(destination, startedAt, latestFailure());
       return created;
     } catch (error) {
       this.onFailure(destination, now() - startedAt, error, latestFailure());
@@ -129,8 +135,32 @@ export class SendStalls implements ConditionSource {
     });
   }
 
+  #current(name: string): Silence | undefined {
+    const silence = this.#silences.get(name);
+    return silence?.expiresAt === undefined || now() < silence.expiresAt ? silence : undefined;
+  }
+
+  /** A send that follows a creation has already waited for as long as the creation lacked a broker. */
+  #onCreated({ name, topic }: Destination, startedAt: number, cause: DanubeError | undefined): void {
+    const since = this.#silences.get(name)?.since ?? (cause && isBrokerDown(cause) ? startedAt : undefined);
+    this.#silences.delete(name);
+    const current = this.#current(topic);
+    if (since !== undefined && (!current || since < current.since)) {
+      const silence = current ?? { topic, stalledUntil: 0, cause: undefined, expiresAt: now() + stalledAfterMs };
+      setNewest(this.#silences, topic, { ...silence, since }, maxSilences);
+    }
+  }
+
   #record({ name, topic }: Destination, waitedMs: number, cause: DanubeError | undefined): void {
-    const silence = this.#silences.get(name) ?? { topic, since: now() - waitedMs, stalledUntil: 0, cause };
+    this.#extend(name, topic, waitedMs, cause);
+    if (name !== creationOf(topic) || this.#current(topic)) {
+      this.#extend(topic, topic, waitedMs, cause);
+    }
+  }
+
+  #extend(name: string, topic: string, waitedMs: number, cause: DanubeError | undefined): void {
+    const silence: Silence = this.#current(name) ?? { topic, since: now() - waitedMs, stalledUntil: 0, cause };
+    silence.expiresAt = undefined;
     silence.cause = cause ?? silence.cause;
     setNewest(this.#silences, name, silence, maxSilences);
     if (now() - silence.since < stalledAfterMs) {
@@ -149,7 +179,8 @@ export class SendStalls implements ConditionSource {
 
   #describe(topic: string, byName: ReadonlyMap<string, Silence>): string {
     const silences = [...byName.values()];
-    const names = [...byName.keys()].filter((name) => name !== creationOf(topic)).sort();
+    const partitions = [...byName.keys()].filter((name) => name !== creationOf(topic) && name !== topic).sort();
+    const names = partitions.length === 0 && byName.has(topic) ? [topic] : partitions;
     const seconds = Math.round((now() - Math.min(...silences.map(({ since }) => since))) / 1_000);
     const problem =
       names.length > 0
