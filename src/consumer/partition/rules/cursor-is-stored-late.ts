@@ -56,10 +56,12 @@ export class CursorIsStoredLate implements Rule {
 
   async beforeSubscribe(session: SessionView, owner: Owner, signal: AbortSignal): Promise<void> {
     const { driver } = session;
-    const isAtRisk = this.#isDisposable && this.#mayHaveCursor && this.#isOwnerLost;
+    const isAtRisk = this.#isDisposable && this.#isOwnerLost;
     this.#isCheckDeferred = false;
+    // Danube 0.17 also advances the cursor over expired messages, which it does not deliver.
+    this.#mayHaveCursor ||= isAtRisk && (await driver.knows(owner, "ExtendVisibility", signal));
     // If the owner still has the subscription, the broker was only unreachable and no failover occurred.
-    if (!isAtRisk || (await driver.isLoaded(owner, signal))) {
+    if (!isAtRisk || !this.#mayHaveCursor || (await driver.isLoaded(owner, signal))) {
       return;
     }
     // An owner that has not loaded the topic reports an empty log. Subscribing loads the topic, and cannot block it on
@@ -150,7 +152,9 @@ export class CursorIsStoredLate implements Rule {
     if (!(await driver.knows(owner, "ExtendVisibility", signal))) {
       return true;
     }
-    return this.#position.offset >= ((await driver.position(owner, signal))?.end ?? 0);
+    const end = (await driver.position(owner, signal))?.end;
+    // An empty log may have replaced one with expired messages, and a new subscription skips nothing in it.
+    return this.#position.offset >= (end ?? 0) || (this.#isDisposable && end === 0);
   }
 }
 
