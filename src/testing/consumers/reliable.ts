@@ -188,7 +188,7 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       done(message.stored.offset);
       return true;
     }
-    if (hasStopped || (keyShared && isBehindItsKey(message))) {
+    if (hasStopped || (keyShared && (isBehindItsKey(message) || awaitsItsConsumer(message)))) {
       return false;
     }
     const consumer = assign(message.key, consumers);
@@ -219,6 +219,11 @@ export function reliableSubscription(options: ReliableOptions): Subscription {
       }
     }
     return false;
+  }
+
+  /** A disconnected KeyShared consumer keeps its messages until it is evicted, even if their keys have been reassigned. */
+  function awaitsItsConsumer({ consumer }: OpenMessage): boolean {
+    return consumer !== undefined && !consumer.isActive() && consumer.awayMs() < redelivery.keepKeysMs;
   }
 
   function checkLater(): void {

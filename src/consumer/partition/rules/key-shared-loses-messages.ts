@@ -77,8 +77,11 @@ export class KeySharedLosesMessages implements Rule {
       driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${republishAdvice(loss)}`);
     }
     await sleep(endedMs);
-    const finished = messages?.ledger.current().filter(({ isHandled }) => isHandled) ?? [];
-    this.#heldFrom = Math.max(...finished.map(({ message }) => offsetOf(message)));
+    const remaining = messages?.ledger.current() ?? [];
+    // An unhandled message stays unacknowledged anyway, so no handled one has to.
+    this.#heldFrom = remaining.every(({ isHandled }) => isHandled)
+      ? Math.max(...remaining.map(({ message }) => offsetOf(message)))
+      : Number.POSITIVE_INFINITY;
     messages?.ledger.release();
     await driver.flush();
   }
