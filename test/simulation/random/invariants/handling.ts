@@ -12,7 +12,7 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
   for (const service of analysis.services) {
     const { subscription } = service;
     const successes = service.attempts.filter(({ result }) => result === "succeeded");
-    const overlaps = new Map<string, number>();
+    const overlaps = new Map<string, Set<string>>();
     for (const [first, ...repeats] of Map.groupBy(successes, ({ id }) => sendsById.get(id)?.eventId).values()) {
       for (const [index, repeat] of repeats.entries()) {
         const send = sendsById.get(repeat.id) as Send;
@@ -22,18 +22,16 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
         if (hasId && earlier.some(({ process }) => process === repeat.process)) {
           yield { kind: "duplicate not discarded", subscription, send, message };
         } else if (isHealthy && storedById.get(repeat.id)?.length === 1) {
-          const takeover = takeoverOf(analysis, service, repeat);
-          const isResend = earlier.every(({ id }) => id !== repeat.id);
-          overlaps.set(takeover, (overlaps.get(takeover) ?? 0) + (isResend ? 0 : 1));
+          const originals = earlier.filter(({ id }) => id === repeat.id);
+          const isResend = originals.length === 0;
+          // Either replica may be the second to finish, but the duplicate belongs to the takeover of the newer one.
+          const newest = originals.reduce((a, b) => (b.process.startedAt > a.process.startedAt ? b : a), repeat);
+          const takeover = takeoverOf(analysis, service, newest);
+          const overlap = overlaps.get(takeover) ?? new Set();
+          overlaps.set(takeover, isResend ? overlap : overlap.add(repeat.id));
           const exception = isResend
             ? "deduplication state is not shared between processes"
-            : excuseDuplicate(
-                analysis,
-                service,
-                repeat,
-                earlier.filter(({ id }) => id === repeat.id),
-                overlaps.get(takeover) ?? 0,
-              );
+            : excuseDuplicate(analysis, service, repeat, originals, overlap.size);
           yield { kind: "duplicate without a fault", subscription, send, message, exception };
         }
       }
