@@ -51,6 +51,6 @@ export function publicId({ id, sentId, givenId }: Delivery): string {
   return givenId ?? sentId ?? id;
 }
 
-export function offsetOf({ msgId }: DeliveredMessage): number {
+export function offsetOf({ msgId }: Pick<DeliveredMessage, "msgId">): number {
   return Number(msgId?.topicOffset ?? 0n);
 }

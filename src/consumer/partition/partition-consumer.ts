@@ -162,7 +162,12 @@ class BrokerDriver implements Driver {
         );
   }
 
-  extend({ target }: Owner, message: DeliveredMessage, ms: number, { signal, timeoutMs }: Partial<CallOptions>) {
+  extend(
+    { target }: Owner,
+    message: Pick<DeliveredMessage, "msgId">,
+    ms: number,
+    { signal, timeoutMs }: Partial<CallOptions>,
+  ) {
     const { subscription } = this.session.options;
     return extendLease(this.#cluster.brokers, target, message, subscription, ms, this.#limits(signal, timeoutMs));
   }

@@ -163,7 +163,12 @@ export interface Driver extends JoinCalls {
    * later.
    */
   knows(owner: Owner, call: "Nack" | "ExtendVisibility", signal: AbortSignal): Promise<boolean>;
-  extend(owner: Owner, message: DeliveredMessage, ms: number, limits: Partial<CallOptions>): Promise<LeaseAnswer>;
+  extend(
+    owner: Owner,
+    message: Pick<DeliveredMessage, "msgId">,
+    ms: number,
+    limits: Partial<CallOptions>,
+  ): Promise<LeaseAnswer>;
   nack(owner: Owner, message: DeliveredMessage, delayMs: number): Promise<unknown>;
   /** Calls `onConfirmed` if the broker accepts the acknowledgement. */
   acknowledge(owner: Owner, message: DeliveredMessage, onConfirmed?: () => void): void;

@@ -20,7 +20,7 @@ export function rulesFor(type: SubscriptionType, isDisposable = false): Rule[] {
     new CursorIsStoredLate(isDisposable),
   ];
   return type === "key-shared"
-    ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages())
+    ? common.concat(new KeySharedNameExpires(), new KeySharedLosesMessages(), new LagStopsSubscription())
     : common.concat(
         getsAll(type) ? new ReplayGoesToFirstStream() : [],
         new RedeliveryWaitsForPublish(),
