@@ -19,7 +19,8 @@ const lookMs = 1_000;
 /**
  * On Danube 0.16 and earlier, HealthCheck shows whether a stream is open, but it also reports OK indefinitely for a
  * client that subscribed and then died. The session therefore takes the stream briefly to see whether another consumer
- * reclaims it.
+ * reclaims it. A non-reliable topic would drop messages during such a probe, so there the session resubscribes once
+ * instead. A live competitor does the same, and keeps the stream.
  *
  * A Subscribe request that arrives after its consumer has disconnected also revives that consumer. In that case, the
  * session opens and immediately ends a stream for the revived consumer, provided that the consumer's name is unique.
@@ -27,6 +28,7 @@ const lookMs = 1_000;
 export class SubscribeCountsAsConnected implements Rule {
   /** The consumers that a late Subscribe may revive, by ID. */
   #late: { until: number; consumers: Map<bigint, ConsumerRef> } | undefined;
+  #resubscribedAt = Number.NEGATIVE_INFINITY;
 
   async standBy(session: SessionView, contest: Contest): Promise<boolean> {
     const { consumer, isStandby, signal } = contest;
@@ -35,7 +37,12 @@ export class SubscribeCountsAsConnected implements Rule {
     const asked = session.driver.knows(consumer.owner, "ExtendVisibility", signal).catch(() => undefined);
     const [isNewer, wasOpen] = await Promise.all([asked, isOpen()]);
     if (isNewer === false && (wasOpen || isStandby)) {
-      let takeAt = isStandby ? undefined : now() + takeAfterMs;
+      const isLossy = !isStandby && contest.mayBeTaken && !(await isReliable(session, contest));
+      if (isLossy && now() - this.#resubscribedAt > takeAgainMs) {
+        this.#resubscribedAt = now();
+        return true;
+      }
+      let takeAt = isStandby || isLossy ? undefined : now() + takeAfterMs;
       let times = 0;
       await watch(contest, isOpen, async (closedMs, isCertain) => {
         if (isCertain && closedMs >= borrowedMs) {
@@ -84,4 +91,11 @@ export class SubscribeCountsAsConnected implements Rule {
     } while (!signal.aborted && this.#late && now() < this.#late.until);
     this.#late = undefined;
   }
+}
+
+async function isReliable({ driver, messages }: SessionView, { consumer, signal }: Contest): Promise<boolean> {
+  if (messages?.ledger.isReliable() === false) {
+    return false;
+  }
+  return messages?.ledger.hasOffsets() || driver.isReliable(consumer.owner, signal).catch(() => true);
 }

@@ -1,0 +1,32 @@
+import { expect } from "vitest";
+import { setUp } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+
+const topic = "/default/prices";
+const ticker = { topic, subscription: "ticker", type: "exclusive" } as const;
+
+scenario.each([0, 2_000, 15_000])(
+  "replicas that start %i ms apart lose no message of a non-reliable topic on 0.15, and the newest one wins",
+  async (sim, apartMs) => {
+    const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+    await cluster.createTopic(topic, { dispatch: "non-reliable" });
+    const { send } = await danube.createProducer({ topic });
+    const receivers: number[] = [];
+    let sent = 0;
+    const publishFor = async (ms: number) => {
+      for (const end = sim.now() + ms; sim.now() < end; await sim.sleep(20)) {
+        await send(String(sent++));
+      }
+    };
+
+    for (const replica of [0, 1, 2]) {
+      const { run } = await sim.spawn({ rttMs: 10 }).connect().subscribe(ticker);
+      void run(() => void receivers.push(replica));
+      await publishFor(apartMs);
+    }
+    await publishFor(20_000);
+
+    expect(receivers).toHaveLength(sent);
+    expect(new Set(receivers.slice(-500))).toEqual(new Set([2]));
+  },
+);
