@@ -12,6 +12,8 @@ const growthMs = 15_000;
 const longWaitMs = 2_000;
 /** Minimum queue growth factor to report. Smaller changes also occur when an application limits its concurrency. */
 const minGrowth = 1.2;
+/** After this time without a response, a slow link no longer explains why nothing has been acknowledged. */
+const unresponsiveMs = 10_000;
 
 /**
  * The sampled state of one partition. Durations are derived from the number of samples rather than from the clock, so
@@ -22,6 +24,8 @@ interface PartitionProgress {
   answered: number;
   /** How long the partition has had pending messages without a response, excluding time spent on a slow link. */
   unansweredMs: number;
+  /** The time spent on a slow link since the last response. */
+  delayedMs: number;
 }
 
 /** Samples the queue of one producer, and reports its waiting and settled messages to {@link SendStalls}. */
@@ -48,7 +52,7 @@ export class SendProgress implements ConditionSource {
     this.#sendStalls = sendStalls;
     this.#options = options;
     this.#queue = queue;
-    this.#partitions = senders.map((sender) => ({ sender, answered: 0, unansweredMs: 0 }));
+    this.#partitions = senders.map((sender) => ({ sender, answered: 0, unansweredMs: 0, delayedMs: 0 }));
   }
 
   onSend(): void {
@@ -112,9 +116,14 @@ export class SendProgress implements ConditionSource {
     const { answered } = sender.counts;
     if (answered > partition.answered || pendingOf(sender) === 0) {
       partition.unansweredMs = 0;
-    } else if (!this.#queue.isDelayed(sender)) {
+      partition.delayedMs = 0;
+    } else if (this.#queue.isDelayed(sender)) {
+      partition.delayedMs += sampleMs;
+    } else {
       partition.unansweredMs += sampleMs;
-      this.#sendStalls.onWaiting(sender.destination, partition.unansweredMs, sender.trouble());
+      const { unansweredMs, delayedMs } = partition;
+      const waitedMs = unansweredMs >= unresponsiveMs ? unansweredMs + delayedMs : unansweredMs;
+      this.#sendStalls.onWaiting(sender.destination, waitedMs, sender.trouble());
     }
     partition.answered = answered;
   }
