@@ -39,6 +39,7 @@ export function createRepairedConsumer(
   };
   const repairer = new Repairer(context, policy, () => createPartitionConsumer(cluster, own));
   const { watcher, backfill } = repairer;
+  let closed: Promise<void> | undefined;
 
   /** A key-shared consumer legitimately receives nothing while no message matches its keys. */
   function isWatched(): boolean {
@@ -91,7 +92,8 @@ export function createRepairedConsumer(
     },
     close() {
       closing.abort();
-      return repairer.close();
+      closed ??= repairer.close();
+      return closed;
     },
   };
 }

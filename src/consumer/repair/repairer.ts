@@ -16,6 +16,7 @@ const shutdownMs = 5_000;
 
 /** An attempt to delete the subscription. `backfilled` is set once a new consumer has taken over. */
 interface Deletion {
+  outcome?: Promise<"deleted" | "refused" | "unknown">;
   backfilled?: Backfilled;
 }
 
@@ -107,7 +108,8 @@ export class Repairer implements WatchedSubscription {
     const deleted = new AbortController();
     // The consumer reconnects on time even if the admin API is slow, so that the broker refuses a late request.
     const reconnected = this.isRepairing() || this.disconnect(ms, deleted.signal);
-    const outcome = await this.#unsubscribe();
+    deletion.outcome = this.#unsubscribe();
+    const outcome = await deletion.outcome;
     if (outcome === "deleted") {
       deleted.abort();
     }
@@ -154,6 +156,10 @@ export class Repairer implements WatchedSubscription {
   async #replaceConsumer(): Promise<void> {
     const { options, closing, failed } = this.#context;
     await Promise.all([this.consumer.close(), this.#finishing]);
+    if (closing.aborted && (await this.#deletion?.outcome) === "refused") {
+      // The subscription still has its messages, so a backfill would only report them as lost.
+      this.#deletion = undefined;
+    }
     const mayBeDeleted = this.#deletion !== undefined || this.#wasDead;
     if (closing.aborted && !mayBeDeleted) {
       return;
