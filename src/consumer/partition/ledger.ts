@@ -112,8 +112,8 @@ export class Ledger implements DeliverySource {
   }
 
   receive(message: DeliveredMessage, bytes: number): void {
-    const id = idOf(message);
     const offset = offsetOf(message);
+    const id = this.#identify(message, offset);
     const known = this.#open.get(id);
     const entry = known ?? this.#add(id, message, offset <= this.#highest);
     entry.sentAt = now();
@@ -121,8 +121,6 @@ export class Ledger implements DeliverySource {
     entry.isLost = false;
     entry.isRefill = offset > this.#highest && entry.sentAt - this.#acknowledgedAt < promptMs;
     this.#highest = Math.max(this.#highest, offset);
-    this.#first ??= id;
-    this.#isReliable = this.#highest > 0 || (this.#isReliable && this.#first === id);
     this.#owedBytes += bytes;
     const isNew = !known && !entry.isHandled;
     if (isNew) {
@@ -245,9 +243,31 @@ export class Ledger implements DeliverySource {
     return this.#open.size - this.#held.length;
   }
 
+  /**
+   * Returns the message's ID, and learns whether the topic is reliable. Without offsets, messages share an ID if
+   * producers of the same name send them in the same millisecond. A non-reliable topic has no redeliveries, so such a
+   * message is a new one.
+   */
+  #identify(message: DeliveredMessage, offset: number): string {
+    const id = idOf(message);
+    if (offset > 0 || this.#highest > 0) {
+      this.#isReliable = true;
+    } else if (this.#isReliable) {
+      const fingerprint = `${id} ${contentFingerprint(message)}`;
+      this.#first ??= fingerprint;
+      this.#isReliable = this.#first === fingerprint;
+    }
+    const isTaken = !this.#isReliable && (this.#open.has(id) || this.#wasHandled(id));
+    return isTaken ? `${id}:${this.#added}` : id;
+  }
+
+  #wasHandled(id: string): boolean {
+    return this.#acknowledged.has(id) || this.#uncertain.has(id);
+  }
+
   #add(id: string, message: DeliveredMessage, mayBeCopy: boolean): Entry {
     const entry = new Entry(id, message, this);
-    entry.isHandled = mayBeCopy && (this.#acknowledged.has(id) || this.#uncertain.has(id));
+    entry.isHandled = mayBeCopy && this.#isReliable && this.#wasHandled(id);
     // V8 retains deleted entries of a long-lived map until the next full collection.
     if (++this.#added % (4 * this.#window) === 0) {
       this.#open = new Map(this.#open);
@@ -265,4 +285,10 @@ export class Ledger implements DeliverySource {
     this.release();
     this.#listener.onSettled?.(entry);
   }
+}
+
+/** Covers only what a redelivery cannot change. Brokers add attributes, such as a checkpoint. */
+function contentFingerprint({ payload, routingKey, attributes, publishTime }: DeliveredMessage): string {
+  const checksum = payload.reduce((hash, byte) => Math.imul(hash ^ byte, 16_777_619), payload.length);
+  return `${checksum} ${routingKey} ${readDeduplicationId(attributes, publishTime)}`;
 }
