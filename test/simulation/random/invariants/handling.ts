@@ -90,8 +90,11 @@ function isNewestAtExit(analysis: Analysis, service: ServiceHistory, attempt: At
   const own = service.attempts.filter((one) => one.process === process && log.includes(one.id));
   const hasUnfinishedWork = service.spec.slowJobs > 0 || own.some(({ result }) => result !== "succeeded");
   const isKeyShared = service.spec.type === "key-shared";
-  const isNewest = own.every((one) => log.indexOf(one.id) <= log.indexOf(id));
-  return (process.stoppedAt ?? time) < time && isNewest && (hasUnfinishedWork || isKeyShared);
+  const { stoppedAt = time } = process;
+  // A key-shared consumer receives offsets out of order, and acknowledges without delay until it stops.
+  const held = isKeyShared ? own.filter(({ endedAt = time }) => endedAt >= stoppedAt) : own;
+  const isNewest = held.includes(attempt) && held.every((one) => log.indexOf(one.id) <= log.indexOf(id));
+  return stoppedAt < time && isNewest && (hasUnfinishedWork || isKeyShared);
 }
 
 /** A message is not started before the previous message of its partition or key has had its last attempt. */
