@@ -86,7 +86,7 @@ export type {
   SubjectSummary,
   TopicSchemaOptions,
 } from "../registry/schemas.ts";
-export type { StandardSchema } from "../schema/json/standard-schema.ts";
+export type { StandardSchema } from "../schema/json/standard/standard-schema.ts";
 export type { Telemetry, TelemetryOptions } from "../client/telemetry.ts";
 export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
 export type { TopicSchema } from "../protocol/dialect.ts";

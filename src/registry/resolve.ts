@@ -6,7 +6,7 @@ import { singleFlight } from "../lib/single-flight.ts";
 import { sleep } from "../lib/sleep.ts";
 import type { Sweeper } from "../lib/sweeper.ts";
 import { now } from "../lib/time.ts";
-import { sameDefinition } from "../schema/definitions.ts";
+import { earlierDefinitions, sameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
 import type { Schema, SchemaType } from "../schema/schema.ts";
 import { breakage, difference } from "./evolution-warnings.ts";
@@ -131,8 +131,9 @@ export function createSchemaResolver(registry: Registry, events: EventLog, sweep
     signal: AbortSignal,
   ): Promise<ListedVersion | undefined> {
     const { type = "bytes", definition = "" } = schema;
-    const fingerprint = await fingerprintOf(type, definition);
-    const found = versions.find((one) => one.fingerprint === fingerprint);
+    const earlier = schema.isSame && earlierDefinitions.get(schema.isSame);
+    const fingerprints = [await fingerprintOf(type, definition), earlier && (await fingerprintOf(type, earlier))];
+    const found = versions.find(({ fingerprint }) => fingerprints.includes(fingerprint));
     if (found) {
       return found;
     }

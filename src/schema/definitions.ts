@@ -30,6 +30,12 @@ function recordIn(parsed: unknown): string | undefined {
   return typeof raw === "string" ? raw : undefined;
 }
 
+/**
+ * For an `isSame` function, the equivalent definition that earlier releases registered. A client that may not read
+ * definitions finds that version by its fingerprint.
+ */
+export const earlierDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
+
 /** Whether two definitions are equal. For JSON, whitespace and member order are ignored. */
 export function sameDefinition(a: string, b: string): boolean {
   return a === b || canonical(a) === canonical(b);

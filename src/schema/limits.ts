@@ -1,8 +1,9 @@
 import { isError } from "../lib/cross-realm.ts";
+import { now } from "../lib/time.ts";
 
 // Limits on the time and memory spent on one message. They are documented in docs/schemas.md.
 
-/** Maximum nesting depth of Avro records, and of JSON objects and arrays under a recursive schema. */
+/** Maximum nesting depth of Avro records. */
 export const maxDepth = 500;
 
 /** Thrown when a message exceeds a limit. Unlike a type mismatch, this error stops the search for a union branch. */
@@ -12,31 +13,11 @@ export function tooDeep(): LimitError {
   return new LimitError(`nesting exceeds the limit of ${maxDepth} levels`);
 }
 
-/**
- * The error message for a stack overflow. The stack may overflow before {@link maxDepth} is reached, because stack
- * frame sizes vary by library.
- */
-export const stackLimit: string = `nesting exceeds the limit of ${maxDepth} levels (about 100 levels with a recursive JSON Schema)`;
+/** The error message for a stack overflow. The depth at which it occurs varies by library and runtime. */
+export const stackLimit: string = "nesting exceeds the limit of the call stack";
 
 export function isStackOverflow(error: unknown): boolean {
   return isError(error) && /^(Maximum call stack size exceeded|too much recursion)/.test(String(error.message));
-}
-
-/** Returns the nesting depth of parsed JSON. Throws a {@link LimitError} if it exceeds {@link maxDepth}. */
-export function checkDepth(json: unknown, above: number = 0): number {
-  if (typeof json !== "object" || json === null) {
-    return above;
-  }
-  if (above === maxDepth) {
-    throw tooDeep();
-  }
-  let deepest = above + 1;
-  for (const inner of Array.isArray(json) ? json : Object.values(json)) {
-    if (typeof inner === "object") {
-      deepest = Math.max(deepest, checkDepth(inner, above + 1));
-    }
-  }
-  return deepest;
 }
 
 /** Limits the work spent on one message. */
@@ -54,9 +35,36 @@ export class Budget {
   /** Deducts `amount`. Throws a {@link LimitError} once the budget is exhausted, and on every later call. */
   spend(amount: number): void {
     this.#left -= amount;
-    if (this.#left < 0) {
+    if (this.#left < 0 && !this.toleratesExcess()) {
       throw new LimitError(`the message exceeds the limit of ${this.#limit} ${this.#unit} allowed for its size`);
     }
+  }
+
+  /** Called for each deduction beyond the limit. */
+  protected toleratesExcess(): boolean {
+    return false;
+  }
+}
+
+/** How long a validation may continue beyond its steps. */
+const graceMs = 1_000;
+/** Ends the grace period in Workers, whose clock does not advance during a computation. */
+const maxUntimedSteps = 1_000_000;
+
+/** The cost of a step varies widely, so steps alone do not show that a validation is slow. */
+class ValidationBudget extends Budget {
+  #graceSteps = 0;
+  #exceededAt: number | undefined;
+  #isExpired = false;
+
+  protected override toleratesExcess(): boolean {
+    // Reading the clock costs more than a step.
+    if (this.#graceSteps++ % 64 === 0) {
+      this.#exceededAt ??= now();
+      const elapsedMs = now() - this.#exceededAt;
+      this.#isExpired = elapsedMs > graceMs || (elapsedMs === 0 && this.#graceSteps > maxUntimedSteps);
+    }
+    return !this.#isExpired;
   }
 }
 
@@ -73,7 +81,7 @@ export function valueBudget(bytes: number): Budget {
  * can multiply the number of steps at every nesting level.
  */
 export function validationBudget(bytes: number): Budget {
-  return new Budget(Math.min(50_000 + 32 * bytes, 5_000_000), "validation steps");
+  return new ValidationBudget(Math.min(50_000 + 32 * bytes, 5_000_000), "validation steps");
 }
 
 /** Creates a small budget for a validation that only produces a warning. Such a validation must not delay delivery. */

@@ -2,15 +2,19 @@ import { checkBoolean } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { checkNothingEmptied, parseJson, textWithBigints } from "../../lib/json.ts";
 import { utf8 } from "../../lib/utf8.ts";
+import { earlierDefinitions } from "../definitions.ts";
 import { rejected, snapshots } from "../encode.ts";
-import { isStackOverflow, LimitError, tooDeep, validationBudget, warningBudget } from "../limits.ts";
+import { isStackOverflow, LimitError, stackLimit, validationBudget, warningBudget } from "../limits.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "../schema.ts";
 import { forValidator } from "./definition.ts";
 import { jsonFaults } from "./evolution.ts";
 import { sameMeaning } from "./meaning.ts";
 import { bundleJson } from "./references.ts";
-import { detachDefaults, mayHaveDefaults, withGeneratedDefaults } from "./standard-defaults.ts";
-import { type Check, isStandardSchema, jsonSchemaOf, type StandardSchema, standardCheck } from "./standard-schema.ts";
+import { detachDefaults, mayHaveDefaults, withGeneratedDefaults } from "./standard/defaults.ts";
+import { generateDefinition, hasAmbiguousUnion, uncorrectedDefinition } from "./standard/generate-definition.ts";
+import { isPreserved, simpleJsonForm } from "./standard/json-form.ts";
+import { describeAlteration } from "./standard/round-trip.ts";
+import { type Check, isStandardSchema, type StandardSchema, standardCheck } from "./standard/standard-schema.ts";
 import { jsonSchemaValidator, loadJsonSchemaLibrary } from "./validator.ts";
 
 /** Options for {@link json}. */
@@ -111,11 +115,13 @@ export function json(
   if (jsonSchema !== undefined && !standard) {
     throw new TypeError(`"jsonSchema" requires "schema" to be a Standard Schema`);
   }
-  const given = standard ? (jsonSchema ?? jsonSchemaOf(standard)) : schema;
+  const given = standard ? (jsonSchema ?? generateDefinition(standard)) : schema;
   const definition = given === undefined ? undefined : textOf(references ? withReferences(given, references) : given);
-  let check = standard && standardCheck(standard, definition?.includes('"$ref"') ?? true);
-  const hasDefaults =
-    standard !== undefined && (given === undefined || jsonSchema !== undefined || mayHaveDefaults(given));
+  const declared = standard && jsonSchema === undefined ? uncorrectedDefinition(standard) : undefined;
+  const uncorrected = declared === undefined ? undefined : textWithBigints(declared);
+  let check = standard && standardCheck(standard, (uncorrected ?? definition)?.includes('"$ref"') ?? true);
+  const mayBeAmbiguous = declared === undefined || hasAmbiguousUnion([declared, given]);
+  const hasDefaults = standard !== undefined && (declared === undefined || mayHaveDefaults(declared));
   const checked: Check = (value, budget) => {
     if (!check) {
       throw new TypeError(
@@ -133,29 +139,37 @@ export function json(
   }
 
   function encode(value: unknown): Uint8Array {
-    const text = serialize(value);
-    return utf8.encode(schema === undefined ? text : validated(text));
+    return utf8.encode(schema === undefined ? serialize(value) : validated(value));
   }
-  snapshots.set(encode, (value) => JSON.parse(serialize(value)));
+  snapshots.set(encode, (value) => (standard ? parse(encode(value)) : JSON.parse(serialize(value))));
 
-  /** Validates the serialized text rather than the value, because JSON drops `undefined` and converts dates. */
-  function validated(text: string): string {
-    const input = JSON.parse(text);
-    const { value, complaint, cause } = checked(input, validationBudget(text.length));
-    if (complaint !== undefined) {
-      throw rejected(subject, complaint, cause);
+  /** Validates the message as consumers will see it, and returns its final text. */
+  function validated(sent: unknown): string {
+    const form = standard && simpleJsonForm(sent);
+    const text = form ? JSON.stringify(form.value) : serialize(sent);
+    const checkInput = (input: unknown) => checked(input, validationBudget(text.length));
+    const input = form ? form.value : JSON.parse(text);
+    const received = checkInput(input);
+    let problem = received.complaint;
+    const isIntact = form && (mayBeAmbiguous ? form.conversions.length === 0 : isPreserved(form, received.value));
+    if (standard && (!isIntact || problem !== undefined)) {
+      const receiveAgain = () => checkInput(JSON.parse(text));
+      problem = describeAlteration({ schema: standard, sent, received, receiveAgain, check: checkInput }) ?? problem;
     }
-    const outputOf = (other: string) => checked(JSON.parse(other), validationBudget(other.length)).value;
-    return hasDefaults ? withGeneratedDefaults(text, input, value, outputOf) : text;
+    if (problem !== undefined) {
+      throw rejected(subject, problem, received.cause);
+    }
+    const outputOf = (other: string) => checkInput(JSON.parse(other)).value;
+    return hasDefaults ? withGeneratedDefaults(text, input, received.value, outputOf) : text;
   }
 
   return {
     subject,
     type: "json_schema",
-    compare: jsonFaults,
+    compare: uncorrected === undefined ? jsonFaults : comparisonWith(definition, uncorrected),
     // If the definition is omitted, any definition of an existing subject is accepted.
     ...(definition !== undefined && { definition }),
-    ...(standard && definition !== undefined && { isSame: (other: string) => sameMeaning(definition, other) }),
+    ...(standard && definition !== undefined && { isSame: equivalenceTo(definition, uncorrected) }),
     ...options,
     async prepare() {
       if (definition !== undefined) {
@@ -200,6 +214,23 @@ export function json(
         },
       }),
   };
+}
+
+/** Creates `compare` for a definition. Its corrections are not incompatible with a version that lacks them. */
+function comparisonWith(definition: string | undefined, uncorrected: string): typeof jsonFaults {
+  const asEarlier = (text: string) => (text === definition ? uncorrected : text);
+  return (reader, writer) => {
+    const faults = jsonFaults(reader, writer);
+    const earlierFaults = faults.length > 0 ? jsonFaults(asEarlier(reader), asEarlier(writer)) : faults;
+    return earlierFaults.length < faults.length ? earlierFaults : faults;
+  };
+}
+
+/** Creates `isSame` for a definition, which an earlier release may have registered as `earlier`. */
+function equivalenceTo(definition: string, earlier: string = definition): (registered: string) => boolean {
+  const isSame = (registered: string) => sameMeaning(definition, registered) || sameMeaning(earlier, registered);
+  earlierDefinitions.set(isSame, earlier);
+  return isSame;
 }
 
 /**
@@ -256,7 +287,7 @@ function stringify(value: unknown, allowsBigints: boolean): string {
     text = JSON.stringify(value);
   } catch (cause) {
     if (isStackOverflow(cause)) {
-      throw tooDeep();
+      throw new LimitError(stackLimit);
     }
     if (!allowsBigints || !/bigint/i.test((cause as Error).message)) {
       throw new TypeError(`"payload" cannot be serialized as JSON: ${(cause as Error).message}`, { cause });

@@ -1,6 +1,6 @@
 import type { Schema as Definition, OutputUnit } from "@cfworker/json-schema";
 import { DanubeError } from "../../errors.ts";
-import { type Budget, checkDepth, validationBudget, warningBudget } from "../limits.ts";
+import { type Budget, validationBudget, warningBudget } from "../limits.ts";
 import { forValidator } from "./definition.ts";
 import { findDuplicates, isDuplicateError } from "./unique-items.ts";
 
@@ -49,12 +49,11 @@ export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: stri
     throw new Error(`cannot resolve $ref ${JSON.stringify(reference)}; external references are not fetched`);
   }
   let current = validationBudget(0);
-  // Only recursive schemas need a budget. A non-recursive schema limits both the validation depth and the number of
-  // steps for each nested value.
+  // Only recursion and the comparisons of long arrays can take superlinear time.
   const isRecursive = hasCycle(schema, subschemas);
-  if (isRecursive) {
-    onEachUse(Object.values(subschemas), () => current.spend(1));
-  }
+  const isCostly = (one: Definition | boolean) =>
+    isRecursive || (withDuplicates && Object(one).enum === withDuplicates);
+  onEachUse(Object.values(subschemas).filter(isCostly), () => current.spend(1));
 
   /** Collects all validation errors. Returns `undefined` if collecting them exceeds the budget. */
   function allErrors(value: unknown): OutputUnit[] | undefined {
@@ -66,9 +65,6 @@ export function jsonSchemaValidator(library: JsonSchemaLibrary, definition: stri
   }
 
   return (value, budget) => {
-    if (isRecursive || withDuplicates) {
-      checkDepth(value);
-    }
     current = budget;
     withDuplicates?.push(...findDuplicates(value, budget));
     try {

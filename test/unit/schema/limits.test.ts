@@ -161,6 +161,36 @@ describe("JSON", () => {
     expect(() => decode?.(utf8(filter(40)))).toThrow(/limit of \d+ validation steps/);
   });
 
+  const operators = ["add", "subtract", "multiply", "divide"];
+  const formula = (levels: number) => nested(levels, (left) => ({ left, right: 1, op: "divide" }), 0);
+  const zodFormula: z.ZodType = z.lazy(() =>
+    z.union([
+      z.number(),
+      ...operators.map((op) => z.object({ left: zodFormula, right: zodFormula, op: z.literal(op) })),
+    ]),
+  );
+  const valibotList: v.GenericSchema = v.lazy(() =>
+    v.union([
+      v.string(),
+      ...["or", "not", "and"].map((op) => v.object({ of: v.array(valibotList), op: v.literal(op) })),
+    ]),
+  );
+  const rows = Array.from({ length: 3_000 }, () => Array(70).fill(0));
+
+  test.each([
+    ["a Zod union that is only fast with stable object identities", zodFormula, formula(60)],
+    ["a small message that takes Valibot many steps", valibotList, filter(9)],
+    ["a small message that takes a JSON Schema many steps", undiscriminated, filter(9)],
+    [
+      "long arrays with duplicates beside uniqueItems",
+      { properties: { ids: { uniqueItems: true } } },
+      { ids: [1], rows },
+    ],
+  ])("accepts %s", async (_, schema, value) => {
+    const { encode, decode } = await validating(schema);
+    expect(decode?.(encode(value))).toEqual(value);
+  });
+
   test("checks uniqueItems of long arrays in linear time", async () => {
     const { encode } = await validating({ properties: { ids: { uniqueItems: true } } });
     const ids = Array.from({ length: 100_000 }, (_, i) => ({ a: i, b: 0 }));
@@ -179,7 +209,7 @@ describe("JSON", () => {
       return subscription.run(({ payload }) => payload, { limit: 1 });
     };
     expect(await take(JSON.stringify(filter(40)))).toMatchObject({ handled: 1 });
-    expect(await take(`${"[".repeat(9_000)}${"]".repeat(9_000)}`)).toMatchObject({ handled: 1 });
+    expect(await take(`${'{"of":['.repeat(9_000)}${"]}".repeat(9_000)}`)).toMatchObject({ handled: 1 });
     expect(warningsOf(danube)).toEqual([]);
     expect(await take("5")).toMatchObject({ handled: 1 });
     expect(warningsOf(danube)).toEqual(["MESSAGE_INVALID"]);
@@ -189,14 +219,14 @@ describe("JSON", () => {
 
   test.each([
     ["JSON Schema", { items: { $ref: "#" } }, 100],
-    ["Zod", zodList, 500],
+    ["Zod", zodList, 600],
   ])("%s: rejects excessive nesting with SCHEMA_REJECTED", async (_, definition, levels) => {
     const { broker, danube } = await world();
     const options = { topic: "/default/t", schema: json("s", { schema: definition, validate: true }) };
     const subscription = await danube.subscribe({ ...options, subscription: "s", create: { dispatch: "reliable" } });
     const { send } = await danube.createProducer(options);
-    const tooDeep = failure("SCHEMA_REJECTED", /nesting exceeds the limit of 500 levels/);
-    for (const depth of [501, 100_000]) {
+    const tooDeep = failure("SCHEMA_REJECTED", /nesting exceeds the limit of the call stack/);
+    for (const depth of [20_000, 100_000]) {
       await expect(send(nested(depth - 1, (inner) => [inner], []))).rejects.toMatchObject(tooDeep);
       await broker.publish("/default/t", `${"[".repeat(depth)}${"]".repeat(depth)}`);
     }

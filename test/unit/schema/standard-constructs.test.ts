@@ -163,3 +163,107 @@ test("throws if encode() encounters an asynchronous refinement", () => {
   const schema = schemaOf(zod(z.string().refine(() => Promise.resolve(true))));
   expect(() => schema.encode({ field: "a" })).toThrow("must not be asynchronous");
 });
+
+class Account {
+  opened = at;
+  password = "secret";
+  get balance() {
+    return 5;
+  }
+}
+const hidesPassword = Object.assign(new Account(), { toJSON: () => ({ opened: at }) });
+const untyped = z.object({ at: z.date(), meta: z.unknown() });
+
+test.each<[string, z.ZodType, unknown, unknown]>([
+  [
+    "a Date in an untyped member",
+    untyped,
+    { at, meta: { at, n: Number.NaN } },
+    { at, meta: { at: at.toJSON(), n: null } },
+  ],
+  [
+    "an untyped member that a transform moves",
+    untyped.transform(({ meta }) => [meta]),
+    { at, meta: at },
+    [at.toJSON()],
+  ],
+  ["a Date for a date and for a string", z.tuple([z.date(), z.iso.datetime()]), [at, at], [at, at.toJSON()]],
+  ["a Date for a coerced string", z.tuple([z.date(), z.coerce.string()]), [at, at], [at, at.toJSON()]],
+  ["a URL for a string", z.url(), new URL("https://example.com/"), "https://example.com/"],
+  ["a class instance", z.object({ opened: z.iso.datetime() }), new Account(), { opened: at.toJSON() }],
+  [
+    "the result of toJSON",
+    z.object({ opened: z.date(), password: z.string().optional() }),
+    hidesPassword,
+    { opened: at },
+  ],
+  [
+    "NaN in a property that is stripped",
+    z.object({ at: z.iso.datetime() }),
+    { at, n: Number.NaN },
+    { at: at.toJSON() },
+  ],
+  [
+    "a Date beside a random value",
+    z.coerce.date().transform((at) => [at, Math.random() < 0.5]),
+    at,
+    [at, expect.any(Boolean)],
+  ],
+])("delivers %s", (_, field, sent, received) => {
+  const { encode, decode } = schemaOf(zod(field));
+  for (let i = 0; i < 20; i++) {
+    expect(decode?.(encode({ field: sent }))).toEqual({ field: received });
+  }
+});
+
+test.each<[string, z.ZodType, unknown]>([
+  ["#/field: JSON cannot represent an invalid Date", z.coerce.date(), new Date(Number.NaN)],
+  ["#/field: JSON cannot represent NaN", z.number(), Number.NaN],
+  ["#/field/1: JSON cannot represent Infinity", z.tuple([z.iso.datetime(), z.coerce.number()]), [at, 1 / 0]],
+  [
+    "#/field/1: JSON turns a Date into a string",
+    z.tuple([z.iso.datetime(), z.date().nullable().catch(null)]),
+    [at, at],
+  ],
+  ["#/field: JSON turns a bigint into a string", z.union([z.bigint(), z.string()]), 1n],
+  ["#/field/0: JSON cannot represent undefined", z.array(z.string().optional()), [undefined]],
+  ["#/field/0: JSON cannot represent undefined", z.array(z.coerce.number()), [undefined]],
+  ["#/field: JSON turns an instance of Uint8Array into plain data", z.instanceof(Uint8Array), Uint8Array.of(1)],
+  [
+    "#/field: JSON turns an instance of Account into plain data",
+    z.object({ balance: z.number().optional() }),
+    new Account(),
+  ],
+])("rejects with %j", (message, field, sent) => {
+  expect(() => schemaOf(zod(field)).encode({ field: sent })).toThrow(message);
+});
+
+test.each<[string, () => StandardSchema, unknown[], unknown[]]>([
+  ["a case-insensitive pattern", zod(z.string().regex(/^[a-z]{3}$/i)), ["EUR"], ["EURO", "123", 5, undefined]],
+  ["a hyphen after a class escape", zod(z.string().regex(/^[\w-.]+$/)), ["a-b.c"], ["a b"]],
+  [
+    "a backreference",
+    zod(
+      z
+        .string()
+        .max(2)
+        .regex(/^(a)\1$/i),
+    ),
+    ["aA"],
+    ["aaa"],
+  ],
+  ["trim", zod(z.string().max(9).trim().length(3)), ["EUR "], ["EU", "EUR       "]],
+  ["coercion", zod(z.coerce.number().int().min(1)), ["12", 12], [0, 1.5, {}, undefined]],
+  ["a fallback", zod(z.string().catch("")), [5, undefined], []],
+  ["Valibot's trim", valibot(v.pipe(v.string(), v.trim(), v.length(3))), ["EUR "], ["EU", 5]],
+  ["a length in UTF-16 code units", arktype("string >= 2"), ["😀", "ab"], ["a"]],
+])("the definition keeps the constraints that hold with %s", async (_, create, valid, invalid) => {
+  const { prepare, encode } = json("s", { schema: schemaOf(create).definition });
+  await prepare?.();
+  for (const field of valid) {
+    expect(encode({ field })).toEqual(utf8({ field }));
+  }
+  for (const field of invalid) {
+    expect(() => encode({ field })).toThrow("does not match");
+  }
+});

@@ -107,3 +107,24 @@ test.each([
 ])("registers a Zod-generated JSON Schema unchanged: %s", (_, definition) => {
   expect(json("orders", { schema: definition }).definition).toBe(JSON.stringify(definition));
 });
+
+test("uses and evolves the definition that an earlier release registered, without a warning", async () => {
+  const { danube, broker } = await world();
+  const schema = z.object({
+    code: z.string().regex(/^[a-z]+$/i),
+    count: z.coerce.number(),
+    name: z.string().trim().max(5),
+  });
+  await danube.schemas.register("orders", { type: "json_schema", definition: z.toJSONSchema(schema, { io: "input" }) });
+  const latestAfter = async (schema: z.ZodType) => {
+    await danube.createProducer({ topic, schema: json("orders", { schema, register: "evolve" }) });
+    return (await danube.schemas.latest("orders")).version;
+  };
+
+  expect(await latestAfter(schema)).toBe(1);
+  expect(await latestAfter(schema.extend({ note: z.string().optional() }))).toBe(2);
+  const reads = broker.calls("GetSchema");
+  expect(await latestAfter(schema)).toBe(2);
+  // Reading an older definition would require a cluster-wide permission.
+  expect([broker.calls("GetSchema"), warningsOf(danube)]).toEqual([reads, []]);
+});

@@ -1,5 +1,7 @@
 // The issues that Standard Schema libraries report.
 
+import { type Container, copyContainers } from "./values.ts";
+
 export interface Issue {
   readonly message: string;
   readonly path?: readonly unknown[] | undefined;
@@ -7,6 +9,8 @@ export interface Issue {
   readonly expected?: unknown;
   /** The issues of each union branch, with paths relative to the union. Only provided by Zod. */
   readonly errors?: unknown;
+  /** The same for Valibot, as one list. */
+  readonly issues?: unknown;
 }
 
 const maxComplaints = 3;
@@ -30,6 +34,15 @@ function pathOf({ path = [] }: Issue): string[] {
   return Array.from(path, (part) => String(typeof part === "object" && part ? (part as { key: unknown }).key : part));
 }
 
+/** Returns the paths of the issues, including those within the branches of unions. */
+export function issuePaths(issues: readonly Issue[], base: readonly string[] = []): string[][] {
+  return Array.from(issues).flatMap((issue) => {
+    const path = [...base, ...pathOf(issue)];
+    const branches = issue.errors ?? issue.issues;
+    return [path, ...(Array.isArray(branches) ? issuePaths(branches.flat(), path) : [])];
+  });
+}
+
 /**
  * Converts strings back to dates and bigints where `issues` show that the schema expects those types, as with
  * `z.date()`.
@@ -48,10 +61,14 @@ export function reviveExpected(
         issue.errors.some((branch) => Array.isArray(branch) && reviveExpected(root, branch, path)) || hasRevived;
     }
     const key = path.pop() as string;
-    const parent = path.reduce(ownMember, root) as Record<string, unknown>;
+    const parent = path.reduce(ownMember, root);
     const revived = revive(ownMember(parent, key), String(issue.expected));
     if (revived !== undefined) {
-      parent[key] = revived;
+      if (Object.isFrozen(parent)) {
+        // A `readonly()` branch of a Zod union freezes even the input that it rejects.
+        root.value = copyContainers(root.value);
+      }
+      (path.reduce(ownMember, root) as Container)[key] = revived;
       hasRevived = true;
     }
   }

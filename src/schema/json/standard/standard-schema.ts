@@ -1,18 +1,20 @@
-import { classOf, isError, isPlain } from "../../lib/cross-realm.ts";
-import { syncResult } from "../../lib/user-callbacks.ts";
-import { type Budget, checkDepth, isStackOverflow } from "../limits.ts";
-import { withoutGeneratedDefaults } from "./standard-defaults.ts";
-import { describeIssues, type Issue, reviveExpected } from "./standard-issues.ts";
+import { classOf, isError, isPlain } from "../../../lib/cross-realm.ts";
+import { syncResult } from "../../../lib/user-callbacks.ts";
+import { type Budget, isStackOverflow } from "../../limits.ts";
+import { describeIssues, type Issue, reviveExpected } from "./issues.ts";
+import { isContainer, mapMembers } from "./values.ts";
 
 /** The result of validating parsed JSON: the value that consumers receive, or a description of the problem. */
-interface Checked {
+export interface Checked {
+  /** The validated JSON, with the dates and bigints that a Standard Schema has restored. */
+  input?: unknown;
   readonly value?: unknown;
   readonly complaint?: string | undefined;
   /** The error thrown by a transform or refinement. */
   readonly cause?: unknown;
 }
 
-/** Validates parsed JSON. Throws a `LimitError` if the value is nested too deeply or `budget` is exhausted. */
+/** Validates parsed JSON. Throws a `LimitError` if `budget` is exhausted. */
 export type Check = (value: unknown, budget: Budget) => Checked;
 
 /**
@@ -30,25 +32,12 @@ export interface StandardSchema<In = unknown, Out = In> {
 }
 
 /** The result of `validate`. */
-interface Result {
+export interface Result {
   readonly value?: unknown;
   readonly issues?: readonly Issue[];
+  /** The error thrown by a transform or refinement. */
+  readonly thrown?: unknown;
 }
-
-interface WithJsonSchema {
-  readonly vendor?: string;
-  readonly jsonSchema?: { input(options: { target: string; libraryOptions?: object | undefined }): object };
-}
-
-/**
- * Conversion options for each library. They make the generated JSON Schema accept any value for types that it cannot
- * express, such as dates. The Standard Schema still validates those values.
- */
-const lenientOptions: Readonly<Record<string, object>> = {
-  zod: { unrepresentable: "any" },
-  valibot: { errorMode: "ignore" },
-  arktype: { fallback: ({ base }: { base: object }) => base },
-};
 
 export function isStandardSchema(schema: unknown): schema is StandardSchema {
   const canValidate = typeof (schema as Partial<StandardSchema> | undefined)?.["~standard"]?.validate === "function";
@@ -61,16 +50,15 @@ function isConvertedToJsonSchema(schema: object): boolean {
   return isPlain(schema) && property?.enumerable === false && property.value?.vendor === "zod" && !("_zod" in schema);
 }
 
-/** Generates a JSON Schema using the schema's library. Returns `undefined` if the library does not support that. */
-export function jsonSchemaOf({ "~standard": standard }: StandardSchema): object | undefined {
-  const { vendor = "", jsonSchema } = standard as WithJsonSchema;
-  const convert = () => jsonSchema?.input({ target: "draft-2020-12", libraryOptions: lenientOptions[vendor] });
-  try {
-    return withoutGeneratedDefaults(convert(), convert()) as object | undefined;
-  } catch (cause) {
-    const message = `cannot convert "schema" to JSON Schema: ${(cause as Error).message}; provide one as "jsonSchema"`;
-    throw new TypeError(message, { cause });
-  }
+interface Converter {
+  readonly jsonSchema?: {
+    input(options: { target: string; libraryOptions: object | undefined }): Record<string, unknown>;
+  };
+}
+
+/** Calls the library's JSON Schema converter. Returns `undefined` if the library has none. */
+export function toJsonSchema(schema: StandardSchema, libraryOptions?: object): Record<string, unknown> | undefined {
+  return (schema["~standard"] as Converter).jsonSchema?.input({ target: "draft-2020-12", libraryOptions });
 }
 
 const asynchronous = '"schema" must not be asynchronous; run asynchronous checks in the handler';
@@ -109,7 +97,7 @@ export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): 
     throw new TypeError(asynchronous);
   }
   return (value, budget) => {
-    if (mayBeRecursive && checkDepth(value) > maxUnmeteredDepth) {
+    if (mayBeRecursive && isDeeperThan(value, maxUnmeteredDepth)) {
       validate(schema, metered(value, budget));
       // Throw if the budget is exhausted, since the library may have caught the `LimitError`.
       budget.spend(0);
@@ -119,16 +107,22 @@ export function standardCheck(schema: StandardSchema, mayBeRecursive: boolean): 
     while (result.issues && reviveExpected(root, result.issues)) {
       result = validate(schema, root.value);
     }
-    if ("thrown" in result) {
-      // Report only the error's name: a message such as "Cannot convert 12,99 to a BigInt" quotes the payload.
-      const name = isError(result.thrown) ? result.thrown.name : "an error";
-      return { complaint: `a transform or refinement threw ${name}`, cause: result.thrown };
-    }
-    return result.issues ? { complaint: describeIssues(result.issues) } : { value: result.value };
+    const output = toOutput(result);
+    output.input = root.value;
+    return output;
   };
 }
 
-function validate(schema: StandardSchema, value: unknown): Result & { thrown?: unknown } {
+function toOutput(result: Result): Checked {
+  if ("thrown" in result) {
+    // Report only the error's name: a message such as "Cannot convert 12,99 to a BigInt" quotes the payload.
+    const name = isError(result.thrown) ? result.thrown.name : "an error";
+    return { complaint: `a transform or refinement threw ${name}`, cause: result.thrown };
+  }
+  return result.issues ? { complaint: describeIssues(result.issues) } : { value: result.value };
+}
+
+export function validate(schema: StandardSchema, value: unknown): Result {
   try {
     const result = syncResult(schema["~standard"].validate(value)) as Result;
     if (!("then" in result)) {
@@ -147,15 +141,34 @@ function validate(schema: StandardSchema, value: unknown): Result & { thrown?: u
   throw new TypeError(asynchronous);
 }
 
-/** Wraps parsed JSON in a proxy that charges `budget` one step for each property read. */
-function metered(value: unknown, budget: Budget): unknown {
-  if (typeof value !== "object" || value === null) {
-    return value;
+/** Whether a schema accepts a value. Returns `false` if the schema throws or is asynchronous. */
+export function accepts(schema: StandardSchema, value: unknown): boolean {
+  try {
+    return "value" in toOutput(validate(schema, value));
+  } catch {
+    return false;
   }
-  return new Proxy(value, {
+}
+
+function isDeeperThan(json: unknown, levels: number): boolean {
+  if (typeof json !== "object" || json === null) {
+    return false;
+  }
+  const members = Array.isArray(json) ? json : Object.values(json);
+  return levels === 0 || members.some((member) => isDeeperThan(member, levels - 1));
+}
+
+/**
+ * Copies parsed JSON into proxies that charge `budget` one step for each property read. Each object has exactly one
+ * proxy, because libraries recognize the objects that they have already validated by identity.
+ */
+function metered(json: unknown, budget: Budget): unknown {
+  const handler: ProxyHandler<Record<PropertyKey, unknown>> = {
     get(target, key) {
       budget.spend(1);
-      return metered(Reflect.get(target, key), budget);
+      return target[key];
     },
-  });
+  };
+  const wrap = (value: unknown): unknown => (isContainer(value) ? new Proxy(mapMembers(value, wrap), handler) : value);
+  return wrap(json);
 }

@@ -1,6 +1,7 @@
-import { classOf, isPlain } from "../../lib/cross-realm.ts";
-import { textWithBigints } from "../../lib/json.ts";
-import { inside, isObject } from "./definition.ts";
+import { classOf, isPlain } from "../../../lib/cross-realm.ts";
+import { textWithBigints } from "../../../lib/json.ts";
+import { inside, isObject } from "../definition.ts";
+import { type Container, memberOf } from "./values.ts";
 
 // Handles the default values of Standard Schemas. A generated default, such as a random ID or the current time, would
 // change the definition on every start and the decoded value on every delivery attempt. Libraries do not mark defaults
@@ -41,10 +42,6 @@ export function withoutGeneratedDefaults(schema: unknown, again: unknown): unkno
   return Object.fromEntries(members);
 }
 
-function memberOf(parent: unknown, key: string | number): unknown {
-  return (parent as Record<string, unknown> | null | undefined)?.[key];
-}
-
 /**
  * Whether a JSON Schema has an optional property. A schema without one has no defaults, so the search for them is
  * skipped.
@@ -57,7 +54,6 @@ export function mayHaveDefaults(schema: unknown): boolean {
   return Object.keys(properties ?? {}).length > (required?.length ?? 0) || Object.values(schema).some(mayHaveDefaults);
 }
 
-type Container = Record<string, unknown>;
 type Path = (string | number)[];
 type OnAdded = (input: Container, output: Container, path: Path, key: string) => void;
 

@@ -1,0 +1,60 @@
+// Edits to one node of a generated JSON Schema, shared by the corrections for each library.
+
+import { astralCharacter } from "./portable-pattern.ts";
+
+export type SchemaNode = Record<string, unknown>;
+
+/** A change that the schema makes to a value before it checks further constraints. */
+export type Normalization = "trim" | "case" | "other";
+
+const annotation = /^(\$schema|\$defs|id|title|description|default|examples|deprecated|readOnly)$/;
+
+/** Replaces the constraints of a node, and keeps its annotations. */
+export function replaceConstraints(node: SchemaNode, constraints: SchemaNode = {}): void {
+  for (const keyword of Object.keys(node).filter((name) => !annotation.test(name))) {
+    delete node[keyword];
+  }
+  for (const keyword of Object.keys(constraints).filter((name) => !annotation.test(name))) {
+    node[keyword] = constraints[keyword];
+  }
+}
+
+/** Reduces a node to the constraints that held `before` a value was normalized, and those that hold either way. */
+export function keepInputConstraints(node: SchemaNode, before: SchemaNode, steps: readonly Normalization[]): void {
+  const { minLength, maxLength } = node;
+  replaceConstraints(node, before);
+  // Trimming never lengthens a string, and changing its case never shortens it.
+  if (minLength && !steps.includes("other")) {
+    node["minLength"] = steps.includes("case") ? (before["minLength"] ?? 1) : minLength;
+  }
+  if (maxLength !== undefined && steps.every((step) => step === "case")) {
+    node["maxLength"] = maxLength;
+  }
+}
+
+/** Corrects `minLength`, which counts code points, for a library that counts an astral character as two. */
+export function allowAstralLength(node: SchemaNode): void {
+  const { minLength } = node;
+  if (typeof minLength === "number" && minLength > 1) {
+    node["minLength"] = Math.ceil(minLength / 2);
+    node["anyOf"] ??= [{ minLength }, { pattern: astralCharacter }];
+  }
+}
+
+/** Removes the properties that may be absent from `required`. */
+export function makeOptional(node: SchemaNode, mayBeAbsent: (key: string) => boolean): void {
+  if (Array.isArray(node["required"])) {
+    node["required"] = node["required"].filter((key) => !mayBeAbsent(key));
+  }
+}
+
+/** Lowers the `minItems` of a tuple whose last items may be absent. */
+export function allowShortTuple<Item>(
+  node: SchemaNode,
+  items: readonly Item[],
+  mayBeAbsent: (item: Item) => boolean,
+): void {
+  if (typeof node["minItems"] === "number" && node["minItems"] <= items.length) {
+    node["minItems"] = Math.min(node["minItems"], items.map(mayBeAbsent).lastIndexOf(false) + 1);
+  }
+}

@@ -1,0 +1,86 @@
+import { type Container, isContainer, isJsonPrimitive, valueAt } from "./values.ts";
+
+/** A date or bigint that JSON carries as a string. */
+interface Conversion {
+  readonly path: string[];
+  readonly original: Date | bigint;
+  readonly text: string;
+}
+
+/** What serializing and parsing a value would return, and the members that this converts. */
+export interface JsonForm {
+  readonly value: unknown;
+  readonly conversions: readonly Conversion[];
+}
+
+const unsupported = Symbol();
+/** A deeper value may be cyclic, which `JSON.stringify` reports. */
+const maxDepth = 100;
+
+/** The fast path for the usual messages. Returns `undefined` for anything but JSON data, valid dates and bigints. */
+export function simpleJsonForm(sent: unknown): JsonForm | undefined {
+  const conversions: Conversion[] = [];
+  const value = copy(sent, [], conversions);
+  return value === unsupported ? undefined : { value, conversions };
+}
+
+/** Whether each converted member is in its place in `output`, either restored or as its string. */
+export function isPreserved({ conversions }: JsonForm, output: unknown): boolean {
+  return conversions.every(({ path, original, text }) => {
+    const member = valueAt(output, path);
+    const areDates = member instanceof Date && original instanceof Date;
+    return areDates ? member.getTime() === original.getTime() : member === original || member === text;
+  });
+}
+
+function copy(value: unknown, path: (string | number)[], conversions: Conversion[]): unknown {
+  if (isJsonPrimitive(value)) {
+    return value;
+  }
+  if (typeof value === "bigint" || value instanceof Date) {
+    // Applications sometimes define `toJSON` for bigints.
+    const text: unknown = "toJSON" in Object(value) ? (value as Date).toJSON() : String(value);
+    if (typeof text !== "string") {
+      return unsupported;
+    }
+    conversions.push({ path: path.map(String), original: value, text });
+    return text;
+  }
+  if (!isContainer(value) || Symbol.asyncIterator in value || path.length > maxDepth) {
+    return unsupported;
+  }
+  return Array.isArray(value) ? copyItems(value, path, conversions) : copyProperties(value, path, conversions);
+}
+
+function copyItems(items: unknown[], path: (string | number)[], conversions: Conversion[]): unknown {
+  const result: unknown[] = [];
+  for (const item of items) {
+    path.push(result.length);
+    const copied = copy(item, path, conversions);
+    path.pop();
+    if (copied === unsupported) {
+      return unsupported;
+    }
+    result.push(copied);
+  }
+  return result;
+}
+
+function copyProperties(object: Container, path: (string | number)[], conversions: Conversion[]): unknown {
+  const result: Container = {};
+  for (const key of Object.keys(object)) {
+    const member = object[key];
+    if (member === undefined) {
+      continue;
+    }
+    path.push(key);
+    const copied = copy(member, path, conversions);
+    path.pop();
+    // Assigning `__proto__` would replace the prototype.
+    if (copied === unsupported || key === "__proto__") {
+      return unsupported;
+    }
+    result[key] = copied;
+  }
+  return result;
+}

@@ -1,0 +1,94 @@
+// Copies and compares the values that are passed to, and returned by, a Standard Schema.
+
+import { classOf, isPlain } from "../../../lib/cross-realm.ts";
+
+export type Container = Record<string, unknown>;
+export type Path = readonly string[];
+
+/** Whether JSON represents the value as an array or object with the same members. */
+export function isContainer(value: unknown): value is Container {
+  return (Array.isArray(value) || isPlain(value)) && typeof (value as Container)["toJSON"] !== "function";
+}
+
+export function isJsonPrimitive(value: unknown): boolean {
+  return typeof value === "string" || typeof value === "boolean" || value === null || Number.isFinite(value);
+}
+
+export function memberOf(parent: unknown, key: string | number): unknown {
+  return (parent as Container | null | undefined)?.[key];
+}
+
+export function valueAt(root: unknown, path: Path): unknown {
+  return path.reduce(memberOf, root);
+}
+
+export function mapMembers(container: object, map: (member: unknown) => unknown): Container {
+  if (Array.isArray(container)) {
+    return [...container].map((item) => map(item)) as unknown as Container;
+  }
+  const copy: Container = { ...container };
+  for (const key of Object.keys(copy)) {
+    copy[key] = map(copy[key]);
+  }
+  return copy;
+}
+
+/** Copies the arrays and plain objects of a value. */
+export function copyContainers(value: unknown): unknown {
+  return isContainer(value) ? mapMembers(value, copyContainers) : value;
+}
+
+/** Returns the paths at which two values differ. A missing property equals an `undefined` one. */
+export function differences(first: unknown, second: unknown): Path[] {
+  const found: Path[] = [];
+  const path: string[] = [];
+  // A transform may return a cyclic value.
+  const ancestors: unknown[] = [];
+
+  function compare(a: unknown, b: unknown): void {
+    if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) {
+      if (a !== b && !Object.is(a, b)) {
+        found.push([...path]);
+      }
+    } else if (isContainer(a) && isContainer(b) && Array.isArray(a) === Array.isArray(b)) {
+      compareMembers(a as Container, b as Container);
+    } else if (classOf(a) !== classOf(b) || !hasSameState(a, b)) {
+      found.push([...path]);
+    } else if (!("toJSON" in a)) {
+      compareMembers(a as Container, b as Container);
+    }
+  }
+
+  function compareMembers(a: Container, b: Container): void {
+    if (ancestors.includes(a)) {
+      return;
+    }
+    ancestors.push(a);
+    for (const key in a) {
+      if (a[key] !== b[key]) {
+        path.push(key);
+        compare(a[key], b[key]);
+        path.pop();
+      }
+    }
+    for (const key in b) {
+      if (!(key in a) && b[key] !== undefined) {
+        found.push([...path, key]);
+      }
+    }
+    ancestors.pop();
+  }
+
+  compare(first, second);
+  return found;
+}
+
+/** Compares what two instances of a class hold outside of their properties. */
+function hasSameState(a: object, b: object): boolean {
+  if (classOf(a) === "Date") {
+    return Object.is((a as Date).getTime(), (b as Date).getTime());
+  }
+  const stateOf = (instance: { toJSON?: unknown }) =>
+    typeof instance.toJSON === "function" ? instance.toJSON() : null;
+  return differences(stateOf(a), stateOf(b)).length === 0;
+}
