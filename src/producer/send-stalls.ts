@@ -18,7 +18,7 @@ export interface Destination {
 /** A period in which calls to a destination have failed or waited, and none got a response. */
 interface Silence {
   readonly topic: string;
-  readonly since: number;
+  since: number;
   /** The time until which the silence is reported as a stall. */
   stalledUntil: number;
   cause: DanubeError | undefined;
@@ -159,7 +159,8 @@ export class SendStalls implements ConditionSource {
   }
 
   #extend(name: string, topic: string, waitedMs: number, cause: DanubeError | undefined): void {
-    const silence: Silence = this.#current(name) ?? { topic, since: now() - waitedMs, stalledUntil: 0, cause };
+    const silence: Silence = this.#current(name) ?? { topic, since: now(), stalledUntil: 0, cause };
+    silence.since = Math.min(silence.since, now() - waitedMs);
     silence.expiresAt = undefined;
     silence.cause = cause ?? silence.cause;
     setNewest(this.#silences, name, silence, maxSilences);
