@@ -32,7 +32,8 @@ export class LagStopsSubscription implements Rule {
 
   onMessage({ options }: SessionView, message: DeliveredMessage): undefined {
     const offset = offsetOf(message);
-    this.#first ??= offset;
+    // Other replicas of a shared subscription may have received most of the backlog.
+    this.#first ??= options.type === "shared" ? 0 : offset;
     if (options.type === "key-shared" && offset > this.#highest) {
       this.#first = this.#startOfBacklog(offset, message.publishTime);
     }
