@@ -13,8 +13,8 @@ export type StreamEnd =
   /** The broker ended the stream, because another consumer took over or the topic is moving. */
   | { why: "ended" }
   | { why: "failed"; reason: unknown }
-  /** The broker no longer recognizes the consumer. */
-  | { why: "moved" }
+  /** The broker no longer recognizes the consumer. `mayBeProbe` is set if a standby's probe would look the same. */
+  | { why: "moved"; mayBeProbe?: boolean }
   /** The same consumer should open a new stream. `after` marks a suspension, which `flush` does not wait for. */
   | { why: "renew"; after?: AbortSignal }
   /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */

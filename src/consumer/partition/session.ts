@@ -234,7 +234,7 @@ export class Session implements PartitionConsumer, SessionView {
     const kept = this.#kept as ConsumerStream;
     const isAlive = await this.isAlive(kept);
     if (isAlive === false) {
-      kept.end({ why: "moved" });
+      kept.end({ why: "moved", mayBeProbe: !this.options.isNameUnique });
     } else if (isAlive && !kept.result && kept.call?.isLeftBehind()) {
       this.renew();
     }
@@ -369,9 +369,8 @@ export class Session implements PartitionConsumer, SessionView {
   #follow(before: ConsumerStream, next: Sequel, signal: AbortSignal): ConsumerStream | Promise<ConsumerStream> {
     signal.throwIfAborted();
     if (next === "moved") {
-      const moved = new CallFailure("refused", `${before.owner.target.url} no longer serves the topic`);
       const silence = this.driver.failoverOf(before.owner) ?? this.#silence?.current()?.failure;
-      const reason = before.result?.why === "failed" ? before.result.reason : (silence ?? moved);
+      const reason = before.result?.why === "failed" ? before.result.reason : (silence ?? notServed(before.owner));
       const { error } = judgeConsumer("ReceiveMessages", reason, this.options.topicName);
       this.onRetry(error);
       this.driver.forgetOwner(before.owner, error);
@@ -382,7 +381,7 @@ export class Session implements PartitionConsumer, SessionView {
   /** Returns the consumer's next stream, `"subscribe"` to resubscribe, or `"moved"` to look up the owner first. */
   async #atSameOwner(before: ConsumerStream, end: StreamEnd, signal: AbortSignal): Promise<Sequel> {
     if (end.why === "moved") {
-      return "moved";
+      return end.mayBeProbe && (await this.#isStillOwner(before.owner, signal)) ? "subscribe" : "moved";
     }
     if (end.why === "resubscribe") {
       await Promise.all([sleep(endedMs, signal), end.after && untilAborted(end.after, signal)]);
@@ -403,6 +402,12 @@ export class Session implements PartitionConsumer, SessionView {
     // notified.
     const again = isKnown && (await contest.take(onceSettled(this)));
     return again || ((await this.driver.isOwner(before.owner, signal).catch(() => false)) ? "subscribe" : "moved");
+  }
+
+  /** On a slow link, a health check can show a standby's probe before the end of the stream arrives. */
+  #isStillOwner(owner: Owner, signal: AbortSignal): Promise<boolean> {
+    this.driver.forgetOwner(owner, judgeConsumer("ReceiveMessages", notServed(owner), this.options.topicName).error);
+    return this.driver.isOwner(owner, signal).catch(() => false);
   }
 
   /** Opens a new stream for a consumer whose stream this session has ended. */
@@ -435,6 +440,10 @@ export class Session implements PartitionConsumer, SessionView {
       },
     };
   }
+}
+
+function notServed({ target }: Owner): CallFailure {
+  return new CallFailure("refused", `${target.url} no longer serves the topic`);
 }
 
 type Sequel = ConsumerStream | "subscribe" | "moved";

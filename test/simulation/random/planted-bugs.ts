@@ -52,7 +52,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "moved-stream-is-kept": {
     file: "consumer/partition/session.ts",
-    original: 'kept.end({ why: "moved" });',
+    original: 'kept.end({ why: "moved", mayBeProbe: !this.options.isNameUnique });',
     replacement: "",
   },
   "handled-ids-are-not-recorded": {
