@@ -48,6 +48,7 @@ export interface WarningEvent {
     | "SCHEMA_DIFFERS"
     | "SCHEMA_BREAKS"
     | "FIELD_LEFT_OUT"
+    | "DATE_AMBIGUOUS"
     | "MESSAGE_INVALID"
     | "RETENTION_IGNORED"
     | "CACHE_FAILED"
@@ -282,6 +283,7 @@ const advice: ReadonlySet<WarningEvent["code"]> = new Set([
   "BROKER_SILENT",
   "CLOSE_WAITS",
   "CONCURRENCY_UNUSED",
+  "DATE_AMBIGUOUS",
   "DEAD_LETTER_NAME",
   "FIELD_LEFT_OUT",
   "FROM_IGNORED",

@@ -104,6 +104,12 @@ const options = {
     help: "print control characters unchanged (default: escape them, as in \\x1b, if the output is a terminal)",
   },
   schema: { type: "string", value: "SCHEMA", help: "decode payloads with one of these schemas:", forms: schemaForms },
+  "avro-decimals": {
+    type: "string",
+    value: "FORM",
+    help: 'how --schema prints Avro decimals: as in Avro JSON, or as exact strings such as "12.30" (default: bytes)',
+    choices: ["bytes", "string"],
+  },
   "protobuf-message": protobufMessageOption,
   quiet: { type: "boolean", short: "q", help: "print only errors and warnings to standard error" },
   ...ownPortOption,
@@ -136,6 +142,9 @@ async function run(values: ConsumeValues, [topic = ""]: string[]): Promise<numbe
   }
   if (values.output === "jsonl" && (json || (values.format ?? values.delimiter) !== undefined)) {
     throw new UsageError("--output jsonl cannot be used with --json, --format or --delimiter");
+  }
+  if (values["avro-decimals"] !== undefined && !/^(topic|avro)/.test(values.schema ?? "")) {
+    throw new UsageError("--avro-decimals requires --schema topic or --schema avro:SUBJECT");
   }
   const limit = wholeNumber("count", values.count, 1) ?? (wholeNumber("limit", values.limit, 0) || undefined);
   const least = values["require-count"] ? limit : 0;

@@ -1,12 +1,13 @@
 import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { isBytes } from "../../lib/cross-realm.ts";
-import { type AvroEncoding, avro } from "../../schema/avro/avro.ts";
+import { type AvroEncoding, type AvroOptions, avro } from "../../schema/avro/avro.ts";
 import { isContainer } from "../../schema/avro/container.ts";
 import { decimalText, mayBeDecimalBytes } from "../../schema/avro/logical.ts";
 import { NamedLogicalType, writerOf } from "../../schema/avro/types.ts";
 import { parseExact } from "../../schema/long-numbers.ts";
 import type { PayloadDecoder } from "../../schema/schema.ts";
+import { plainJsonDetector } from "./avro-json-style.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -18,15 +19,23 @@ type Decode = (data: Uint8Array) => unknown;
  * Messages do not declare their encoding, so it is detected from the payload. Container files start with `Obj`, and
  * in practice a binary Avro record is never valid JSON.
  */
-export function avroText(subject: string, definition: string): PayloadDecoder<string> {
-  const as = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding });
+export function avroText(
+  subject: string,
+  definition: string,
+  decimals?: AvroOptions["decimals"],
+): PayloadDecoder<string> {
+  const as = (encoding: AvroEncoding) => avro(subject, { schema: definition, encoding, decimals });
   const datum = as("datum");
   const container = as("container");
   const json = as("json");
   const { type } = writerOf(parseExact(definition));
   const writtenWith = (written: string) => datum.decodeWith?.(written) as Decode;
   const plainJson = as("plain-json");
+  const isPlainJson = definition.includes('"decimal"') ? plainJsonDetector(type) : undefined;
   const ofJson: Decode = (data) => {
+    if (isPlainJson?.(JSON.parse(utf8.decode(data)))) {
+      return plainJson.decode?.(data);
+    }
     try {
       return json.decode?.(data);
     } catch {

@@ -2,6 +2,7 @@ import type { Danube } from "../../entries/main.ts";
 import { DanubeError } from "../../errors.ts";
 import { parseJson } from "../../lib/json.ts";
 import type { RegisteredSchema } from "../../registry/schemas.ts";
+import type { AvroOptions } from "../../schema/avro/avro.ts";
 import { double, int64 } from "../../schema/plain.ts";
 import type { PayloadDecoder, Schema } from "../../schema/schema.ts";
 import { self } from "../called.ts";
@@ -42,21 +43,19 @@ export function isText(data: Payload): string | undefined {
 /** The options that control decoding. */
 export interface Asked {
   schema?: string | undefined;
+  "avro-decimals"?: AvroOptions["decimals"];
   "protobuf-message"?: string | undefined;
 }
 
 /** Returns the decoder that `--schema` selects. Without that option, payloads are not decoded. */
-export async function decodingOf(
-  { schema: given, "protobuf-message": message }: Asked,
-  topic: string,
-  danube: Danube,
-): Promise<Decoding> {
+export async function decodingOf(options: Asked, topic: string, danube: Danube): Promise<Decoding> {
+  const { schema: given } = options;
   if (given === undefined) {
     return asItIs;
   }
   const [name = "", subject = ""] = given.split(/:(.*)/s);
   if (name === "topic" && subject === "") {
-    return ofTopic(topic, danube, message);
+    return ofTopic(topic, danube, options);
   }
   const kind = lineKindNamed(name);
   if ((kind === "avro" || kind === "protobuf") && subject !== "") {
@@ -64,7 +63,7 @@ export async function decodingOf(
     if (found.type !== kind) {
       throw new DanubeError("SCHEMA_MISMATCH", `subject ${subject} is registered as ${found.type}, expected ${kind}`);
     }
-    return byDefinition[kind](found, message);
+    return byDefinition[kind](found, options);
   }
   return plainly(kind) ?? wrong(given);
 }
@@ -73,7 +72,7 @@ function wrong(given: string): never {
   throw new UsageError(`--schema must be one of ${Object.keys(schemaForms).join(", ")}, not ${JSON.stringify(given)}`);
 }
 
-async function ofTopic(topic: string, danube: Danube, message: string | undefined): Promise<Decoding> {
+async function ofTopic(topic: string, danube: Danube, options: Asked): Promise<Decoding> {
   const schema = await danube.schemas.ofTopic(topic);
   if (!schema) {
     throw new DanubeError("SCHEMA_NOT_FOUND", `${topic} has no schema; run \`${self} schema attach\` to attach one`);
@@ -82,7 +81,7 @@ async function ofTopic(topic: string, danube: Danube, message: string | undefine
   switch (type) {
     case "avro":
     case "protobuf":
-      return byDefinition[type](schema, message);
+      return byDefinition[type](schema, options);
     case "json_schema":
       return plainly("json") as Decoding;
     case "number":
@@ -121,13 +120,13 @@ function jsonText(data: Uint8Array): string {
 type Defined = Pick<RegisteredSchema, "subject" | "definition">;
 
 const byDefinition = {
-  async avro({ subject, definition }: Defined): Promise<Decoding> {
+  async avro({ subject, definition }: Defined, options: Asked): Promise<Decoding> {
     const { avroText } = await withPackage("avsc", "Avro requires", () => import("./avro-text.ts"));
-    return { schema: avroText(subject, definition), isJson: true };
+    return { schema: avroText(subject, definition, options["avro-decimals"]), isJson: true };
   },
-  async protobuf({ subject, definition }: Defined, message: string | undefined): Promise<Decoding> {
+  async protobuf({ subject, definition }: Defined, options: Asked): Promise<Decoding> {
     const { protobufJson } = await import("../protobuf-json.ts");
-    const { decode } = await protobufJson(definition, message);
+    const { decode } = await protobufJson(definition, options["protobuf-message"]);
     return { schema: { subject, definition, decode }, isJson: true };
   },
 };

@@ -14,6 +14,19 @@ export interface AvroOfJson {
  * with its branch name, as in `{"string": "x"}`. Bytes are written as strings with one code point (0 to 255) per byte.
  * This module is loaded on demand, so that `avsc` is required only for Avro.
  */
-export function avroOfJson(subject: string, options: AvroOptions & { schema: string }): AvroOfJson {
-  return { schema: avro(subject, options), fromJson: (text, origin) => new JsonValue(text, origin) };
+export function avroOfJson(
+  subject: string,
+  options: AvroOptions & { schema: string },
+  warn?: (text: string) => void,
+): AvroOfJson {
+  const reported = new Set<string>();
+  function onDecimalBytes(field: string): void {
+    if (!reported.has(field)) {
+      reported.add(field);
+      warn?.(
+        `${field} is a decimal, but has a string that is not a number; its characters are read as the bytes of an amount, as in Avro's JSON encoding. Write amounts as digits, such as "12.30"`,
+      );
+    }
+  }
+  return { schema: avro(subject, options), fromJson: (text, origin) => new JsonValue(text, origin, onDecimalBytes) };
 }

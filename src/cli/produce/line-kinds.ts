@@ -55,13 +55,13 @@ export const lineKinds: Record<string, (wanted: Wanted) => LineSchema | Promise<
       return unchecked((error as Error).message);
     }
   },
-  async avro({ subject, options, definition, encoding = "container", strict, found, isDump }) {
+  async avro({ subject, options, definition, encoding = "container", strict, found, isDump, say }) {
     const source =
       definition === undefined
         ? asRegistered(found ?? unknown("avro", subject), "avro")
         : { ...options, schema: definition };
     const { avroOfJson } = await withPackage("avsc", "--schema avro:SUBJECT requires", () => import("./avro-lines.ts"));
-    const { schema, fromJson } = avroOfJson(subject, { ...source, encoding, strict });
+    const { schema, fromJson } = avroOfJson(subject, { ...source, encoding, strict }, say);
     return ofLines(schema, (line) => jsonIn(line, (text) => fromJson(text, isDump ? "dump" : "any")));
   },
   async protobuf({ subject, options, definition, message, found }) {

@@ -7,6 +7,7 @@ import { parseExact } from "../long-numbers.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions, type Warn } from "../schema.ts";
 import { Buffer } from "./buffer.ts";
 import { avroContainers } from "./container.ts";
+import { withDecimalStrings } from "./decimal-strings.ts";
 import { avroFaults } from "./evolution.ts";
 import { fromText, toText } from "./json.ts";
 import { decoderOf as decoderOfWritten } from "./reading.ts";
@@ -48,6 +49,11 @@ export interface AvroOptions extends SchemaOptions {
    * emits a `FIELD_LEFT_OUT` warning. Default: `false`.
    */
   strict?: boolean | undefined;
+  /**
+   * How decimals are decoded: as the `"bytes"` of the unscaled integer, or as an exact `"string"` such as `"12.30"`.
+   * `send` accepts both forms regardless of this option. Default: `"bytes"`.
+   */
+  decimals?: "bytes" | "string" | undefined;
 }
 
 /**
@@ -62,12 +68,13 @@ export interface AvroOptions extends SchemaOptions {
  *   the first branch that accepts the value is used. To select a branch by name, wrap the value, as in `{ long: 5 }`.
  *   An omitted field becomes `null` if the union allows it.
  * - `date`, `timestamp-millis`, `timestamp-micros`, `timestamp-nanos` and the local timestamp types: a `Date`, an ISO
- *   8601 string or the underlying number.
+ *   8601 string or the underlying number. For `date` and the local timestamp types, a `Date` is read in UTC. If it is
+ *   not midnight UTC and its local day differs, the client emits a `DATE_AMBIGUOUS` warning.
  * - `decimal`: a number, a bigint, a string of digits or the underlying bytes.
  * - `uuid`: a string.
  *
  * `decode` returns logical types as their underlying numbers, bytes or strings. It returns a `long` as a number if the
- * value is a safe integer, and otherwise as a bigint.
+ * value is a safe integer, and otherwise as a bigint. To decode decimals as strings, set {@link AvroOptions.decimals}.
  *
  * `send` rejects with `SCHEMA_REJECTED` if a value does not match the schema.
  *
@@ -89,15 +96,18 @@ export interface AvroOptions extends SchemaOptions {
  * ```
  */
 export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Schema<T> {
-  const { schema: own, references, encoding, strict = false, ...options } = avroOptions ?? {};
-  checkSchemaArguments(subject, options, ["schema", "references", "encoding", "strict"]);
+  const { schema: own, references, encoding, strict = false, decimals = "bytes", ...options } = avroOptions ?? {};
+  checkSchemaArguments(subject, options, ["schema", "references", "encoding", "strict", "decimals"]);
   checkOneOf("encoding", encoding, ["datum", "container", "json", "plain-json"]);
   checkBoolean("strict", strict);
+  checkOneOf("decimals", decimals, ["bytes", "string"]);
   const whole = references && bundleAvro(typeof own === "string" ? JSON.parse(own) : own, () => references);
   const schema = whole ? JSON.stringify(whole) : own;
-  const { writer, reader } = typesOf(schema);
+  const { writer, reader } = typesOf(schema, decimals === "string");
   const definition = typeof schema === "string" ? schema : JSON.stringify(schema);
   const decode = encodings[encoding].decoderOf(reader, definition, writer);
+  const { type, scales } = reader;
+  const output = (value: unknown): T => (scales?.size ? withDecimalStrings(type, value, scales) : value) as T;
 
   return {
     subject,
@@ -109,22 +119,30 @@ export function avro<T = unknown>(subject: string, avroOptions: AvroOptions): Sc
     warning,
     encode(given) {
       try {
-        const { value, unknown } = writable(writer, given, strict);
+        const { value, unknown, ambiguities } = writable(writer, given, strict);
         for (const field of unknown) {
           leftOut(subject, field);
         }
-        return encodings[encoding].encode(writer.type, definition, value);
+        const data = encodings[encoding].encode(writer.type, definition, value);
+        for (const { kind, field } of ambiguities) {
+          if (kind === "local-day") {
+            warnOfLocalDay(subject, field);
+          } else {
+            (given as JsonValue).onDecimalBytes?.(field);
+          }
+        }
+        return data;
       } catch (cause) {
         throw isStackOverflow(cause)
           ? rejected(subject, stackLimit)
           : rejected(subject, (cause as Error).message, cause);
       }
     },
-    decode: (data) => decode(data) as T,
+    decode: (data) => output(decode(data)),
     ...(encoding === "datum" && {
       decodeWith(written: string) {
         const read = decoderOfWritten(reader, written);
-        return (data: Uint8Array) => read(asBuffer(data)) as T;
+        return (data: Uint8Array) => output(read(asBuffer(data)));
       },
     }),
   };
@@ -138,6 +156,13 @@ function leftOut(subject: string, { record, field }: UnknownField): void {
   warn?.(
     "FIELD_LEFT_OUT",
     `unknown field ${name} omitted from ${record} (schema ${subject}); set the strict option to reject unknown fields`,
+  );
+}
+
+function warnOfLocalDay(subject: string, field: string): void {
+  warn?.(
+    "DATE_AMBIGUOUS",
+    `${field} (schema ${subject}) is a Date whose local day differs from its UTC day, and is encoded in UTC; pass an ISO 8601 string without a time zone to specify the day`,
   );
 }
 
@@ -237,10 +262,10 @@ function asBuffer(data: Uint8Array): Buffer {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }
 
-function typesOf(schema: object | string): { writer: Writer; reader: AvroType } {
+function typesOf(schema: object | string, hasDecimalStrings: boolean): { writer: Writer; reader: AvroType } {
   try {
     const json: unknown = typeof schema === "string" ? parseExact(schema) : schema;
-    return { writer: writerOf(json), reader: readerOf(json) };
+    return { writer: writerOf(json), reader: readerOf(json, hasDecimalStrings) };
   } catch (cause) {
     throw withDetails(new TypeError(`"schema" is not a valid Avro schema: ${(cause as Error).message}`, { cause }), {
       options: ["schema"],

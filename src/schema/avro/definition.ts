@@ -19,6 +19,8 @@ interface ForAvsc {
   readonly plain: avsc.Schema;
   /** The defaults that avsc rejects, by field definition. */
   readonly others: ReadonlyMap<unknown, unknown>;
+  /** The scales of decimals, by type definition. */
+  readonly scales: ReadonlyMap<unknown, number>;
 }
 
 /** The logical types whose values are converted, with their allowed underlying types. */
@@ -34,6 +36,7 @@ export const logicalNames: readonly string[] = Object.keys(logicalTypes);
 /** Returns a copy of the schema in a form that avsc accepts. If `logical` is set, valid logical types are kept. */
 export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
   const others = new Map<unknown, unknown>();
+  const scales = new Map<unknown, number>();
   const copy = (definition: unknown): unknown => {
     if (Array.isArray(definition)) {
       return definition.map(copy);
@@ -51,13 +54,13 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
       return type;
     }
     // Avro readers ignore unknown and invalid logical types.
-    const isKnown = logical && Object.hasOwn(logicalTypes, String(named));
-    const logicalType = isKnown && logicalTypes[String(named)]?.includes(String(type)) ? named : undefined;
+    const isValid = Object.hasOwn(logicalTypes, String(named)) && logicalTypes[String(named)]?.includes(String(type));
+    const logicalType = logical && isValid ? named : undefined;
     if (type === "long" && logicalType === undefined) {
       // avsc only uses the custom long type if it is referenced by its bare name.
       return type;
     }
-    return {
+    const copied = {
       ...rest,
       ...(logicalType !== undefined && { logicalType }),
       type,
@@ -65,6 +68,11 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
       ...(values !== undefined && { values: copy(values) }),
       ...(fields !== undefined && { fields: Array.isArray(fields) ? fields.map(copyField) : fields }),
     };
+    const scale = Number(rest.scale ?? 0);
+    if (isValid && named === "decimal" && Number.isInteger(scale) && scale >= 0) {
+      scales.set(copied, scale);
+    }
+    return copied;
   };
   const copyField = (field: AvroDefinition & { default?: unknown }): unknown => {
     const { type, default: initial, ...rest } = Object(field) as typeof field;
@@ -81,7 +89,7 @@ export function forAvsc(schema: unknown, logical: boolean): ForAvsc {
     }
     return copied;
   };
-  return { plain: copy(schema) as avsc.Schema, others };
+  return { plain: copy(schema) as avsc.Schema, others, scales };
 }
 
 /** Moves a logical type from the enclosing field or type into the nested type. */
@@ -131,11 +139,13 @@ export type Defaults = ReadonlyMap<avsc.types.Field, () => unknown>;
  */
 export function otherDefaults(type: avsc.Type, { plain, others }: ForAvsc): Defaults {
   const defaults = new Map<avsc.types.Field, () => unknown>();
-  eachField(type, plain, (field, definition) => {
-    if (others.has(definition)) {
-      const make = () => branchValue(field.type as avsc.types.WrappedUnionType, others.get(definition));
-      make();
-      defaults.set(field, make);
+  eachType(type, plain, (record, { fields = [] }) => {
+    for (const [i, field] of fieldsOf(record).entries()) {
+      if (others.has(fields[i])) {
+        const make = () => branchValue(field.type as avsc.types.WrappedUnionType, others.get(fields[i]));
+        make();
+        defaults.set(field, make);
+      }
     }
   });
   return defaults;
@@ -154,29 +164,48 @@ function branchValue(union: avsc.types.WrappedUnionType, initial: unknown): unkn
   throw new Error(`incompatible field default ${typeof initial === "bigint" ? initial : JSON.stringify(initial)}`);
 }
 
-/** Visits every field once, with its definition. */
-function eachField(
+/** The scale of each `bytes` or `fixed` type that is a decimal. */
+export type DecimalScales = ReadonlyMap<avsc.Type, number>;
+
+/** Finds the decimals of a schema. `type` must be built from the copy that {@link forAvsc} returns. */
+export function decimalScales(type: avsc.Type, { plain, scales }: ForAvsc): DecimalScales {
+  const byType = new Map<avsc.Type, number>();
+  eachType(type, plain, (inner, definition) => {
+    const scale = scales.get(definition);
+    if (scale !== undefined) {
+      byType.set(inner, scale);
+    }
+  });
+  return byType;
+}
+
+function fieldsOf(type: avsc.Type): readonly avsc.types.Field[] {
+  return (type as Partial<avsc.types.RecordType>).fields ?? [];
+}
+
+/** Visits every type that is defined by more than a name once, with its definition. */
+function eachType(
   type: avsc.Type,
   schema: unknown,
-  tell: (field: avsc.types.Field, definition: unknown) => void,
+  visit: (type: avsc.Type, definition: AvroDefinition) => void,
 ): void {
   if (typeof schema !== "object" || schema === null) {
     return;
   }
+  visit(type, schema);
   const { fields = [], items, values } = schema as AvroDefinition;
   const { typeName } = type;
   if (typeName.startsWith("union:")) {
     for (const [i, branch] of (type as avsc.types.WrappedUnionType).types.entries()) {
-      eachField(branch, (schema as unknown[])[i], tell);
+      eachType(branch, (schema as unknown[])[i], visit);
     }
   } else if (typeName === "array") {
-    eachField((type as avsc.types.ArrayType).itemsType, items, tell);
+    eachType((type as avsc.types.ArrayType).itemsType, items, visit);
   } else if (typeName === "map") {
-    eachField((type as avsc.types.MapType).valuesType, values, tell);
-  } else if (typeName === "record" || typeName === "error") {
-    for (const [i, field] of (type as avsc.types.RecordType).fields.entries()) {
-      tell(field, fields[i]);
-      eachField(field.type, fields[i]?.type, tell);
+    eachType((type as avsc.types.MapType).valuesType, values, visit);
+  } else {
+    for (const [i, field] of fieldsOf(type).entries()) {
+      eachType(field.type, fields[i]?.type, visit);
     }
   }
 }

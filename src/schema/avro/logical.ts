@@ -1,4 +1,5 @@
 import avsc from "avsc";
+import { kindOf } from "../../lib/check.ts";
 import { classOf } from "../../lib/cross-realm.ts";
 import { LongNumber } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
@@ -25,7 +26,7 @@ export function logicalValue(type: NamedLogicalType, given: unknown): unknown {
   if (nanos === undefined) {
     return given;
   }
-  const unit = units[logicalType.replace(/^.*-/, "")] as bigint;
+  const unit = unitOf(logicalType);
   const rest = ((nanos % unit) + unit) % unit;
   if (typeof given === "string" && rest !== 0n) {
     return given;
@@ -43,6 +44,45 @@ export function isInexact({ attributes: { logicalType } }: NamedLogicalType, giv
     return logicalType !== "decimal" && logicalType !== "uuid";
   }
   return logicalType === "date" && (nanosOfDate(given) ?? 0n) % (units["date"] as bigint) !== 0n;
+}
+
+const msPerDay = 86_400_000;
+
+/**
+ * Whether a `Date` for a type without a time zone falls on another day locally than in UTC. Midnight UTC is exempt,
+ * because that is how JavaScript parses a date without a time.
+ */
+export function isOtherLocalDay({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
+  if (typeof given !== "object" || !(logicalType === "date" || logicalType.startsWith("local"))) {
+    return false;
+  }
+  const date = given as Date;
+  return classOf(date) === "Date" && date.getTime() % msPerDay !== 0 && date.getDate() !== date.getUTCDate();
+}
+
+/** Describes what is wrong with a value that a logical type has rejected, without revealing the value. */
+export function describeRejected({ attributes: { logicalType } }: NamedLogicalType, given: unknown): string {
+  if (classOf(given) === "Date") {
+    return nanosOfDate(given) === undefined ? "an invalid Date" : "a Date that this type cannot represent";
+  }
+  const isTime = logicalType !== "decimal" && logicalType !== "uuid";
+  const [, day, time, , zone] = (isTime && typeof given === "string" && iso.exec(given)) || [];
+  if (day === undefined) {
+    return given instanceof LongNumber ? "number" : kindOf(given);
+  }
+  if ((logicalType === "date") !== (time === undefined)) {
+    return `a date ${time ? "with" : "without"} a time of day`;
+  }
+  if (time && logicalType.startsWith("local") !== !zone) {
+    return `a time ${zone ? "with" : "without"} a time zone`;
+  }
+  const nanos = nanosOfText(logicalType, given as string);
+  if (nanos === undefined) {
+    return "a date or time that does not exist";
+  }
+  return nanos % unitOf(logicalType) === 0n
+    ? "a time that is out of range"
+    : `a time with more fractional digits than ${logicalType} can store`;
 }
 
 /** Describes the accepted values of a logical type, for error messages. */
@@ -70,6 +110,10 @@ const units: Readonly<Record<string, bigint>> = {
   nanos: 1n,
 };
 
+function unitOf(logicalType: string): bigint {
+  return units[logicalType.replace(/^.*-/, "")] as bigint;
+}
+
 function nanosOfDate(given: unknown): bigint | undefined {
   const ms = classOf(given) === "Date" ? (given as Date).getTime() : Number.NaN;
   return Number.isNaN(ms) ? undefined : BigInt(ms) * 1_000_000n;
@@ -94,6 +138,13 @@ function nanosOfText(logicalType: string, given: string): bigint | undefined {
 /** Maximum number of digits in a decimal. Keeps `"1e999999999"` from expanding into that many zeros. */
 const maxDigits = 1_000;
 
+const numeral = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
+
+/** Whether a string is a number. Such a string is never read as the bytes of a decimal. */
+export function isNumeral(text: string): boolean {
+  return numeral.test(text);
+}
+
 /** Encodes the unscaled value as a big-endian two's complement integer. */
 function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown {
   const text =
@@ -102,8 +153,7 @@ function decimal(type: NamedLogicalType, given: unknown, scale: number): unknown
       : ["number", "bigint", "string"].includes(typeof given)
         ? String(given)
         : "";
-  const [, sign = "", whole = "", fraction = "", exponent = "0"] =
-    /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
+  const [, sign = "", whole = "", fraction = "", exponent = "0"] = numeral.exec(text) ?? [];
   // The value consists of the digits in `digits`, the last `places` of which follow the decimal point.
   const digits = `${whole}${fraction}`.replace(/(?<!0)0+$/, "");
   const places = fraction.length - (`${whole}${fraction}`.length - digits.length) - Number(exponent);
@@ -138,7 +188,7 @@ export function decimalText(bytes: Uint8Array, scale: number = 0): string {
   return `${value < 0n ? "-" : ""}${whole}${scale > 0 ? `.${digits.slice(-scale)}` : ""}`;
 }
 
-/** Matches human-written amounts and placeholders. */
+/** Matches common amounts and placeholders. No list can be complete, so all other strings cause a warning. */
 const writtenByPeople =
   /^(?:[-+(]?[$£¥]?[-+ ]?[\d.,' ]*\d(?:e[-+]?\d+)?[ ]?(?:[-%)$£¥]|[a-z]{3})?|#?n\/a|null|none|nan|)$/i;
 

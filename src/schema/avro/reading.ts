@@ -3,6 +3,8 @@ import { maxDepth, tooDeep } from "../limits.ts";
 import { parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
+import { ScaledDecimal } from "./decimal-strings.ts";
+import type { DecimalScales } from "./definition.ts";
 import { type AvroType, defaultOf, Misfit, placed, writtenType } from "./types.ts";
 
 // Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements schema resolution,
@@ -17,7 +19,8 @@ type Read = (from: AvroCursor) => unknown;
 
 /** Creates a decoder that reads data written with the definition `written` and resolves it to the reader's schema. */
 export function decoderOf(reader: AvroType, written: string): (data: Buffer) => unknown {
-  const read = createReadings(reader)(reader.type, writtenType(parseExact(written)));
+  const writer = writtenType(parseExact(written));
+  const read = createReadings(reader, writer.scales)(reader.type, writer.type);
   return (data) => {
     const from = new AvroCursor(data);
     const value = read(from);
@@ -29,7 +32,7 @@ export function decoderOf(reader: AvroType, written: string): (data: Buffer) => 
 }
 
 /** Compiles and caches a read function for each pair of reader and writer type. */
-function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) => Read {
+function createReadings(reader: AvroType, writtenScales: DecimalScales): (type: avsc.Type, writer: avsc.Type) => Read {
   const known = new Map<avsc.Type, Map<avsc.Type, Read>>();
 
   function readingOf(type: avsc.Type, writer: avsc.Type): Read {
@@ -67,9 +70,31 @@ function createReadings(reader: AvroType): (type: avsc.Type, writer: avsc.Type) 
     if (type instanceof MapType && writer instanceof MapType) {
       return mapReading(readingOf(type.valuesType, writer.valuesType));
     }
+    if (reader.scales?.has(type)) {
+      return decimalReading(type, writer);
+    }
     return type instanceof RecordType && writer instanceof RecordType
       ? recordReading(type, writer)
       : scalarReading(type, writer);
+  }
+
+  /** Reads a decimal that will be formatted. Only the writer's scale gives its bytes the value that was sent. */
+  function decimalReading(type: avsc.Type, writer: avsc.Type): Read {
+    if (writer.typeName === "string") {
+      return () => {
+        throw new Misfit([], "must be a decimal, but was written as string");
+      };
+    }
+    const read = scalarReading(type, writer);
+    const scale = writtenScales.get(writer);
+    if (scale === undefined || scale === reader.scales?.get(type)) {
+      return read;
+    }
+    return (from) => {
+      // The scale comes from the message, and determines the length of the string.
+      from.values.spend(scale);
+      return new ScaledDecimal(read(from) as Buffer, scale);
+    };
   }
 
   /** Reads a value into the union branch that equals the writer's type, or else the first branch that can hold it. */

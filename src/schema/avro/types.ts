@@ -1,6 +1,13 @@
 import avsc from "avsc";
 import { Buffer } from "./buffer.ts";
-import { type Defaults, forAvsc, logicalNames, otherDefaults } from "./definition.ts";
+import {
+  type DecimalScales,
+  type Defaults,
+  decimalScales,
+  forAvsc,
+  logicalNames,
+  otherDefaults,
+} from "./definition.ts";
 
 // Compiles Avro schemas to avsc types, with support for the full 64-bit range of longs.
 
@@ -83,6 +90,8 @@ const logicalTypes = Object.fromEntries(logicalNames.map((name) => [name, NamedL
 export interface AvroType {
   readonly type: avsc.Type;
   readonly defaults: Defaults;
+  /** Set if decimals are decoded as strings. */
+  readonly scales?: DecimalScales | undefined;
 }
 
 /** A schema compiled for writing: union values are wrapped with their branch name. */
@@ -95,19 +104,21 @@ export function writerOf(schema: unknown): Writer {
 }
 
 /** Compiles a schema for reading: union values are unwrapped, unless the branch would be ambiguous. */
-export function readerOf(schema: unknown): AvroType {
+export function readerOf(schema: unknown, hasDecimalStrings: boolean = false): AvroType {
   const definition = forAvsc(schema, false);
   const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: "auto" });
-  return { type, defaults: otherDefaults(type, definition) };
+  const scales = hasDecimalStrings ? decimalScales(type, definition) : undefined;
+  return { type, defaults: otherDefaults(type, definition), scales };
 }
 
 /**
  * Compiles a writer's schema without its defaults. Decoding never uses the writer's defaults, and avsc would expand
  * nested defaults without limit.
  */
-export function writtenType(schema: unknown): avsc.Type {
-  const { plain } = forAvsc(withoutDefaults(schema), false);
-  return avsc.Type.forSchema(plain, { registry: registry(), wrapUnions: true });
+export function writtenType(schema: unknown): { type: avsc.Type; scales: DecimalScales } {
+  const definition = forAvsc(withoutDefaults(schema), false);
+  const type = avsc.Type.forSchema(definition.plain, { registry: registry(), wrapUnions: true });
+  return { type, scales: decimalScales(type, definition) };
 }
 
 function withoutDefaults(schema: unknown): unknown {

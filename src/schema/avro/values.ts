@@ -5,7 +5,15 @@ import { type Budget, maxDepth, tooDeep, valueBudget } from "../limits.ts";
 import { LongNumber, parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import type { Defaults } from "./definition.ts";
-import { isInexact, logicalHint, logicalValue, mayBeDecimalBytes } from "./logical.ts";
+import {
+  describeRejected,
+  isInexact,
+  isNumeral,
+  isOtherLocalDay,
+  logicalHint,
+  logicalValue,
+  mayBeDecimalBytes,
+} from "./logical.ts";
 import { Misfit, type NamedLogicalType, placed, type Writer } from "./types.ts";
 
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
@@ -14,6 +22,14 @@ const { RecordType, StringType, WrappedUnionType } = avsc.types;
 /** A field of a value that is not in its record's schema. */
 export interface UnknownField {
   readonly record: string;
+  readonly field: string;
+}
+
+/** A value that was encoded, but possibly not as its sender meant it. */
+export interface Ambiguity {
+  /** A `Date` whose local day differs from its UTC day, or a string that was read as the bytes of a decimal. */
+  readonly kind: "local-day" | "decimal-bytes";
+  /** Describes the field. It has no array indexes or map keys, so that one field causes one warning. */
   readonly field: string;
 }
 
@@ -31,6 +47,10 @@ interface Taking {
    */
   attempts: Map<unknown, Map<avsc.Type, ConversionAttempt>> | undefined;
   readonly unknown: UnknownField[];
+  readonly ambiguities: Ambiguity[];
+  /** The names of the innermost record and field that are being converted. */
+  record: string | undefined;
+  field: string | undefined;
   /** Whether a conversion was lossy or ambiguous, such as a rounded number or a string parsed as a date. */
   isInexact: boolean;
 }
@@ -39,7 +59,7 @@ interface Taking {
  * The source of a JSON value, which determines how unions and decimals are read:
  *
  * - `"any"`: Avro's JSON encoding or any other JSON; union wrappers are preferred.
- * - `"dump"`: like `"any"`, but written by the CLI, so a string is always accepted as the bytes of a decimal.
+ * - `"dump"`: like `"any"`, but written by the CLI, so any string other than a number is the bytes of a decimal.
  * - `"plain"`: JSON without union wrappers.
  */
 export type JsonOrigin = "any" | "dump" | "plain";
@@ -49,27 +69,45 @@ export class JsonValue {
   readonly parsed: unknown;
   readonly origin: JsonOrigin;
   readonly length: number;
+  /** Called after encoding, for each string that was assumed to be the bytes of a decimal. */
+  readonly onDecimalBytes: ((field: string) => void) | undefined;
 
-  constructor(text: string, origin: JsonOrigin) {
+  constructor(text: string, origin: JsonOrigin, onDecimalBytes?: (field: string) => void) {
     this.parsed = parseExact(text, (digits) => new LongNumber(digits));
     this.origin = origin;
     this.length = text.length;
+    this.onDecimalBytes = onDecimalBytes;
   }
 }
 
 /**
- * Converts an application value to the form that the writer accepts, and lists the omitted fields. Throws a
- * `TypeError` with the path of a mismatch.
+ * Converts an application value to the form that the writer accepts, and lists the omitted fields and ambiguous values.
+ * Throws a `TypeError` with the path of a mismatch.
  */
 export function writable(
   { type, defaults }: Writer,
   value: unknown,
   strict: boolean,
-): { value: unknown; unknown: UnknownField[] } {
+): { value: unknown; unknown: UnknownField[]; ambiguities: Ambiguity[] } {
   const isJson = value instanceof JsonValue;
   const json = isJson ? { origin: value.origin, values: valueBudget(value.length) } : undefined;
-  const taking: Taking = { defaults, strict, json, depth: 0, attempts: undefined, unknown: [], isInexact: false };
-  return { value: fitted(type, isJson ? value.parsed : value, taking), unknown: taking.unknown };
+  const taking: Taking = {
+    defaults,
+    strict,
+    json,
+    depth: 0,
+    attempts: undefined,
+    unknown: [],
+    ambiguities: [],
+    record: undefined,
+    field: undefined,
+    isInexact: false,
+  };
+  return {
+    value: fitted(type, isJson ? value.parsed : value, taking),
+    unknown: taking.unknown,
+    ambiguities: taking.ambiguities,
+  };
 }
 
 function fitted(type: avsc.Type, given: unknown, taking: Taking): unknown {
@@ -112,19 +150,36 @@ function fittedPart(type: avsc.Type, given: unknown, step: string | number, taki
 function fittedLogical(type: NamedLogicalType, given: unknown, taking: Taking): unknown {
   const value = logicalValue(type, given);
   taking.isInexact ||= isInexact(type, given);
-  const isDecimalText = typeof value === "string" && type.attributes.logicalType === "decimal";
-  const origin = taking.json?.origin;
   try {
-    if (isDecimalText && origin !== "dump" && !(origin === "any" && mayBeDecimalBytes(type, value))) {
-      throw new Misfit([], "is not a decimal");
+    if (typeof value === "string" && type.attributes.logicalType === "decimal") {
+      checkDecimalBytes(type, value, taking);
+    } else if (isOtherLocalDay(type, given)) {
+      addAmbiguity("local-day", taking);
     }
     return fitted(type.underlyingType, value, taking);
   } catch (error) {
     const hint = logicalHint(type);
     throw error instanceof Misfit && hint !== undefined
-      ? new Misfit([], `must be ${hint} (Avro type ${type.underlyingType.toString()}), received ${kindOf(given)}`)
+      ? new Misfit(
+          [],
+          `must be ${hint} (Avro type ${type.underlyingType.toString()}), received ${describeRejected(type, given)}`,
+        )
       : error;
   }
+}
+
+/** Throws unless a string that is not a valid amount can be read as the bytes of a decimal. */
+function checkDecimalBytes(type: NamedLogicalType, text: string, taking: Taking): void {
+  const origin = taking.json?.origin;
+  if (origin === "any" && mayBeDecimalBytes(type, text)) {
+    addAmbiguity("decimal-bytes", taking);
+  } else if (origin !== "dump" || isNumeral(text)) {
+    throw new Misfit([], "is not a decimal");
+  }
+}
+
+function addAmbiguity(kind: Ambiguity["kind"], { ambiguities, record = "the record", field }: Taking): void {
+  ambiguities.push({ kind, field: field === undefined ? "the value" : `field "${field}" of ${record}` });
 }
 
 function scalar(type: avsc.Type, given: unknown, taking: Taking): unknown {
@@ -176,7 +231,7 @@ function fittedRecord(
   entries: [unknown, unknown][],
   taking: Taking,
 ): unknown {
-  const { defaults, strict, unknown } = taking;
+  const { defaults, strict, unknown, record: outerRecord, field: outerField } = taking;
   taking.json?.values.spend(type.fields.length);
   if (++taking.depth > maxDepth) {
     throw tooDeep();
@@ -193,16 +248,20 @@ function fittedRecord(
     }
   }
   const record: Record<string, unknown> = {};
+  taking.record = type.name;
   for (const field of type.fields) {
     const member = members[field.name];
     // Ignore members inherited from `Object.prototype`, such as `constructor`.
     const value = member === Object.prototype[field.name as keyof object] ? undefined : member;
     if (value !== undefined || (field.defaultValue() === undefined && !defaults.has(field))) {
+      taking.field = field.name;
       record[field.name] = fittedPart(field.type, value, field.name, taking);
     } else if (defaults.has(field)) {
       record[field.name] = defaults.get(field)?.();
     }
   }
+  taking.record = outerRecord;
+  taking.field = outerField;
   taking.depth--;
   return record;
 }
@@ -239,7 +298,9 @@ function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking
   // Report the branch that matched deepest, which is probably the intended one.
   const misfits = [asNamed, ...attempts].flatMap((one) => one?.misfit ?? []);
   const deepest = misfits.sort((a, b) => b.path.length - a.path.length)[0];
-  throw (deepest && deepest.path.length > 0) || (deepest && asNamed?.misfit)
+  // The error of a logical type explains more than the list of branches does.
+  const isLogical = branches.length === 1 && branches[0] instanceof LogicalType;
+  throw deepest && (deepest.path.length > 0 || asNamed?.misfit || isLogical)
     ? deepest
     : new Misfit([], `must be ${union.toString()}, received ${kindOf(given)}`);
 }
@@ -254,6 +315,7 @@ interface ConversionAttempt {
   readonly misfit: Misfit | undefined;
   /** The fields that the conversion omits. */
   readonly unknown: readonly UnknownField[];
+  readonly ambiguities: readonly Ambiguity[];
   readonly isInexact: boolean;
 }
 
@@ -270,23 +332,32 @@ function attempt(branch: avsc.Type, given: unknown, taking: Taking): ConversionA
 }
 
 function convert(branch: avsc.Type, given: unknown, taking: Taking): ConversionAttempt {
-  const within: Taking = { ...taking, unknown: [], isInexact: false };
+  const within: Taking = { ...taking, unknown: [], ambiguities: [], isInexact: false };
   try {
     const inner = fitted(branch, given, within);
     const value = inner === null ? null : { [branch.branchName as string]: inner };
-    return { value, misfit: undefined, unknown: within.unknown, isInexact: within.isInexact };
+    return {
+      value,
+      misfit: undefined,
+      unknown: within.unknown,
+      ambiguities: within.ambiguities,
+      isInexact: within.isInexact,
+    };
   } catch (error) {
     if (!(error instanceof Misfit)) {
       throw error;
     }
-    return { value: undefined, misfit: error, unknown: [], isInexact: false };
+    return { value: undefined, misfit: error, unknown: [], ambiguities: [], isInexact: false };
   }
 }
 
-/** Returns the value of a conversion attempt, and records its omitted fields and any loss of precision. */
-function take({ value, unknown, isInexact }: ConversionAttempt, taking: Taking): unknown {
+/** Returns the value of a conversion attempt, and records its omitted fields, ambiguities and any loss of precision. */
+function take({ value, unknown, ambiguities, isInexact }: ConversionAttempt, taking: Taking): unknown {
   for (const field of unknown) {
     taking.unknown.push(field);
+  }
+  for (const ambiguity of ambiguities) {
+    taking.ambiguities.push(ambiguity);
   }
   taking.isInexact ||= isInexact;
   return value;

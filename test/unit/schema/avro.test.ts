@@ -287,7 +287,7 @@ describe("avro", () => {
       ["timestamp-millis", "yesterday"],
     ] as const) {
       expect(() => inJson(typeOf(logicalType), wrong)).toThrow(
-        /must be a Date, a string like "2026.+ \(Avro type "(int|long)"\), received string/,
+        /must be a Date, a string like "2026.+ \(Avro type "(int|long)"\), received (string|a date|a time)/,
       );
     }
     // In a union, a string prefers the string branch, and a Date prefers the branch that keeps its time of day.

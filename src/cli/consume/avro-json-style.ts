@@ -1,0 +1,43 @@
+import avsc from "avsc";
+import { NamedLogicalType } from "../../schema/avro/types.ts";
+
+const { ArrayType, MapType, RecordType, WrappedUnionType } = avsc.types;
+
+/** The encoding that a part of a payload suggests. `"digits"` is a decimal of scale 0, which is plausible in both. */
+type Evidence = "avro" | "plain" | "digits";
+
+/**
+ * Creates a function that recognizes plain JSON by its decimals. Decoding such a payload as Avro JSON would not fail,
+ * because `"12.30"` is also a valid byte string.
+ */
+export function plainJsonDetector(type: avsc.Type): (json: unknown) => boolean {
+  let hasSeenAvroJson = false;
+  return (json) => {
+    const evidence = new Set(evidenceIn(type, json));
+    if (evidence.has("avro")) {
+      hasSeenAvroJson = true;
+      return false;
+    }
+    return evidence.has("plain") || (evidence.has("digits") && !hasSeenAvroJson);
+  };
+}
+
+function evidenceIn(type: avsc.Type, json: unknown): Evidence[] {
+  if (typeof json === "string" && type instanceof NamedLogicalType && type.attributes.logicalType === "decimal") {
+    if (type.attributes.scale) {
+      return [/^-?\d+\.\d+$/.test(json) ? "plain" : "avro"];
+    }
+    return [/^(0|-?[1-9]\d*)$/.test(json) ? "digits" : "avro"];
+  }
+  if (typeof json !== "object" || json === null) {
+    return [];
+  }
+  if (type instanceof WrappedUnionType) {
+    return type.types.some(({ branchName = "" }) => Object.hasOwn(json, branchName)) ? ["avro"] : [];
+  }
+  if (type instanceof RecordType) {
+    return type.fields.flatMap((field) => evidenceIn(field.type, json[field.name as keyof object]));
+  }
+  const items = type instanceof ArrayType ? type.itemsType : type instanceof MapType ? type.valuesType : undefined;
+  return items ? Object.values(json).flatMap((item) => evidenceIn(items, item)) : [];
+}
