@@ -163,9 +163,9 @@ function sourceOf(values: Values<typeof options>, file: string | undefined, tabl
   if ([file, message, files].filter((one) => one !== undefined).length > 1) {
     throw new UsageError("FILE, --message and --file are mutually exclusive");
   }
-  // An input line may be larger than the message that it encodes, because JSON uses up to six bytes to escape one byte.
-  const isLonger = /^avro/.test(values.schema ?? "") || values.format === "messages";
-  const maxBytes = isLonger ? 6 * brokerMessageLimit : brokerMessageLimit;
+  // A line may be much larger than the message that it encodes, because JSON repeats field names and escapes bytes.
+  const isLonger = /^(avro|proto)/.test(values.schema ?? "") || values.format === "messages";
+  const maxBytes = isLonger ? 16 * brokerMessageLimit : brokerMessageLimit;
   if (message) {
     const texts = message.map((text) => async () => new TextEncoder().encode(text));
     return async () => wholeSource("command line", "message", texts);

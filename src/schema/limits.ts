@@ -70,10 +70,11 @@ class ValidationBudget extends Budget {
 
 /**
  * Creates the budget that limits the number of values decoded from an Avro message. Nulls, records and defaults occupy
- * no bytes, so the message size alone does not limit the number of values.
+ * no bytes, so the message size alone does not limit the number of values. The unit is one number; values that are
+ * allocated cost more (see avro/value-cost.ts).
  */
 export function valueBudget(bytes: number): Budget {
-  return new Budget(Math.min(100_000 + 16 * bytes, 5_000_000), "decoded values");
+  return new Budget(Math.min(1_000_000 + 256 * bytes, 32_000_000), "decoded values");
 }
 
 /**

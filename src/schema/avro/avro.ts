@@ -2,7 +2,7 @@ import avsc from "avsc";
 import { checkBoolean, checkOneOf } from "../../lib/check.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { rejected } from "../encode.ts";
-import { isStackOverflow, stackLimit } from "../limits.ts";
+import { isStackOverflow, LimitError, stackLimit } from "../limits.ts";
 import { parseExact } from "../long-numbers.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions, type Warn } from "../schema.ts";
 import { Buffer } from "./buffer.ts";
@@ -233,13 +233,18 @@ function plainJsonDecoder(reader: AvroType, definition: string, writer: Writer):
 const maxWriterSchemas = 64;
 
 /** Creates a decoder for container files, which embed a writer's definition that may differ from the reader's. */
-function containerDecoder(reader: AvroType): (data: Uint8Array) => unknown {
+function containerDecoder(reader: AvroType, ownDefinition: string): (data: Uint8Array) => unknown {
+  // Every new schema has to be compiled, so its size is limited. Versions of the reader's own schema must still fit.
+  const maxSchemaLength = Math.max(2 ** 20, 2 * ownDefinition.length);
   // Not a Map: comparing a few long strings is faster than hashing one.
   const known: { definition: string; read: (data: Buffer) => unknown }[] = [];
   return (file) => {
     const { definition, data } = recordOf(file);
     let writer = known.find((one) => one.definition === definition);
     if (!writer) {
+      if (definition.length > maxSchemaLength) {
+        throw new LimitError(`the container's schema exceeds the limit of ${maxSchemaLength} characters`);
+      }
       writer = { definition, read: compileEmbedded(reader, definition) };
       known.unshift(writer);
       known.splice(maxWriterSchemas);

@@ -46,8 +46,6 @@ const syncBytes = 16;
 const mebibyte = 1024 * 1024;
 /** Maximum decompressed size of a block. A small block could otherwise inflate to gigabytes. */
 const maxInflatedBytes = 64 * mebibyte;
-/** Maximum size of an embedded schema. The size is limited because every new schema has to be compiled. */
-const maxSchemaBytes = mebibyte;
 
 /** Whether the bytes begin like an object container file. */
 export function isContainer(file: Uint8Array): boolean {
@@ -84,9 +82,6 @@ function readMetadata(from: AvroCursor): { definition: string; codec: string } {
       if (name === "avro.codec") {
         metadata.codec = value.toString();
       } else if (name === "avro.schema") {
-        if (value.length > maxSchemaBytes) {
-          throw new LimitError(`the container's schema exceeds the limit of ${maxSchemaBytes / mebibyte} MiB`);
-        }
         metadata.definition = value.toString();
       }
     }

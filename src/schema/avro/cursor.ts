@@ -1,6 +1,7 @@
 import { type Budget, valueBudget } from "../limits.ts";
 import { shortest } from "../long-numbers.ts";
 import type { Buffer } from "./buffer.ts";
+import { allocationCost } from "./value-cost.ts";
 
 const maxVarintBytes = 10;
 
@@ -71,13 +72,13 @@ export class AvroCursor {
   }
 
   /** Reads the item count of the next block of an array or map. Returns 0 after the last block. */
-  block(): number {
+  block(itemCost: number = allocationCost): number {
     const count = this.int();
     if (count < 0) {
       // A negative count is followed by the block's size in bytes, which is not needed here.
       this.long();
     }
-    this.values.spend(Math.abs(count));
+    this.values.spend(Math.abs(count) * itemCost);
     return Math.abs(count);
   }
 

@@ -5,6 +5,7 @@ import { parseExact } from "../long-numbers.ts";
 import { Buffer } from "./buffer.ts";
 import { decimalText } from "./logical.ts";
 import { type AvroType, defaultOf, Misfit, NamedLogicalType, placed } from "./types.ts";
+import { costOfDefault } from "./value-cost.ts";
 
 // Implements Avro's JSON encoding. avsc uses JSON.stringify and JSON.parse, which round large longs and turn -0 into 0.
 
@@ -115,15 +116,17 @@ function read(type: avsc.Type, json: unknown, reading: JsonReading): unknown {
 }
 
 function readRecord(type: avsc.types.RecordType, json: Record<string, unknown>, reading: JsonReading): unknown {
-  reading.values.spend(type.fields.length);
   if (++reading.depth > maxDepth) {
     throw tooDeep();
   }
-  const values = type.fields.map((field) =>
-    Object.hasOwn(json, field.name)
-      ? readPart(field.type, json[field.name], field.name, reading)
-      : defaultOf(reading.reader, field),
-  );
+  const values = type.fields.map((field) => {
+    if (Object.hasOwn(json, field.name)) {
+      return readPart(field.type, json[field.name], field.name, reading);
+    }
+    const value = defaultOf(reading.reader, field);
+    reading.values.spend(costOfDefault(value));
+    return value;
+  });
   reading.depth--;
   return new type.recordConstructor(...values);
 }

@@ -6,6 +6,7 @@ import { AvroCursor } from "./cursor.ts";
 import { ScaledDecimal } from "./decimal-strings.ts";
 import type { DecimalScales } from "./definition.ts";
 import { type AvroType, defaultOf, Misfit, placed, writtenType } from "./types.ts";
+import { allocationCost, costOfDefault, costOfType } from "./value-cost.ts";
 
 // Decodes Avro's binary encoding with schema resolution (specification 1.12). avsc also implements schema resolution,
 // but checks compatibility once per schema instead of per message. It therefore rejects messages because of differing
@@ -65,7 +66,7 @@ function createReadings(reader: AvroType, writtenScales: DecimalScales): (type: 
       };
     }
     if (type instanceof ArrayType && writer instanceof ArrayType) {
-      return arrayReading(readingOf(type.itemsType, writer.itemsType));
+      return arrayReading(readingOf(type.itemsType, writer.itemsType), costOfType(type.itemsType));
     }
     if (type instanceof MapType && writer instanceof MapType) {
       return mapReading(readingOf(type.valuesType, writer.valuesType));
@@ -133,13 +134,14 @@ function createReadings(reader: AvroType, writtenScales: DecimalScales): (type: 
       const places = targetsBySource.get(source) ?? [{ field: source, i: length }];
       return places.map(({ field, i }, n) => {
         const read = readingOf(field.type, source.type);
-        return { name: field.name, i, read: n < places.length - 1 ? ahead(read) : read };
+        return { name: field.name, i, cost: costOfType(field.type), read: n < places.length - 1 ? ahead(read) : read };
       });
     });
     const missing = type.fields.flatMap((field, i) => (sources[i] ? [] : [{ field, i }]));
+    const cost = steps.reduce((sum, step) => sum + step.cost, 0);
     const Record = type.recordConstructor;
     return (from) => {
-      from.values.spend(steps.length + missing.length);
+      from.values.spend(cost);
       if (++from.depth > maxDepth) {
         throw tooDeep();
       }
@@ -155,6 +157,7 @@ function createReadings(reader: AvroType, writtenScales: DecimalScales): (type: 
       }
       for (const { field, i } of missing) {
         values[i] = defaultOf(reader, field);
+        from.values.spend(costOfDefault(values[i]));
       }
       from.depth--;
       return new Record(...values);
@@ -190,10 +193,10 @@ function ahead(read: Read): Read {
 }
 
 /**
- * The cost that a failed union branch adds to the budget. Throwing an error takes about as long as decoding this many
- * values.
+ * The cost that a failed union branch adds to the budget. Throwing an error takes about as long as decoding 100
+ * records.
  */
-const retryCost = 100;
+const retryCost = 100 * allocationCost;
 
 /** Tries each read function from the same position, and returns the first result that matches the data. */
 function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
@@ -217,11 +220,11 @@ function firstThatFits(readings: readonly Read[], from: AvroCursor): unknown {
   throw deepest;
 }
 
-function arrayReading(item: Read): Read {
+function arrayReading(item: Read, itemCost: number): Read {
   return (from) => {
     const items: unknown[] = [];
     try {
-      for (let left = from.block(); left > 0; left = from.block()) {
+      for (let left = from.block(itemCost); left > 0; left = from.block(itemCost)) {
         for (; left > 0; left--) {
           items.push(item(from));
         }

@@ -15,6 +15,7 @@ import {
   mayBeDecimalBytes,
 } from "./logical.ts";
 import { Misfit, type NamedLogicalType, placed, type Writer } from "./types.ts";
+import { allocationCost, costOfDefault } from "./value-cost.ts";
 
 const { ArrayType, BytesType, DoubleType, EnumType, FixedType, FloatType, LogicalType, MapType } = avsc.types;
 const { RecordType, StringType, WrappedUnionType } = avsc.types;
@@ -232,7 +233,6 @@ function fittedRecord(
   taking: Taking,
 ): unknown {
   const { defaults, strict, unknown, record: outerRecord, field: outerField } = taking;
-  taking.json?.values.spend(type.fields.length);
   if (++taking.depth > maxDepth) {
     throw tooDeep();
   }
@@ -253,7 +253,9 @@ function fittedRecord(
     const member = members[field.name];
     // Ignore members inherited from `Object.prototype`, such as `constructor`.
     const value = member === Object.prototype[field.name as keyof object] ? undefined : member;
-    if (value !== undefined || (field.defaultValue() === undefined && !defaults.has(field))) {
+    const fallback: unknown = value === undefined ? field.defaultValue() : undefined;
+    taking.json?.values.spend(fallback === undefined ? allocationCost : costOfDefault(fallback));
+    if (value !== undefined || (fallback === undefined && !defaults.has(field))) {
       taking.field = field.name;
       record[field.name] = fittedPart(field.type, value, field.name, taking);
     } else if (defaults.has(field)) {

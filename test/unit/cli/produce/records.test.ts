@@ -102,3 +102,11 @@ test("rejects a spreadsheet serial day number as an Avro date", async () => {
   });
   expect([code, broker.messages("/default/t").length, stderr]).toEqual([1, 1, expect.stringContaining("line 3")]);
 });
+
+test("publishes a Protobuf message whose JSON exceeds the message size limit", async () => {
+  const { broker, code, stderr } = await produce("c.jsonl --schema protobuf:s --schema-file blob", {
+    "c.jsonl": { data: Buffer.alloc(3_500_000).toString("base64") },
+    blob: 'syntax = "proto3"; message Blob { bytes data = 1; }',
+  });
+  expect([code, broker.messages("/default/t")[0]?.payload.length], stderr).toEqual([0, 3_500_005]);
+});

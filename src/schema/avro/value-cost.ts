@@ -1,0 +1,19 @@
+import type avsc from "avsc";
+
+// Weights for the budget of decoded values. A budget that charged all values equally would either reject long arrays of
+// numbers and sparse records, which are cheap, or allow enough objects to exhaust memory.
+
+/** The cost of a value that is allocated, such as a string or a record, relative to the cost of a number. */
+export const allocationCost = 6;
+
+const unallocated: readonly string[] = ["null", "boolean", "int", "abstract:long", "float", "double", "enum"];
+
+/** The cost of decoding one value of a type, excluding the values that it contains. */
+export function costOfType({ typeName }: avsc.Type): number {
+  return unallocated.includes(typeName) ? 1 : allocationCost;
+}
+
+/** The cost of filling in a default. Objects are copied for each record, while strings are shared. */
+export function costOfDefault(value: unknown): number {
+  return typeof value === "object" && value !== null ? allocationCost : 1;
+}
