@@ -10,18 +10,6 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/**
- * Returns the index after the JSON string that starts at index `open`. If the string is unterminated, returns an index
- * past the end of `text`. Uses a loop, because a regular expression overflows the stack on strings with many escapes.
- */
-export function endOfString(text: string, open: number): number {
-  let at = open + 1;
-  while (at < text.length && text[at] !== '"') {
-    at += text[at] === "\\" ? 2 : 1;
-  }
-  return at + 1;
-}
-
 /** Serializes `value` as JSON, writing bigints as decimal strings. */
 export function textWithBigints(value: unknown): string | undefined {
   return JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? String(inner) : inner));

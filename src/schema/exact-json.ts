@@ -1,3 +1,5 @@
+import { replaceNumbers } from "../lib/json-tokens.ts";
+
 // Parses JSON while preserving the source text of numbers, such as 1.0 and 9007199254740993. Serializes the result in
 // the same format as brokers.
 
@@ -7,10 +9,7 @@ const mark = "\uffff";
 /** Parses JSON, representing numbers with {@link numeral}. Throws for invalid JSON. */
 export function readExact(text: string): unknown {
   JSON.parse(text);
-  const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
-    token.startsWith('"') ? token : `"${numeral(token)}"`,
-  );
-  return JSON.parse(marked);
+  return JSON.parse(replaceNumbers(text, (number) => `"${numeral(number)}"`));
 }
 
 /** Represents a number by its source text. */

@@ -1,4 +1,5 @@
-import { endOfString, parseJson } from "../lib/json.ts";
+import { parseJson } from "../lib/json.ts";
+import { replaceNumbers } from "../lib/json-tokens.ts";
 
 // Parses JSON without losing the precision of long numbers. JSON.parse rounds them to doubles, and Node 20 does not
 // pass their source text to revivers.
@@ -33,7 +34,9 @@ export function parseExact(text: string, convert: (text: string) => unknown = Nu
   }
   marker ??= crypto.randomUUID();
   const prefix = marker;
-  const marked = markLongNumbers(text, prefix);
+  const marked = replaceNumbers(text, (number) =>
+    number.length <= maxLength && longDigits.test(number) ? `"${prefix}${number}"` : undefined,
+  );
   const revive = (_: string, value: unknown) => {
     if (typeof value !== "string" || !value.startsWith(prefix)) {
       return value;
@@ -42,23 +45,6 @@ export function parseExact(text: string, convert: (text: string) => unknown = Nu
     return /^-?\d+$/.test(token) ? shortest(BigInt(token)) : convert(token);
   };
   return marked.length > text.length ? JSON.parse(marked, revive) : rounded;
-}
-
-/** Turns the long numbers of valid JSON into strings that begin with `prefix`. */
-function markLongNumbers(text: string, prefix: string): string {
-  const tokens = /"|-?\d[\d.eE+-]*/g;
-  let marked = "";
-  let copied = 0;
-  for (let found = tokens.exec(text); found; found = tokens.exec(text)) {
-    const [token] = found;
-    if (token === '"') {
-      tokens.lastIndex = endOfString(text, found.index);
-    } else if (token.length <= maxLength && longDigits.test(token)) {
-      marked += `${text.slice(copied, found.index)}"${prefix}${token}"`;
-      copied = tokens.lastIndex;
-    }
-  }
-  return marked + text.slice(copied);
 }
 
 /** Converts a bigint to a number if it is a safe integer. */

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
-import { parseJson } from "../../lib/json.ts";
 import { memberText } from "./json-member.ts";
+import { parseOrExplain } from "./json-syntax.ts";
 import type { Line } from "./lines.ts";
 
 interface Consumed extends Pick<Line, "schema" | "time"> {
@@ -17,7 +17,7 @@ export function consumedMessage(line: Line): Line {
   }
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(line.data);
-    const message = Object(parseJson(text)) as Consumed;
+    const message = Object(parseOrExplain(text)) as Consumed;
     const { key, attributes = {}, schema, time } = message;
     if ("msg_id" in message) {
       throw new Error("the line was written with --output jsonl, which omits binary payloads");

@@ -1,7 +1,4 @@
-import { endOfString } from "../../lib/json.ts";
-
-const blanks = /\s*/y;
-const scalar = /[^\s,\]}]+/y;
+import { JsonTokens } from "../../lib/json-tokens.ts";
 
 /** The position of an object member or array element in JSON text. */
 interface Member {
@@ -14,7 +11,7 @@ interface Member {
 
 /** Finds the member at `path` and its siblings. The text must be valid JSON and contain that member. */
 function locate(text: string, path: readonly string[]): { members: Member[]; index: number } {
-  let at = skip(text, 0, blanks);
+  let at = 0;
   let members: Member[] = [];
   let index = -1;
   for (const step of path) {
@@ -44,45 +41,25 @@ export function memberText(text: string, path: readonly string[]): string {
 
 function membersAt(text: string, begin: number): Member[] {
   const members: Member[] = [];
-  const isObject = text[begin] === "{";
-  let at = skip(text, begin + 1, blanks);
-  while (text[at] !== "}" && text[at] !== "]") {
-    const from = at;
-    let name = String(members.length);
+  const tokens = new JsonTokens(text, begin);
+  const isObject = tokens.next() === "{";
+  tokens.next();
+  while (tokens.depth > 0) {
+    const { from } = tokens;
+    const name = isObject ? (JSON.parse(tokens.text) as string) : String(members.length);
     if (isObject) {
-      const end = endOfString(text, from);
-      name = JSON.parse(text.slice(from, end)) as string;
-      // Skip the colon.
-      at = skip(text, skip(text, end, blanks) + 1, blanks);
+      // Skip the name and the colon.
+      tokens.next();
+      tokens.next();
     }
-    const to = endOf(text, at);
-    members.push({ name, from, value: at, to });
-    at = skip(text, to, blanks);
-    if (text[at] === ",") {
-      at = skip(text, at + 1, blanks);
+    const value = tokens.from;
+    while (tokens.depth > 1) {
+      tokens.next();
+    }
+    members.push({ name, from, value, to: tokens.to });
+    if (tokens.next() === ",") {
+      tokens.next();
     }
   }
   return members;
-}
-
-function endOf(text: string, begin: number): number {
-  if (text[begin] === '"') {
-    return endOfString(text, begin);
-  }
-  if (text[begin] !== "{" && text[begin] !== "[") {
-    return skip(text, begin, scalar);
-  }
-  let at = begin;
-  let depth = 0;
-  do {
-    depth += "[{".includes(text[at] as string) ? 1 : "]}".includes(text[at] as string) ? -1 : 0;
-    at = text[at] === '"' ? endOfString(text, at) : at + 1;
-  } while (depth > 0);
-  return at;
-}
-
-/** The index after the match of `pattern` at `at`, or `at` if it does not match. */
-function skip(text: string, at: number, pattern: RegExp): number {
-  pattern.lastIndex = at;
-  return pattern.test(text) ? pattern.lastIndex : at;
 }

@@ -1,9 +1,10 @@
-import { Buffer } from "node:buffer";
-import { endOfString, parseJson } from "../../lib/json.ts";
+import { Buffer, isUtf8 } from "node:buffer";
+import { isJsonWhitespace, isWordCharacter } from "../../lib/json-tokens.ts";
 import { tooLong } from "../input.ts";
-import { notJson } from "./line-values.ts";
+import { invalidUtf8, jsonIn } from "./line-values.ts";
 import type { Line } from "./lines.ts";
 
+const space = 0x20;
 const quote = 0x22;
 const backslash = 0x5c;
 const comma = 0x2c;
@@ -11,13 +12,11 @@ const openArray = 0x5b;
 const closeArray = 0x5d;
 const openObject = 0x7b;
 const closeObject = 0x7d;
-const isBlank = (byte: number) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
-
-const strict = new TextDecoder("utf-8", { fatal: true });
 
 /**
  * Splits JSON text into top-level values, regardless of line breaks. A top-level array is split into its elements.
- * Whitespace between tokens is removed. The `number` field of each result counts values instead of lines.
+ * Whitespace is removed only where that cannot join two tokens, so an invalid value stays invalid. The `number` field
+ * of each result counts values instead of lines. This function scans bytes, because a file may not fit in memory.
  */
 export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncGenerator<Line[]> {
   let value = Buffer.alloc(4_096);
@@ -28,6 +27,9 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
   let outside = 0;
   let inString = false;
   let isEscaped = false;
+  let isAfterWhitespace = false;
+  // The last complete item of the top-level array.
+  let previous: "bracket" | "element" | "comma" = "bracket";
   // Whether the current value was reported as too long and is being skipped.
   let passing = false;
   let found: Line[] = [];
@@ -54,11 +56,20 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
   const finish = () => {
     if (size > 0 && !passing) {
       const data = new Uint8Array(value.subarray(0, size));
-      const problem = complaint(data);
+      const lacksComma = outside === 1 && previous === "element";
+      const problem = lacksComma ? new Error("invalid JSON: expected a comma before this element") : complaint(data);
       problem ? fail(problem) : found.push({ data, number: ++count, end: "\n" });
     }
+    previous = size > 0 ? "element" : previous;
     size = 0;
     passing = false;
+  };
+  const separate = () => {
+    finish();
+    if (outside === 1 && previous !== "element") {
+      fail(new Error("invalid JSON: expected an element before the comma"));
+    }
+    previous = "comma";
   };
   const close = (byte: number) => {
     if (depth > outside) {
@@ -70,6 +81,9 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
     }
     finish();
     if (outside === 1 && byte === closeArray) {
+      if (previous === "comma") {
+        fail(new Error("invalid JSON: the array has a trailing comma"));
+      }
       depth = 0;
       outside = 0;
     } else {
@@ -84,16 +98,24 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
       if (!inString && depth === outside) {
         finish();
       }
-    } else if (isBlank(byte) || (byte === comma && depth === outside)) {
-      if (depth === outside) {
+    } else if (isJsonWhitespace(byte)) {
+      isAfterWhitespace = true;
+      if (depth === 0) {
         finish();
       }
+    } else if (byte === comma && depth === outside) {
+      separate();
     } else if (byte === openArray && depth === 0 && size === 0) {
       depth = 1;
       outside = 1;
+      previous = "bracket";
     } else if (byte === closeArray || byte === closeObject) {
       close(byte);
     } else {
+      if (isAfterWhitespace && size > 0 && isWordCharacter(byte) && isWordCharacter(value[size - 1] as number)) {
+        add(space);
+      }
+      isAfterWhitespace = false;
       add(byte);
       inString = byte === quote;
       depth += byte === openArray || byte === openObject ? 1 : 0;
@@ -123,45 +145,9 @@ export async function* jsonValues(chunks: AsyncIterable<Uint8Array>, maxBytes: n
 
 function complaint(data: Uint8Array): Error | undefined {
   try {
-    parseJson(strict.decode(data));
+    jsonIn(data);
     return undefined;
-  } catch (cause) {
-    return notJson(cause);
+  } catch (error) {
+    return isUtf8(data) ? (error as Error) : invalidUtf8();
   }
-}
-
-/**
- * Detects a line whose JSON continues on the next line, as in an indented file, or that contains several JSON values,
- * as in AWS Firehose output.
- */
-export function jsonOfOtherLines(line: string): "goes on" | "several" | undefined {
-  const bare = /^\s*[[{]/.test(line) ? withEmptyStrings(line)?.trim() : undefined;
-  if (bare === undefined || bare.replace(/""|true|false|null|[-+\d.eE\s[\]{}:,]+/g, "") !== "") {
-    return undefined;
-  }
-  let depth = 0;
-  for (let i = 0; i < bare.length; i++) {
-    const character = bare[i] as string;
-    depth += "[{".includes(character) ? 1 : "]}".includes(character) ? -1 : 0;
-    if (depth === 0) {
-      const rest = bare.slice(i + 1).trimStart();
-      // Require a leading object, because log lines may begin with a number in brackets.
-      return rest === "," ? "goes on" : /^,?[[{]/.test(rest) && /^(?:\{|\[\s*\{)/.test(bare) ? "several" : undefined;
-    }
-  }
-  return "goes on";
-}
-
-/** Empties all JSON strings in a line. Returns `undefined` if a string is unterminated. */
-function withEmptyStrings(line: string): string | undefined {
-  let bare = "";
-  let at = 0;
-  for (let open = line.indexOf('"'); open >= 0; open = line.indexOf('"', at)) {
-    bare += `${line.slice(at, open)}""`;
-    at = endOfString(line, open);
-    if (at > line.length) {
-      return undefined;
-    }
-  }
-  return bare + line.slice(at);
 }

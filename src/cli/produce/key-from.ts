@@ -2,6 +2,7 @@ import { Buffer } from "node:buffer";
 import { UsageError } from "../usage.ts";
 import { columnOf, missing, only, quotedCell, type Table } from "./columns.ts";
 import { memberText, withoutMember } from "./json-member.ts";
+import { parseOrExplain } from "./json-syntax.ts";
 import { latin1 } from "./lines.ts";
 
 /** A key found in a line. */
@@ -181,7 +182,7 @@ function stepsOf(path: string): string[] {
 const unescaped = (step: string) => step.replaceAll("~1", "/").replaceAll("~0", "~");
 
 function inJson(text: string, path: string, steps: string[]): Omit<Found, "rest"> {
-  let value = parseJson(text);
+  let value = parseOrExplain(text);
   for (const step of steps) {
     if (typeof value !== "object" || value === null || !Object.keys(value).includes(step)) {
       missing(`${path} not found`);
@@ -196,12 +197,4 @@ function inJson(text: string, path: string, steps: string[]): Omit<Found, "rest"
   }
   // Use the source text, because a JavaScript number cannot represent every 64-bit ID.
   return { key: typeof value === "number" ? memberText(text, steps) : String(value) };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return missing("invalid JSON");
-  }
 }

@@ -1,5 +1,5 @@
-import { parseJson } from "../../lib/json.ts";
 import type { Schema } from "../../schema/schema.ts";
+import { parseOrExplain } from "./json-syntax.ts";
 
 // Parsers for the value of a line. Their errors do not include the line number, which the caller adds.
 
@@ -62,17 +62,15 @@ export function numberIn(line: Uint8Array): number {
 }
 
 /** Parses a line as JSON. A custom `parse` function must throw a `SyntaxError` for invalid JSON. */
-export function jsonIn(line: Uint8Array, parse: (text: string) => unknown = parseJson): unknown {
-  const text = decoded(unmarked, line);
-  try {
-    return parse(text);
-  } catch (cause) {
-    throw cause instanceof SyntaxError ? notJson(cause) : cause;
-  }
+export function jsonIn(line: Uint8Array, parse?: (text: string) => unknown): unknown {
+  return parseOrExplain(decoded(unmarked, line), parse);
 }
 
-export function notJson(cause: unknown): Error {
-  return new Error(`invalid JSON: ${(cause as Error).message}`, { cause });
+/** Creates the error for input that must be text, but is not valid UTF-8. */
+export function invalidUtf8(): Error {
+  return new Error(
+    "invalid UTF-8; convert the input with --encoding windows-1252 (Western Windows), shift_jis (Japanese) or gb18030 (Chinese)",
+  );
 }
 
 /** Strips a leading UTF-8 byte order mark. */

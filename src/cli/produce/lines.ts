@@ -11,6 +11,8 @@ export interface Line {
   readonly end: string;
   /** The reason why the line cannot be sent. */
   readonly problem?: Error;
+  /** Called when the broker has acknowledged the line. */
+  readonly onSent?: (() => void) | undefined;
   /** Message metadata, from a line of `danube consume --json` output. */
   readonly key?: string | undefined;
   readonly attributes?: Readonly<Record<string, string>>;

@@ -5,7 +5,9 @@ import { conventionOf } from "./cell-numbers.ts";
 import { placeOf, quotedCells, type Table } from "./columns.ts";
 import { consumedMessage } from "./consumed-message.ts";
 import { csvRecords } from "./csv-records.ts";
-import { jsonOfOtherLines, jsonValues } from "./json-values.ts";
+import { jsonLayoutOf } from "./json-syntax.ts";
+import { jsonValues } from "./json-values.ts";
+import { invalidUtf8 } from "./line-values.ts";
 import { type Line, lines } from "./lines.ts";
 import { createNotes } from "./notes.ts";
 
@@ -49,7 +51,7 @@ export function messagesOf(input: Input, reading: InputFormat, blank: BlankLines
   const { format, delimiter, encoding, maxBytes } = reading;
   const text = decoded(input.name, input.chunks, encoding ?? (delimiter?.includes(0) ? "binary" : undefined));
   if (format === "json") {
-    return mapped(from(reading.fromLine, jsonValues(text, maxBytes)), reading.isText ? asText : (line) => line);
+    return from(reading.fromLine, jsonValues(text, maxBytes));
   }
   const all = from(reading.skipLines + 1, lines(text, { delimiter, maxBytes, hasQuotes: format === "csv" }));
   const records = recordsOf(input.name, all, reading, blank);
@@ -57,9 +59,7 @@ export function messagesOf(input: Input, reading: InputFormat, blank: BlankLines
 }
 
 function asText(line: Line): Line {
-  const remedy =
-    "convert the input with --encoding windows-1252 (Western Windows), shift_jis (Japanese) or gb18030 (Chinese), or send it unchanged with --encoding binary";
-  return line.problem || isUtf8(line.data) ? line : { ...line, problem: new Error(`invalid UTF-8; ${remedy}`) };
+  return line.problem || isUtf8(line.data) ? line : { ...line, problem: invalidUtf8() };
 }
 
 async function* mapped(groups: AsyncIterable<Line[]>, change: (line: Line) => Line): AsyncGenerator<Line[]> {
@@ -104,8 +104,7 @@ async function* recordsOf(
         needsHeader = false;
       } else if (line.number >= fromLine) {
         blank.sent += isBlank ? 1 : 0;
-        notes.check(line);
-        kept.push(line);
+        kept.push(notes.check(line));
       } else if (table.wantsNames) {
         noteConventions(line, table);
       }
@@ -121,7 +120,7 @@ async function* recordsOf(
  */
 function look(name: string, { data, number }: Line, table: Table): boolean {
   const first = Buffer.from(data).toString().trim();
-  const other = jsonOfOtherLines(first);
+  const other = jsonLayoutOf(first);
   if (other) {
     const what =
       other === "several"

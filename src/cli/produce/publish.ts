@@ -63,7 +63,10 @@ export async function publish(
           key,
         })
         .then(
-          () => outcome.acknowledged(number, data.length),
+          () => {
+            own.onSent?.();
+            outcome.acknowledged(number, data.length);
+          },
           (error: unknown) => fail(number, error),
         );
     } catch (error) {

@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
 import { DanubeError } from "../../errors.ts";
-import { parseJson } from "../../lib/json.ts";
 import { learnConvention, type NumberState, numberOf } from "./cell-numbers.ts";
 import { isTimeType, timeOf } from "./cell-times.ts";
 import type { ColumnTypes } from "./column-types.ts";
 import { quotedCells, type Table } from "./columns.ts";
+import { parseOrExplain } from "./json-syntax.ts";
 import { textIn } from "./line-values.ts";
 
 interface Column {
@@ -100,7 +100,7 @@ function jsonOf(cell: string, types: readonly string[], numbers: NumberState): s
   }
   if (takes("object", "array") && /^[[{]/.test(text)) {
     // Validate the JSON, so that a cell cannot inject members into the object.
-    parseJson(text);
+    parseOrExplain(text);
     return text;
   }
   const timeType = types.find(isTimeType);

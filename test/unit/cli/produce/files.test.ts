@@ -138,6 +138,20 @@ test("warns once about invalid lines in a JSON Lines file", async () => {
   }
 });
 
+test.each([
+  ["--key-from", "json:a"],
+  ["--schema", "int64:counts"],
+  ["--format", "messages"],
+])("does not report a line as sent if %s %s rejects it", async (...options) => {
+  const { code, payloads, said } = await send(
+    "a.jsonl",
+    Buffer.from("# x\n\xeb\n", "latin1"),
+    "--keep-going",
+    ...options,
+  );
+  expect([code, payloads, said]).toEqual([1, [], expect.not.stringContaining("sent unchanged")]);
+});
+
 test("does not suggest --schema json if it is set", async () => {
   const { said } = await send("a.jsonl", '{"a":1}\n# x\n', "--schema", "json:orders");
   expect(said).toContain("invalid JSON");

@@ -36,8 +36,8 @@ describe("json:PATH", () => {
   );
 
   test.each<[string, string, string]>([
-    ["id", "", "invalid JSON"],
-    ["id", "plain text", "invalid JSON"],
+    ["id", "", "invalid JSON: the text ends at position 0; expected a value"],
+    ["id", "plain text", "invalid JSON: expected a value at position 0"],
     ["id", "{}", "id not found"],
     ["user.id", '{"user":"x"}', "user.id not found"],
     ["user.id", '{"user.id":"x"}', "user.id not found"],

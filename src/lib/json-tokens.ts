@@ -1,0 +1,82 @@
+// Splits JSON text into tokens, for the tasks that need source positions, which `JSON.parse` does not provide.
+
+const quote = 0x22;
+const backslash = 0x5c;
+
+/** Whether a character code or byte is whitespace in JSON. */
+export function isJsonWhitespace(code: number): boolean {
+  return code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09;
+}
+
+/** Whether a character code or byte continues a number or a literal: it is neither whitespace nor one of `"{}[]:,`. */
+export function isWordCharacter(code: number): boolean {
+  const isBracket = code === 0x5b || code === 0x5d || code === 0x7b || code === 0x7d;
+  return !(isBracket || code === quote || code === 0x2c || code === 0x3a || isJsonWhitespace(code));
+}
+
+/** A cursor over the strings, punctuation marks and words of a text. Tokens are not validated. */
+export class JsonTokens {
+  /** The range of the current token. For an unterminated string, `to` is past the end of the text. */
+  from: number;
+  to: number;
+  /** Number of brackets that are open after the current token. */
+  depth = 0;
+  readonly #source: string;
+
+  constructor(source: string, start: number = 0) {
+    this.#source = source;
+    this.from = start;
+    this.to = start;
+  }
+
+  /** Advances to the next token, and returns its first character, or `""` at the end. */
+  next(): string {
+    const source = this.#source;
+    let at = this.to;
+    while (at < source.length && isJsonWhitespace(source.charCodeAt(at))) {
+      at++;
+    }
+    this.from = at;
+    if (at >= source.length) {
+      return "";
+    }
+    const first = source.charAt(at++);
+    if (first === '"') {
+      // A regular expression would overflow the stack on a string with many escapes.
+      while (at < source.length && source.charCodeAt(at) !== quote) {
+        at += source.charCodeAt(at) === backslash ? 2 : 1;
+      }
+      at++;
+    } else if (first === "{" || first === "[") {
+      this.depth++;
+    } else if (first === "}" || first === "]") {
+      this.depth--;
+    } else if (first !== "," && first !== ":") {
+      while (at < source.length && isWordCharacter(source.charCodeAt(at))) {
+        at++;
+      }
+    }
+    this.to = at;
+    return first;
+  }
+
+  /** The source text of the current token. */
+  get text(): string {
+    return this.#source.slice(this.from, this.to);
+  }
+}
+
+/** Replaces the numbers in valid JSON. A number is kept if `replace` returns `undefined`. */
+export function replaceNumbers(json: string, replace: (number: string) => string | undefined): string {
+  const tokens = new JsonTokens(json);
+  let result = "";
+  let copied = 0;
+  for (let first = tokens.next(); first !== ""; first = tokens.next()) {
+    const replacement = first === "-" || (first >= "0" && first <= "9") ? replace(tokens.text) : undefined;
+    if (replacement !== undefined) {
+      result += json.slice(copied, tokens.from) + replacement;
+      copied = tokens.to;
+    }
+  }
+  return result + json.slice(copied);
+}
