@@ -8,14 +8,16 @@ import { connectionOptions, connectTo } from "./connection.ts";
 import { interrupted } from "./interrupt.ts";
 import type { Values } from "./options.ts";
 import { printError } from "./output.ts";
-import { columnTypes } from "./produce/column-types.ts";
+import { type ColumnTypes, columnTypes } from "./produce/column-types.ts";
 import type { Table } from "./produce/columns.ts";
+import { withLookahead } from "./produce/csv-sample.ts";
+import { columnsOf } from "./produce/header-columns.ts";
 import { keyOptions, lineKey } from "./produce/keys.ts";
 import { lineSchema, schemaOptions } from "./produce/line-schema.ts";
 import { producersBySchema } from "./produce/producers.ts";
 import { publish } from "./produce/publish.ts";
 import { readingOf, readingOptions } from "./produce/reading-options.ts";
-import { recordObjects } from "./produce/record-objects.ts";
+import { checkJsonColumn, recordObjects } from "./produce/record-objects.ts";
 import { readSource, type Source, wholeFile, wholeSource } from "./produce/source.ts";
 import { checked, oneOf, UsageError, wholeNumber } from "./usage.ts";
 
@@ -99,11 +101,14 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
     throw new UsageError("--reliable and --non-reliable are mutually exclusive");
   }
   const timeoutMs = wholeNumber("timeout-ms", values["timeout-ms"], 1) ?? 60_000;
-  const wantsNames =
-    values.objects || (values.header && !values["strip-key"] && /^(json|avro|proto)/.test(values.schema ?? ""));
+  const hasTypedColumns = values.header && !values["strip-key"] && /^(json|avro|proto)/.test(values.schema ?? "");
+  if (values.decimal !== undefined && !hasTypedColumns) {
+    throw new UsageError("--decimal requires --header and a JSON, Avro or Protobuf --schema, without --strip-key");
+  }
+  const wantsNames = values.objects || hasTypedColumns;
   // Each file has its own header and separator.
   const inputs = (files.length > 0 ? files : [undefined]).map((file, i) => {
-    const table: Table = { hasHeader: values.header, wantsNames };
+    const table: Table = { hasHeader: values.header, wantsNames, decimal: values.decimal };
     const keyOf = lineKey(values, table);
     return { table, keyOf, open: sourceOf(i === 0 ? values : { ...values, "from-line": undefined }, file, table) };
   });
@@ -136,16 +141,11 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
     const producerOf = values.schema === undefined ? producersBySchema(danube, producerOptions, say) : undefined;
     let code = 0;
     for (const [i, { table, keyOf: plain, open }] of inputs.entries()) {
-      const objectOf = types && recordObjects(table, types);
-      // If the only column does not match a schema field, its cells contain complete JSON values.
-      const isRecord = ({ names = [] }: Table) =>
-        values.objects || names.length > 1 || (types && types(names[0] ?? "").length > 0);
-      const keyOf = (line: Uint8Array) =>
-        objectOf && isRecord(table) ? { ...plain(line), data: objectOf(line) } : plain(line);
-      code = Math.max(
-        code,
-        await publish(producer, (i === 0 && first) || (await open()), { ...sending, keyOf, producerOf }),
-      );
+      const source = (i === 0 && first) || (await open());
+      const groups = types ? withLookahead(source.groups, table, types) : source.groups;
+      const payloadOf = types && recordPayloads(source.name, table, types, values.objects);
+      const keyOf = payloadOf ? (line: Uint8Array) => ({ ...plain(line), data: payloadOf(line) }) : plain;
+      code = Math.max(code, await publish(producer, { ...source, groups }, { ...sending, keyOf, producerOf }));
       if (i + 1 < files.length && (code === interrupted || (code > 0 && !sending.keepGoing))) {
         say(`files not sent: ${files.slice(i + 1).join(", ")}; to resume, start with ${files[i]}`);
         break;
@@ -155,6 +155,26 @@ async function run(given: Values<typeof options>, [topic = "", ...files]: string
   } finally {
     await danube.close();
   }
+}
+
+/** Converts records to objects, unless the only column matches no field and so contains complete JSON values. */
+function recordPayloads(
+  name: string,
+  table: Table,
+  types: ColumnTypes,
+  wantsObjects: boolean | undefined,
+): (record: Uint8Array) => Uint8Array {
+  const objectOf = recordObjects(table, types, (text) => say(`${name}: ${text}`));
+  let hasFields = wantsObjects;
+  return (record) => {
+    const { names = [] } = table;
+    hasFields ??= names.length > 1 || columnsOf(names, types).some((column) => column.types.length > 0);
+    if (hasFields) {
+      return objectOf(record);
+    }
+    checkJsonColumn(record);
+    return record;
+  };
 }
 
 /** Returns a function that opens the input: `file`, `--message` or `--file`. */

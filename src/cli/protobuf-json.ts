@@ -59,7 +59,7 @@ function withoutValue(message: string): string {
   return `${problem} from JSON: ${details.match(reasons)?.join(", ") ?? "invalid value"}`;
 }
 
-function typesOf({ fieldKind, message, scalar }: DescField): string[] {
+function typesOf({ fieldKind, message, scalar, oneof }: DescField): string[] {
   if (fieldKind === "message" && wellKnown.isWrapperDesc(message)) {
     return typesOf(message.fields[0]);
   }
@@ -69,7 +69,9 @@ function typesOf({ fieldKind, message, scalar }: DescField): string[] {
   if (fieldKind !== "scalar") {
     return fieldKind === "enum" ? ["integer", "symbol"] : ["object", "symbol"];
   }
-  return [jsonTypeOf(scalar)];
+  const type = jsonTypeOf(scalar);
+  // An empty string would select this member of a oneof, and conflict with the member that has a value.
+  return [type === "string" && oneof && oneof.fields.length > 1 ? "nonempty-string" : type];
 }
 
 async function typesIn(definition: string): Promise<Registry> {

@@ -3,10 +3,11 @@
 /** The decimal separator of a file. A decimal point implies a comma as the thousands separator, and vice versa. */
 export type Convention = "point" | "comma";
 
-/** The decimal separator detected so far. `isAssumed` is true if it was guessed from an ambiguous number like 1.250. */
+/** The decimal separator that is known so far. */
 export interface NumberState {
   convention?: Convention | undefined;
-  isAssumed?: boolean;
+  /** Where `convention` comes from: `--decimal`, an unambiguous cell, or the default for a number such as 1.250. */
+  source?: "option" | "cell" | "default" | undefined;
 }
 
 const forms: Readonly<Record<Convention, RegExp>> = {
@@ -24,9 +25,10 @@ interface Numeral {
 const maxLength = 1_000;
 
 function parse(text: string, convention: Convention): Numeral | undefined {
-  const [, sign, whole = "", , fraction = "", exponent] =
+  const [, sign, whole = "", grouping, fraction = "", exponent] =
     (text.length <= maxLength && forms[convention].exec(text)) || [];
-  if (whole === "" && fraction === "") {
+  // Scientific notation has no thousands separators, so 1.250E+03 has a decimal point.
+  if (fraction === "" && (whole === "" || (grouping && exponent))) {
     return undefined;
   }
   const digits = whole.replace(/\D/g, "").replace(/^0+/, "") || "0";
@@ -42,16 +44,26 @@ export function conventionOf(text: string): Convention | undefined {
   return point && !comma ? "point" : comma && !point ? "comma" : undefined;
 }
 
+/** Whether a cell has a different value with each decimal separator, as 1.250 does. */
+export function isAmbiguousNumber(text: string): boolean {
+  return /[.,]/.test(text) && parse(text, "point") !== undefined && parse(text, "comma") !== undefined;
+}
+
 /** Records the decimal separator of a cell. Throws if it conflicts with earlier cells. */
 export function learnConvention(state: NumberState, text: string): void {
   const shown = conventionOf(text);
   if (shown && state.convention && shown !== state.convention) {
-    const why = state.isAssumed ? "earlier numbers such as 1.250 were read with" : "earlier numbers have";
-    throw new Error(`the number has a decimal ${shown}, but ${why} a decimal ${state.convention}; use one convention`);
+    const why = {
+      option: `--decimal is ${state.convention}`,
+      cell: `earlier numbers have a decimal ${state.convention}; use one convention`,
+      default:
+        "earlier numbers such as 1.250 were read with a decimal point; if that was wrong, resend them with --decimal comma",
+    }[state.source ?? "cell"];
+    throw new Error(`the number has a decimal ${shown}, but ${why}`);
   }
-  if (shown) {
+  if (shown && state.source !== "option") {
     state.convention = shown;
-    state.isAssumed = false;
+    state.source = "cell";
   }
 }
 
@@ -64,12 +76,14 @@ export function numberOf(state: NumberState, text: string, mustBeExact: boolean)
   if (!numeral) {
     return undefined;
   }
-  if (text.includes(",") && (!state.convention || state.isAssumed)) {
-    throw new Error("the comma may be a decimal or a thousands separator; write the number as 1250 or 1.25");
+  if (text.includes(",") && (!state.convention || state.source === "default")) {
+    throw new Error(
+      "the comma may be a decimal or a thousands separator; pass --decimal point to read 1,250 as 1250, or --decimal comma to read it as 1.25",
+    );
   }
   if (text.includes(".") && !state.convention) {
     state.convention = "point";
-    state.isAssumed = true;
+    state.source = "default";
   }
   if (mustBeExact && isRounded(numeral)) {
     throw new Error("the number is in scientific notation and was rounded on export; export it with all digits");

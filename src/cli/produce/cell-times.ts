@@ -4,15 +4,27 @@
  * Matches an ISO 8601 date or timestamp. Also accepts a space instead of `T`, and the time zone formats of PostgreSQL
  * (+02), Oracle (+0200) and BigQuery (UTC).
  */
-const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d{1,9}))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
+const form = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:[.,](\d+))? ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/i;
 
 /** Whether a column type is a date or a timestamp. */
 export function isTimeType(type: string): boolean {
   return type === "date" || type.includes("timestamp");
 }
 
-/** Converts a cell to JSON for a date or timestamp field. Throws if the cell is invalid or ambiguous. */
-export function timeOf(text: string, type: string): string {
+/** Converts a cell to JSON for the first date or timestamp type that accepts it. Throws if none does. */
+export function timeOf(text: string, [type = "date", ...others]: readonly string[]): string {
+  try {
+    return convert(text, type);
+  } catch (error) {
+    // A number would not show which of the types it belongs to.
+    if (others.length === 0 || !form.test(text)) {
+      throw error;
+    }
+    return timeOf(text, others);
+  }
+}
+
+function convert(text: string, type: string): string {
   const isLocal = type.startsWith("local");
   const example = type === "date" ? "2026-07-01" : `2026-07-01T10:00:00${isLocal ? "" : "Z"}`;
   const rejected = (problem: string) => new Error(`${problem}; expected ISO 8601, such as ${example}`);
@@ -40,7 +52,12 @@ export function timeOf(text: string, type: string): string {
   if (isLocal === (zone !== undefined)) {
     throw rejected(isLocal ? "the time zone would be lost" : "missing time zone");
   }
-  return `"${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${isoZone(zone)}"`;
+  const time = `${day}T${minutes ?? "00:00"}${seconds}${fraction && `.${fraction}`}${isoZone(zone)}`;
+  // RFC 3339 allows leap seconds, but JavaScript does not.
+  if (Number.isNaN(Date.parse(time.replace(":59:60", ":59:59")))) {
+    throw rejected("the time of day or the time zone does not exist");
+  }
+  return `"${time}"`;
 }
 
 const unitsPerSecond: Readonly<Record<string, number>> = { millis: 1e3, micros: 1e6, nanos: 1e9 };

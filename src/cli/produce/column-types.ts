@@ -1,11 +1,13 @@
-import { formsOf, schemaIn } from "../../schema/json/evolution-schema.ts";
-import { listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import type { Schema } from "../../schema/schema.ts";
+import { jsonSchemaColumns } from "./json-schema-columns.ts";
 
 /**
  * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
- * name, `"decimal"`, `"date"`, `"timestamp"`, an Avro timestamp type, or `"symbol"`. A symbol is a string that the
- * schema validates, such as an enum value.
+ * name or one of these:
+ *
+ * - `"decimal"`, `"date"`, `"timestamp"`, `"local-timestamp"`, or an Avro timestamp type.
+ * - `"nonempty-string"`: a string type that rejects `""`, such as an enum. `"empty-string"` accepts only `""`.
+ * - `"symbol"`: a string that the schema validates, for cells that no other type accepts.
  */
 export type ColumnTypes = (name: string) => readonly string[];
 
@@ -20,29 +22,22 @@ export async function columnTypes(
   if (type === "protobuf") {
     return (await (await import("../protobuf-json.ts")).protobufJson(definition, message)).typesOf;
   }
-  return type === "avro" ? ofAvro(definition) : ofJsonSchema(definition);
+  return type === "avro" ? ofAvro(definition) : jsonSchemaColumns(definition);
 }
 
-function ofJsonSchema(definition: string): ColumnTypes {
-  const forms = formsOf(schemaIn(definition));
-  return (name) =>
-    forms
-      .flatMap((form) => formsOf({ allOf: form.map((one) => one.properties?.[name] ?? one["additionalProperties"]) }))
-      .flatMap((form) => listOf(form)?.map(typeOf) ?? (form.some(({ type }) => type) ? typesOf(form) : []));
-}
-
-type AvroNode = string | AvroNode[] | { type: AvroNode; name?: string; logicalType?: string };
+type AvroNode = string | AvroNode[] | { type: AvroNode; name?: string; logicalType?: string; scale?: number };
 
 // biome-ignore format: a table
 const inJson: Readonly<Record<string, string>> = {
   null: "null", boolean: "boolean", int: "integer", long: "integer", float: "number", double: "number", record: "object", map: "object", array: "array",
+  enum: "nonempty-string", fixed: "nonempty-string",
 };
 
 function ofAvro(definition: string): ColumnTypes {
   const named = new Map<string, AvroNode>();
   const short = (name: string) => name.slice(name.lastIndexOf(".") + 1);
   const { fields = [] } = JSON.parse(definition, (_, node) => {
-    if (/^(record|fixed)$/.test(node?.type) && node.name) {
+    if (/^(record|fixed|enum)$/.test(node?.type) && node.name) {
       named.set(short(node.name), node);
     }
     return node;
@@ -54,7 +49,10 @@ function ofAvro(definition: string): ColumnTypes {
     if (Array.isArray(node)) {
       return node.flatMap(types);
     }
-    return /^(decimal|date|(local-)?timestamp-\w+)$/.test(node.logicalType ?? "")
+    if (node.logicalType === "decimal") {
+      return node.scale ? ["decimal"] : ["decimal", "integer"];
+    }
+    return /^(date|(local-)?timestamp-\w+)$/.test(node.logicalType ?? "")
       ? [node.logicalType as string]
       : types(node.type);
   }

@@ -20,8 +20,10 @@ export interface Table {
   names?: readonly string[] | undefined;
   /** The 1-based position of the key column in the header. */
   place?: number | undefined;
-  /** The decimal separator of each column, as detected in the records that `--from-line` skips. */
-  skippedConventions?: (Convention | undefined)[] | undefined;
+  /** The value of `--decimal`. */
+  decimal?: Convention | undefined;
+  /** The decimal separators found in skipped and sampled records, by column index, in order of appearance. */
+  conventions?: Map<number, Convention> | undefined;
 }
 
 /** One cell of a record. */

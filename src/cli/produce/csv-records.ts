@@ -63,7 +63,7 @@ export async function* csvRecords(
       read(line, records);
       return;
     }
-    held.push({ ...line, data: line.data.slice() });
+    held.push({ ...line, data: new Uint8Array(line.data) });
     size += line.data.length + line.end.length;
     if (shape === "open" && size <= maxBytes && !line.problem) {
       return;

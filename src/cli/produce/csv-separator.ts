@@ -4,7 +4,8 @@ import { type Line, latin1 } from "./lines.ts";
 
 /** Candidate separators, most common first. */
 const separators = [",", ";", "\t", "|"];
-const sampleRecords = 20;
+/** Number of records from which the column separator and the decimal separator are detected. */
+export const sampleRecords = 20;
 /** An upper bound on the number of quoted cells in the sampled records. */
 const maxQuotedCells = 20_000;
 

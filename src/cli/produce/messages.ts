@@ -1,10 +1,10 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { decoded } from "../encoding.ts";
 import type { Input } from "../input.ts";
-import { conventionOf } from "./cell-numbers.ts";
 import { placeOf, quotedCells, type Table } from "./columns.ts";
 import { consumedMessage } from "./consumed-message.ts";
 import { csvRecords } from "./csv-records.ts";
+import { inspectRecord } from "./csv-sample.ts";
 import { jsonLayoutOf } from "./json-syntax.ts";
 import { jsonValues } from "./json-values.ts";
 import { invalidUtf8 } from "./line-values.ts";
@@ -106,7 +106,8 @@ async function* recordsOf(
         blank.sent += isBlank ? 1 : 0;
         kept.push(notes.check(line));
       } else if (table.wantsNames) {
-        noteConventions(line, table);
+        // A resumed run must read a number such as 1.250 in the same way as the original run.
+        inspectRecord(line, table);
       }
     }
     yield kept;
@@ -145,22 +146,6 @@ function look(name: string, { data, number }: Line, table: Table): boolean {
 function isBlankLine({ data, problem }: Line, separator: string | undefined): boolean {
   const others = separator?.length === 1 ? separator.charCodeAt(0) : 0x20;
   return !problem && data.every((byte) => byte === 0x20 || byte === 0x09 || byte === others);
-}
-
-/**
- * Records the decimal separators in a record that `--from-line` skips, so that a resumed run interprets ambiguous
- * numbers such as 1.250 in the same way as the original run.
- */
-function noteConventions({ data }: Line, table: Table): void {
-  const { separator = ",", hasEscapes } = table;
-  table.skippedConventions ??= [];
-  try {
-    for (const [i, cell] of quotedCells(Buffer.from(data).toString(), { separator, hasEscapes }).entries()) {
-      table.skippedConventions[i] ??= conventionOf(cell.trim());
-    }
-  } catch {
-    // Ignore a malformed record. The user may have passed --from-line in order to skip it.
-  }
 }
 
 function readHeader(name: string, { data, number, problem }: Line, table: Table): void {

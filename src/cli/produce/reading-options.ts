@@ -48,6 +48,12 @@ export const readingOptions = {
     value: "SEP",
     help: "column separator; use \\t for tab (default: auto-detect comma, semicolon, pipe or tab)",
   },
+  decimal: {
+    type: "string",
+    value: "MARK",
+    help: "decimal separator of the numbers in a CSV file: point reads 1,250 as 1250, and comma reads 1.250 as 1250 (default: auto-detect)",
+    choices: ["point", "comma"],
+  },
   delimiter: {
     type: "string",
     value: "END",

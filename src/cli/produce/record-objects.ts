@@ -1,61 +1,87 @@
 import { Buffer } from "node:buffer";
 import { DanubeError } from "../../errors.ts";
-import { learnConvention, type NumberState, numberOf } from "./cell-numbers.ts";
-import { isTimeType, timeOf } from "./cell-times.ts";
+import { isAmbiguousNumber, learnConvention, type NumberState } from "./cell-numbers.ts";
+import { jsonOf } from "./cell-values.ts";
 import type { ColumnTypes } from "./column-types.ts";
 import { quotedCells, type Table } from "./columns.ts";
-import { parseOrExplain } from "./json-syntax.ts";
-import { textIn } from "./line-values.ts";
+import { sampledConvention } from "./csv-sample.ts";
+import { type Column, columnsOf } from "./header-columns.ts";
+import { jsonIn, textIn } from "./line-values.ts";
 
-interface Column {
-  readonly name: string;
-  readonly types: readonly string[];
-  /** Whether the header has a space between the separator and this column's name. */
-  readonly isSpaced: boolean;
-  /** Whether the cells of this column are parsed as numbers. */
-  readonly isNumeric: boolean;
-}
+const skipLinesHint = "use --skip-lines to skip lines above the header";
 
 /** Converts CSV records to JSON objects keyed by column name. Throws if a cell cannot be converted exactly. */
-export function recordObjects(table: Table, typesOf: ColumnTypes): (record: Uint8Array) => Uint8Array {
+export function recordObjects(
+  table: Table,
+  typesOf: ColumnTypes,
+  warn?: (text: string) => void,
+): (record: Uint8Array) => Uint8Array {
   let columns: Column[] | undefined;
-  const numbers: NumberState = {};
-  return (record) => {
-    const { names = [], separator = ",", hasEscapes, skippedConventions } = table;
-    if (!columns) {
-      columns = columnsOf(names, typesOf);
-      numbers.convention = columns
-        .map(({ isNumeric }, i) => (isNumeric ? skippedConventions?.[i] : undefined))
-        .find(Boolean);
-    }
-    const cells = quotedCells(textIn(record), { separator, hasEscapes });
-    // Spreadsheets export empty, unnamed columns.
-    const unnamed = cells.findIndex((cell, i) => cell !== "" && !names[i]);
-    if (unnamed >= 0 || cells.length <= names.findLastIndex(Boolean)) {
-      throw new Error(
-        unnamed >= 0
-          ? `column ${unnamed + 1} has no name in the header; use --skip-lines to skip lines above the header`
-          : `too few columns: the header has ${names.length}, the record has ${cells.length}`,
+  const numbers: NumberState = table.decimal ? { convention: table.decimal, source: "option" } : {};
+  const warned = { index: false, number: false };
+
+  function warnOfIndex(cells: readonly string[], firstNamed: number): void {
+    if (!warned.index && firstNamed > 0 && cells.slice(0, firstNamed).some(Boolean)) {
+      warned.index = true;
+      const which = firstNamed === 1 ? "first column" : `first ${firstNamed} columns`;
+      warn?.(
+        `skipping the unnamed ${which}, where pandas and R write the row index; to send a column, name it in the header`,
       );
     }
+  }
+
+  /** Warns where 2.000 is likely to mean 2000: integers have no decimals, and locales with a decimal comma use `;`. */
+  function warnOfNumber({ name, types, isNumeric }: Column, cell: string): void {
+    const isSuspect = table.separator === ";" || (types.includes("integer") && !types.includes("number"));
+    if (!warned.number && isNumeric && isSuspect && isAmbiguousNumber(cell.trim())) {
+      warned.number = true;
+      warn?.(
+        `column ${JSON.stringify(name)} has an ambiguous number such as 2.000, which is read as 2; pass --decimal comma to read it as 2000, or --decimal point to confirm`,
+      );
+    }
+  }
+
+  return (record) => {
+    const { names = [], separator = ",", hasEscapes } = table;
+    if (!columns) {
+      checkUnique(names);
+      columns = columnsOf(names, typesOf);
+    }
+    numbers.convention ??= sampledConvention(table, columns);
+    const cells = quotedCells(textIn(record), { separator, hasEscapes });
+    const firstNamed = names.findIndex(Boolean);
+    checkWidth(cells, names, firstNamed);
+    warnOfIndex(cells, firstNamed);
     // Detect the decimal separator from all cells first, so that a later 12,5 determines how an earlier 1.250 is read.
     for (const [i, { name, isNumeric }] of columns.entries()) {
       if (isNumeric) {
         inColumn(name, () => learnConvention(numbers, (cells[i] as string).trim()));
       }
     }
-    const members = columns.flatMap(({ name, types, isSpaced }, i) => {
+    const members = columns.flatMap((column, i) => {
+      const { name, types, isSpaced } = column;
       const cell = cells[i] as string;
       const value = name && inColumn(name, () => jsonOf(isSpaced ? cell.replace(/^ /, "") : cell, types, numbers));
+      if (numbers.source === "default") {
+        warnOfNumber(column, cell);
+      }
       return value ? [`${JSON.stringify(name)}:${value}`] : [];
     });
     return Buffer.from(`{${members.join()}}`);
   };
 }
 
-const numericTypes: readonly string[] = ["number", "integer", "decimal"];
+/** Checks the record of a file whose only column matches no field. Such a record must be a complete JSON value. */
+export function checkJsonColumn(record: Uint8Array): void {
+  try {
+    jsonIn(record);
+  } catch (error) {
+    const message = `the header's only column is not a field of the schema, and the record is ${(error as Error).message}; ${skipLinesHint}`;
+    throw new DanubeError("SCHEMA_REJECTED", message, { outcome: "not-sent" });
+  }
+}
 
-function columnsOf(names: readonly string[], typesOf: ColumnTypes): Column[] {
+function checkUnique(names: readonly string[]): void {
   const all = new Set<string>();
   for (const name of names) {
     if (name !== "" && all.has(name)) {
@@ -63,13 +89,20 @@ function columnsOf(names: readonly string[], typesOf: ColumnTypes): Column[] {
     }
     all.add(name);
   }
-  return names.map((given) => {
-    const spellings = [given, given.trim(), given.trim().toLowerCase()];
-    const name = spellings.find((one) => typesOf(one).length > 0 && (one === given || !all.has(one))) ?? given;
-    const types = typesOf(name);
-    const isNumeric = name !== "" && !types.includes("string") && types.some((type) => numericTypes.includes(type));
-    return { name, types, isSpaced: name !== given && given.startsWith(" "), isNumeric };
-  });
+}
+
+/** Throws unless the cells match the header. Unnamed columns may be empty, as spreadsheets export them, or an index. */
+function checkWidth(cells: readonly string[], names: readonly string[], firstNamed: number): void {
+  const unnamed = cells.findIndex((cell, i) => cell !== "" && !names[i] && i > firstNamed);
+  if (unnamed >= 0) {
+    // R's write.table omits the header cell of its row names.
+    const other =
+      cells.length === names.length + 1 ? ", quote cells that contain the separator, or export without row names" : "";
+    throw new Error(`column ${unnamed + 1} has no name in the header; ${skipLinesHint}${other}`);
+  }
+  if (cells.length <= names.findLastIndex(Boolean)) {
+    throw new Error(`too few columns: the header has ${names.length}, the record has ${cells.length}`);
+  }
 }
 
 function inColumn<T>(name: string, convert: () => T): T {
@@ -80,46 +113,3 @@ function inColumn<T>(name: string, convert: () => T): T {
     throw new DanubeError("SCHEMA_REJECTED", message, { outcome: "not-sent" });
   }
 }
-
-/** Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field. */
-function jsonOf(cell: string, types: readonly string[], numbers: NumberState): string | undefined {
-  const takes = (...some: readonly string[]) => some.some((type) => types.includes(type));
-  const text = cell.trim();
-  if (types.length === 0 || takes("string")) {
-    return cell === "" && takes("null") ? "null" : JSON.stringify(cell);
-  }
-  if (text === "") {
-    return takes("null") ? "null" : undefined;
-  }
-  const number = takes(...numericTypes) ? numberOf(numbers, text, !takes("number")) : undefined;
-  if (number !== undefined) {
-    return takes("decimal") ? `"${number}"` : number;
-  }
-  if (takes("boolean") && /^(true|false|t|f|1|0)$/i.test(text)) {
-    return String(/^[t1]/i.test(text));
-  }
-  if (takes("object", "array") && /^[[{]/.test(text)) {
-    // Validate the JSON, so that a cell cannot inject members into the object.
-    parseOrExplain(text);
-    return text;
-  }
-  const timeType = types.find(isTimeType);
-  if (timeType) {
-    return timeOf(text, timeType);
-  }
-  if (takes("symbol") || (takes("number") && /^(NaN|-?Infinity)$/.test(text))) {
-    return JSON.stringify(text);
-  }
-  const expected = types.flatMap((type) => acceptedForms[type] ?? []);
-  throw new Error(`expected ${[...new Set(expected)].join(" or ")}`);
-}
-
-const acceptedForms: Readonly<Record<string, string>> = {
-  integer: "an integer such as 1250",
-  number: "a number such as 1250.5",
-  decimal: "a number such as 1250.5",
-  boolean: "true or false",
-  object: "a JSON object",
-  array: "a JSON array",
-  null: "an empty cell",
-};

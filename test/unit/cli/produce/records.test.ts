@@ -110,3 +110,32 @@ test("publishes a Protobuf message whose JSON exceeds the message size limit", a
   });
   expect([code, broker.messages("/default/t")[0]?.payload.length], stderr).toEqual([0, 3_500_005]);
 });
+
+test.each(["json", "avro", "protobuf"])("--decimal sets the number format for a %s schema", async (kind) => {
+  const { consume } = await produce(`c.csv --header --decimal comma --schema ${kind}:s --schema-file ${kind}`, {
+    "c.csv": `id;total;paid;at\na;2.000;1;${at}`,
+  });
+  expect(JSON.parse((await consume(`--schema ${kind}:s`)).stdout).total).toBe(2000);
+});
+
+test("rejects --decimal if records are sent unchanged", async () => {
+  expect(await produce("a.csv --header --decimal comma")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("--decimal requires"),
+  });
+});
+
+test("--avro-decimals string prints every decimal as an amount", async () => {
+  const { consume } = await produce("c.csv --header --schema avro:s --schema-file money", {
+    "c.csv": "Total\n125.94\n167.06",
+    money: {
+      type: "record",
+      name: "R",
+      fields: [{ name: "total", type: { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 } }],
+    },
+  });
+  expect((await consume("--schema topic --avro-decimals string")).stdout).toBe(
+    '{"total":"125.94"}\n{"total":"167.06"}\n',
+  );
+  expect((await consume("--schema topic")).stdout).toBe('{"total":"125.94"}\n{"total":"AB"}\n');
+});

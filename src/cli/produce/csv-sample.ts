@@ -1,0 +1,116 @@
+import { Buffer } from "node:buffer";
+import { unlessAborted } from "../../lib/single-flight.ts";
+import { timeLimit } from "../../lib/time-limit.ts";
+import { type Convention, conventionOf, isAmbiguousNumber } from "./cell-numbers.ts";
+import type { ColumnTypes } from "./column-types.ts";
+import { quotedCells, type Table } from "./columns.ts";
+import { sampleRecords } from "./csv-separator.ts";
+import { type Column, columnsOf } from "./header-columns.ts";
+import type { Line } from "./lines.ts";
+
+/** Maximum wait for the rest of the sample, which a pipe such as `tail -f` may never deliver. */
+const maxWaitMs = 2_000;
+
+/**
+ * Inspects the first records before they are converted. Records are delayed only if they have an ambiguous number,
+ * until a later record shows the decimal separator. Throws if a title was mistaken for the header.
+ */
+export async function* withLookahead(
+  groups: AsyncIterable<Line[]>,
+  table: Table,
+  typesOf: ColumnTypes,
+): AsyncGenerator<Line[]> {
+  const source = groups[Symbol.asyncIterator]();
+  const needsMore = createSampler(table, typesOf);
+  const delayed: Line[][] = [];
+  let limit: ReturnType<typeof timeLimit> | undefined;
+  try {
+    for (;;) {
+      const pending = source.next();
+      if (limit && delayed.length > 0) {
+        // Release the records on a timeout, at the end of the input, and before a read error is thrown.
+        const result = await unlessAborted(pending, limit.signal).catch(() => undefined);
+        if (!result || result.done) {
+          yield* delayed.splice(0);
+        }
+      }
+      const result = await pending;
+      if (result.done) {
+        return;
+      }
+      if (needsMore(result.value) && !limit?.signal.aborted) {
+        limit ??= timeLimit(maxWaitMs);
+        // Copy the lines, because the next read reuses their buffer.
+        delayed.push(result.value.map((line) => ({ ...line, data: new Uint8Array(line.data) })));
+      } else {
+        limit?.end();
+        yield* [...delayed.splice(0), result.value];
+      }
+    }
+  } finally {
+    limit?.end();
+  }
+}
+
+/** Creates a function that adds records to the sample, and returns whether to wait for more before converting them. */
+function createSampler(table: Table, typesOf: ColumnTypes): (group: readonly Line[]) => boolean {
+  let remaining = sampleRecords;
+  let isAmbiguous = false;
+  let columns: Column[] | undefined;
+  return (group) => {
+    for (const line of group.slice(0, remaining)) {
+      remaining--;
+      columns ??= columnsOf(table.names ?? [], typesOf);
+      const cells = inspectRecord(line, table);
+      if (!columns.some(isField)) {
+        checkNotHeader(line, columnsOf(cells.filter(Boolean), typesOf));
+      }
+      isAmbiguous ||= columns.some(({ isNumeric }, i) => isNumeric && isAmbiguousNumber(cells[i] ?? ""));
+    }
+    return remaining > 0 && isAmbiguous && !(table.decimal ?? sampledConvention(table, columns ?? []));
+  };
+}
+
+function isField({ types }: Column): boolean {
+  return types.length > 0;
+}
+
+function checkNotHeader({ number }: Line, columns: readonly Column[]): void {
+  if (2 * columns.filter(isField).length > columns.length) {
+    throw new Error(
+      `the header has no field of the schema, but line ${number} does; use --skip-lines ${number - 1} to skip the lines above it`,
+    );
+  }
+}
+
+/** Stores the decimal separators of a record in `table`, and returns its trimmed cells. */
+export function inspectRecord({ data }: Line, table: Table): string[] {
+  const { separator = ",", hasEscapes, names = [] } = table;
+  let cells: string[];
+  try {
+    cells = quotedCells(Buffer.from(data).toString(), { separator, hasEscapes }).map((cell) => cell.trim());
+  } catch {
+    // A malformed record fails when it is converted, unless --from-line skips it.
+    return [];
+  }
+  // If cells are missing or added, a text may have moved to a numeric column.
+  const isAligned = cells.length > names.findLastIndex(Boolean) && cells.findLastIndex(Boolean) < names.length;
+  table.conventions ??= new Map();
+  for (const [i, cell] of cells.entries()) {
+    const convention = isAligned && !table.conventions.has(i) && conventionOf(cell);
+    if (convention) {
+      table.conventions.set(i, convention);
+    }
+  }
+  return cells;
+}
+
+/** The decimal separator of the first unambiguous number in the inspected records. Text columns do not count. */
+export function sampledConvention({ conventions }: Table, columns: readonly Column[]): Convention | undefined {
+  for (const [i, convention] of conventions ?? []) {
+    if (columns[i]?.isNumeric) {
+      return convention;
+    }
+  }
+  return undefined;
+}

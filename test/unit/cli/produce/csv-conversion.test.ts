@@ -1,0 +1,297 @@
+import { PassThrough, Readable } from "node:stream";
+import * as fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import type { Convention } from "../../../../src/cli/produce/cell-numbers.ts";
+import { type ColumnTypes, columnTypes } from "../../../../src/cli/produce/column-types.ts";
+import type { Table } from "../../../../src/cli/produce/columns.ts";
+import { withLookahead } from "../../../../src/cli/produce/csv-sample.ts";
+import { jsonSchemaColumns } from "../../../../src/cli/produce/json-schema-columns.ts";
+import { messagesOf } from "../../../../src/cli/produce/messages.ts";
+import { recordObjects } from "../../../../src/cli/produce/record-objects.ts";
+import { json } from "../../../../src/entries/main.ts";
+import { check } from "../../support/property.ts";
+
+interface Options {
+  decimal?: Convention | undefined;
+  fromLine?: number;
+  rows?: unknown[];
+}
+
+/** Converts each record to an object, or to its error message. */
+async function convert(
+  input: string | AsyncIterable<Uint8Array>,
+  types: ColumnTypes,
+  { decimal, fromLine = 1, rows = [] }: Options = {},
+): Promise<{ rows: unknown[]; warnings: string[] }> {
+  const warnings: string[] = [];
+  const say = (text: string) => warnings.push(text);
+  const table: Table = { hasHeader: true, wantsNames: true, decimal };
+  const chunks = typeof input === "string" ? inChunks(input, 1e6) : input;
+  const reading = { format: "csv", header: true, skipLines: 0, fromLine, isData: true, table, maxBytes: 1e6, say };
+  const groups = messagesOf({ name: "a.csv", chunks, size: undefined }, reading as never, { skipped: 0, sent: 0 });
+  const objectOf = recordObjects(table, types, say);
+  for await (const group of withLookahead(groups, table, types)) {
+    for (const { data } of group) {
+      try {
+        rows.push(JSON.parse(Buffer.from(objectOf(data)).toString()));
+      } catch (error) {
+        rows.push((error as Error).message);
+      }
+    }
+  }
+  return { rows, warnings };
+}
+
+function inChunks(text: string, size: number): Readable {
+  return Readable.from((text.match(new RegExp(`.{1,${size}}`, "gs")) ?? []).map((chunk) => Buffer.from(chunk)));
+}
+
+const stock = jsonSchemaColumns(
+  JSON.stringify({ properties: { item: { type: "string" }, pieces: { type: "integer" }, price: { type: "number" } } }),
+);
+const drafts = [
+  ...[4, 6, 7].map((n) => `http://json-schema.org/draft-0${n}/schema#`),
+  ...["2019-09", "2020-12"].map((name) => `https://json-schema.org/draft/${name}/schema`),
+];
+const jsonSchema = ($schema: string | undefined, field: object) =>
+  JSON.stringify({ $schema, properties: { v: { $ref: "#/definitions/v" } }, definitions: { v: field } });
+const avroTypes = (fields: object) =>
+  columnTypes(
+    {
+      type: "avro",
+      definition: JSON.stringify({
+        type: "record",
+        name: "R",
+        fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
+      }),
+    },
+    undefined,
+  );
+const protobufTypes = (fields: string) =>
+  columnTypes(
+    {
+      type: "protobuf",
+      definition: `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { ${fields} }`,
+    },
+    undefined,
+  );
+
+describe("numbers", () => {
+  const locales = (
+    [
+      ["en-US", ",", "point"],
+      ["de-DE", ";", "comma"],
+      ["fr-FR", ";", "comma"],
+      ["de-CH", ";", "point"],
+    ] as const
+  ).map(([name, separator, decimal]) => ({ format: new Intl.NumberFormat(name).format, separator, decimal }));
+  const row = fc.record({
+    item: fc.constantFrom("1.5", "1,5", "two\nlines"),
+    pieces: fc.nat(20_000),
+    price: fc.oneof(
+      fc.nat(9_000),
+      fc.nat(9_000).map((n) => n / 8),
+    ),
+  });
+
+  test("reads the export of every locale correctly or mentions --decimal, however the input is chunked", () =>
+    check(
+      fc.property(
+        fc.array(row, { minLength: 1, maxLength: 19 }),
+        fc.constantFrom(...locales),
+        fc.constantFrom("\n", "\r\n"),
+        fc.integer({ min: 5, max: 200 }),
+        async (rows, { format, separator, decimal }, newline, chunkSize) => {
+          function read(all: typeof rows, options?: Options) {
+            const records = all.map(({ item, pieces, price }) =>
+              [item, format(pieces), format(price)].map((cell) => `"${cell}"`),
+            );
+            const text = [["item", "pieces", "price"], ...records].map((cells) => cells.join(separator)).join(newline);
+            return convert(inChunks(text, chunkSize), stock, options);
+          }
+          expect(await read(rows, { decimal })).toEqual({ rows, warnings: [] });
+          const withEvidence = [...rows, { item: "1.5" as const, pieces: 1, price: 89.9 }];
+          expect(await read(withEvidence)).toEqual({ rows: withEvidence, warnings: [] });
+          const guessed = await read(rows);
+          expect(guessed.warnings.length).toBeLessThan(2);
+          if (!JSON.stringify(guessed).includes("--decimal")) {
+            expect(guessed.rows).toEqual(rows);
+          }
+        },
+      ),
+      50,
+    ));
+
+  test.each([
+    ["item,pieces\na,2.000\nb,3.000", ["pieces"]],
+    ["item;price\na;2.000\nb;3.000", ["price"]],
+    ["price,pieces\n2.000,1\n1,3.000", ["pieces"]],
+    ["item,price\na,2.000", []],
+    ["item;pieces\n2.000;2", []],
+    ["item;price\na;2.000E+03", []],
+  ])("for the file %j, warns about the columns %j", async (text, columns) => {
+    expect((await convert(text, stock)).warnings).toEqual(columns.map((name) => expect.stringContaining(`"${name}"`)));
+  });
+
+  test("rejects a number that contradicts --decimal", async () => {
+    expect((await convert("item;price\na;1,5\nb;1.5", stock, { decimal: "comma" })).rows).toEqual([
+      { item: "a", price: 1.5 },
+      expect.stringContaining("but --decimal is comma"),
+    ]);
+  });
+
+  test("keeps the decimal separator when resuming after a conflicting record", async () => {
+    const { rows } = await convert("pieces;price\n1;1,5\n1.0;1\n2.000;1", stock, { fromLine: 4 });
+    expect(rows).toEqual([{ pieces: 2000, price: 1 }]);
+  });
+
+  test("sends an ambiguous number from an idle pipe, with a warning", async () => {
+    const pipe = new PassThrough();
+    const rows: unknown[] = [];
+    const result = convert(pipe, stock, { rows });
+    pipe.write("item;pieces\na;2.000\n");
+    await expect.poll(() => rows, { timeout: 10_000 }).toEqual([{ item: "a", pieces: 2 }]);
+    pipe.end("b;3\n");
+    expect(await result).toMatchObject({
+      rows: [{ pieces: 2 }, { pieces: 3 }],
+      warnings: [expect.stringContaining("--decimal")],
+    });
+  });
+
+  test("sends delayed records before reporting a read error", async () => {
+    async function* broken() {
+      yield Buffer.from("item,price\na,1.125\n");
+      throw new Error("read failed");
+    }
+    const rows: unknown[] = [];
+    await expect(convert(broken(), stock, { rows })).rejects.toThrow("read failed");
+    expect(rows).toEqual([{ item: "a", price: 1.125 }]);
+  });
+});
+
+describe("empty cells", () => {
+  const constraint = fc.constantFrom<object>(
+    {},
+    { enum: ["a"] },
+    { enum: ["a", ""] },
+    { const: "a" },
+    { minLength: 1 },
+    { pattern: "^a*$" },
+    { pattern: "a" },
+    { not: { maxLength: 0 } },
+    { if: { minLength: 1 }, else: { enum: ["a"] } },
+    ...["email", "uri", "uri-reference", "uri-template", "json-pointer", "regex", "hostname", "time", "uuid"].map(
+      (format) => ({ format }),
+    ),
+  );
+
+  test("omits a string exactly if the JSON Schema rejects an empty one", () =>
+    check(
+      fc.property(
+        fc.constantFrom(...drafts),
+        fc.constantFrom("anyOf", "allOf"),
+        constraint,
+        constraint,
+        async (draft, keyword, a, b) => {
+          const definition = jsonSchema(draft, { type: "string", [keyword]: [a, b] });
+          const schema = json("s", { schema: definition });
+          await schema.prepare?.();
+          const isValid = await (async () => schema.encode({ v: "" }))().then(Boolean, () => false);
+          expect((await convert("id,v\n1,", jsonSchemaColumns(definition))).rows).toEqual([
+            isValid ? { id: "1", v: "" } : { id: "1" },
+          ]);
+        },
+      ),
+      100,
+    ));
+
+  test("omits Avro enums and fixed values, and members of a Protobuf oneof", async () => {
+    const avro = await avroTypes({
+      a: { type: "enum", name: "E", symbols: ["x"] },
+      b: "E",
+      c: { type: "fixed", name: "F", size: 1 },
+      d: "string",
+    });
+    const protobuf = await protobufTypes("oneof o { string a = 1; string b = 2; bytes c = 3; } string d = 4;");
+    for (const types of [avro, protobuf]) {
+      expect((await convert("a,b,c,d\nx,,,\n,x,,", types)).rows).toEqual([
+        { a: "x", d: "" },
+        { b: "x", d: "" },
+      ]);
+    }
+  });
+});
+
+describe("dates", () => {
+  const ofFormat = (format: string) =>
+    drafts.flatMap((draft) =>
+      [
+        { type: "string", format },
+        { format },
+        { type: ["string", "null"], format },
+        { anyOf: [{ type: "string", format }, { enum: [""] }] },
+      ].map((field) => jsonSchemaColumns(jsonSchema(draft, field))),
+    );
+
+  test("applies the same rules to every kind of schema", async () => {
+    const days = [...ofFormat("date"), await avroTypes({ v: { type: "int", logicalType: "date" } })];
+    const instants = [
+      ...ofFormat("date-time"),
+      await avroTypes({ v: ["null", { type: "long", logicalType: "timestamp-millis" }] }),
+      await protobufTypes("google.protobuf.Timestamp v = 1;"),
+    ];
+    await check(
+      fc.property(
+        fc.constantFrom(...days),
+        fc.constantFrom(...instants),
+        fc.nat(),
+        async (ofDay, ofInstant, seconds) => {
+          const [day = "", time] = new Date(seconds * 1_000).toISOString().split(/[T.]/);
+          const invalid = [
+            day.split("-").reverse().join("/"),
+            "46204",
+            `${day} 10:00:00`,
+            `${day} 25:00:00Z`,
+            "2026-02-30",
+          ];
+          const errors = invalid.map(() => expect.stringMatching(/^column "v": /));
+          const read = async (cell: string, types: ColumnTypes) =>
+            (await convert(["v", cell, ...invalid].join("\n"), types)).rows;
+          expect(await read(`${day} 00:00:00`, ofDay)).toEqual([{ v: day }, ...errors]);
+          expect(await read(`${day} ${time}+02`, ofInstant)).toEqual([{ v: `${day}T${time}+02:00` }, ...errors]);
+        },
+      ),
+      100,
+    );
+  });
+
+  test.each([
+    [{ anyOf: [{ format: "date" }, { format: "date-time" }] }, ["2026-07-01", "2026-07-01T10:00:00Z"]],
+    [{ format: "date-time" }, ["2016-12-31T23:59:60Z", "2026-07-01T10:00:00.123456789012Z"]],
+    [{ format: "date-time", pattern: "\\dZ?$" }, ["2026-07-01T10:00:00", "2026-07-01T10:00:00Z"]],
+  ])("keeps the valid values of %j unchanged", async (field, cells) => {
+    const { rows } = await convert(["v", ...cells].join("\n"), jsonSchemaColumns(jsonSchema(undefined, field)));
+    expect(rows).toEqual(cells.map((v) => ({ v })));
+  });
+});
+
+describe("headers", () => {
+  test.each([
+    [",pieces\n0,5\n1,6", 1],
+    ['"","pieces"\n"a",5\n"b",6', 1],
+    [",,pieces\n0,a,5\n0,b,6", 1],
+    [",pieces\n,5\n,6", 0],
+  ])("skips the unnamed leading columns of %j with %i warnings", async (text, count) => {
+    expect(await convert(text, stock)).toEqual({
+      rows: [{ pieces: 5 }, { pieces: 6 }],
+      warnings: Array(count).fill(expect.stringContaining("index")),
+    });
+  });
+
+  test.each(["Stock", "Stock, July", "Stock,", ",Stock"])(
+    "does not mistake the title %j for the header",
+    async (title) => {
+      await expect(convert(`${title}\n\nitem,pieces\na,1\n`, stock)).rejects.toThrow("--skip-lines 2");
+    },
+  );
+});
