@@ -44,7 +44,9 @@ export function command<const O extends Options>(definition: Definition<O>): Com
         throw new UsageError(`missing argument ${missing}; usage: ${usage}`);
       }
       if (positionals.length > wanted.length && !wanted.at(-1)?.endsWith("...")) {
-        throw new UsageError(`unexpected argument ${JSON.stringify(positionals[wanted.length])}; usage: ${usage}`);
+        throw new UsageError(
+          `unexpected argument: expected at most ${wanted.length}, received ${positionals.length}; usage: ${usage}`,
+        );
       }
       const given = withContext(values);
       if (connects) {

@@ -24,9 +24,7 @@ Print a script that completes commands, options and option values in bash, zsh o
     async run(_, [shell = ""]) {
       const script = Object.hasOwn(shells, shell) ? shells[shell] : undefined;
       if (!script) {
-        throw new UsageError(
-          `SHELL must be one of ${Object.keys(shells).join(", ")}; received ${JSON.stringify(shell)}`,
-        );
+        throw new UsageError(`SHELL must be one of ${Object.keys(shells).join(", ")}`);
       }
       print(renamed(script(await placesOf(danube))));
       return 0;

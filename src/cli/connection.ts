@@ -7,7 +7,7 @@ import type { TlsOptions } from "../transport/transport-options.ts";
 import { generations } from "../wire/generation.ts";
 import type { Values } from "./options.ts";
 import { tellTrouble } from "./trouble.ts";
-import { checked, oneOf, UsageError } from "./usage.ts";
+import { checked, oneOf, UsageError, unreadableFile } from "./usage.ts";
 import { inFlags } from "./wording.ts";
 
 const seedOptions = {
@@ -163,13 +163,7 @@ function readPem(from: string, file: string | undefined): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, "utf8");
   } catch (error) {
-    // Do not print the value unless it looks like a file name, because it may be a private key in PEM or base64 form.
-    const { code, message } = error as NodeJS.ErrnoException;
-    const isFileName = /^.{1,255}\.\w{1,5}$/.test(file ?? "");
-    const problem = isFileName
-      ? message
-      : `cannot read the file (${code}); pass the path of a PEM file, not its content`;
-    throw new UsageError(`${from}: ${problem}`);
+    throw unreadableFile(from, file ?? "", error, "PEM file");
   }
 }
 
@@ -179,9 +173,7 @@ function mapping(pairs: readonly string[]): (url: string) => string {
     pairs.map((pair) => {
       const [, from, to] = /^(?:https?:\/\/)?([^=/]+)\/?=(.+)$/.exec(pair) ?? [];
       if (from === undefined || to === undefined) {
-        throw new UsageError(
-          `--map-broker must be FROM=TO, such as broker1:6650=localhost:6650; received ${JSON.stringify(pair)}`,
-        );
+        throw new UsageError("--map-broker must be FROM=TO, such as broker1:6650=localhost:6650");
       }
       return [from, to];
     }),

@@ -62,7 +62,7 @@ function settingsOf(given: string): Settings {
   const endpoint = (isCurrent && variable("DANUBE_ENDPOINT")) || settings?.["endpoint"];
   if (!settings || !endpoint) {
     throw new UsageError(
-      `--context: ${name === undefined ? "no current context" : `context ${name} not found`} in ${fileOf()}; available contexts: ${[...all.keys()].join(", ") || "none"}`,
+      `--context: ${name === undefined ? "no current context" : "context not found"} in ${fileOf()}; available contexts: ${[...all.keys()].join(", ") || "none"}`,
     );
   }
   return { ...settings, endpoint };

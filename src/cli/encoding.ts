@@ -33,9 +33,7 @@ export function checkEncoding(name: string): void {
   try {
     new TextDecoder(name);
   } catch {
-    throw new UsageError(
-      `--encoding must be binary or an encoding name such as utf-8, utf-16le or windows-1252; received ${JSON.stringify(name)}`,
-    );
+    throw new UsageError("--encoding must be binary or an encoding name such as utf-8, utf-16le or windows-1252");
   }
 }
 

@@ -14,7 +14,7 @@ import { inOwnWords, ofOtherProgram } from "./other-command.ts";
 import { print, printError } from "./output.ts";
 import { similar } from "./similar.ts";
 import { watchOutput } from "./stdout.ts";
-import { UsageError } from "./usage.ts";
+import { nameIn, UsageError, withoutStrayCredentials } from "./usage.ts";
 import { version } from "./version.ts";
 
 // Polyfill the symbols that `using` declarations need. Early releases of Node 20 lack them.
@@ -50,10 +50,9 @@ async function main(group: CommandGroup, words: string[], before: string[] = [])
   if (!named) {
     const meant = similar(name, Object.keys(group.commands)) ?? (before.length === 0 ? otherNames[name] : undefined);
     const what = name.startsWith("-") ? "option" : "command";
-    return misused(
-      `unknown ${what} ${path.join(" ")}${meant ? `; did you mean ${[...before, meant].join(" ")}?` : ""}`,
-      before,
-    );
+    const otherHint = what === "option" ? "; options must follow the command" : "";
+    const hint = meant ? `; did you mean ${[...before, meant].join(" ")}?` : otherHint;
+    return misused(`unknown ${what} ${[...before, nameIn(name)].join(" ")}${hint}`, before);
   }
   const command = "load" in named ? await named.load() : named;
   return "commands" in command ? main(command, rest, path) : run(command, rest, path);
@@ -69,7 +68,7 @@ async function run(command: Command, args: string[], path: string[]): Promise<nu
     return await command.run(args);
   } catch (error) {
     if (error instanceof UsageError) {
-      return misused(error.message, path);
+      return misused(withoutStrayCredentials(error.message, args), path);
     }
     printError(`danube: ${describeError(error)}`);
     return 1;

@@ -213,7 +213,7 @@ function attributes(given: string[]): Record<string, string> {
     given.map((pair) => {
       const at = pair.indexOf("=");
       if (at <= 0) {
-        throw new UsageError(`--attribute must be NAME=VALUE; received ${JSON.stringify(pair)}`);
+        throw new UsageError("--attribute must be NAME=VALUE");
       }
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),

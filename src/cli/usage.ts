@@ -3,7 +3,10 @@ import type { Option } from "./options.ts";
 import { similar } from "./similar.ts";
 import { inFlags } from "./wording.ts";
 
-/** Invalid command line usage. Results in exit code 2. */
+/**
+ * Invalid command line usage. Results in exit code 2. The message states the option and the expected form, but not the
+ * value, which may be a misplaced secret. Only the name of a file, broker, topic or subject may be repeated.
+ */
 export class UsageError extends Error {
   override readonly name: string = "UsageError";
 }
@@ -30,12 +33,35 @@ function complaint({ message }: Error, options: Record<string, Partial<Option>>)
   const [, word = "", name = ""] = /'(?:-\w, )?(--?([\w-]+))/.exec(message) ?? [];
   if (/unknown option/i.test(message)) {
     const meant = name.length > 1 ? similar(name, Object.keys(options)) : undefined;
-    return `unknown option ${word}${meant ? `; did you mean --${meant}?` : ""}`;
+    return `unknown option ${nameIn(word)}${meant ? `; did you mean --${meant}?` : ""}`;
   }
   if (/ambiguous/i.test(message)) {
     return `${word} requires a value; for a value that starts with "-", use --option=-value`;
   }
   return /missing/i.test(message) ? `${word} requires a value` : (message.split("\n")[0] as string);
+}
+
+/** Returns the name of an unknown option or command, without a value that may be attached to it. */
+export function nameIn(word: string): string {
+  const [name = ""] = /^(?:--(?:token|api-key)|-[a-zA-Z]|(?:--)?[a-zA-Z_-]{0,24}(?![\w.+/-]))/.exec(word) ?? [];
+  return name === word || word[name.length] === "=" ? name : `${name}…`;
+}
+
+/** Hides a credential that became an argument of its own, as in `--token= SECRET` or `--token Bearer SECRET`. */
+export function withoutStrayCredentials(message: string, args: readonly string[]): string {
+  const strays = args.join("\0").matchAll(/--(?:token|api-key)[=\0](?:=|bearer)?\0([^\0-][^\0]*)/gi);
+  // Library errors may truncate a value, so match on its beginning.
+  return [...strays].some(([, stray = ""]) => message.includes(stray.slice(0, 16)))
+    ? "unexpected argument after --token or --api-key; pass the credential as one word"
+    : message;
+}
+
+/** Creates the error for a file option. A value that does not look like a file name may be the file's content. */
+export function unreadableFile(option: string, file: string, error: unknown, kind: string): UsageError {
+  const { code, message } = error as NodeJS.ErrnoException;
+  const isFileName = code === undefined || /^.{1,255}\.\w{1,5}$|^\.{0,2}(\/[a-z_-]+)+$/.test(file);
+  const problem = isFileName ? message : `cannot read the file (${code}); pass the path of a ${kind}, not its content`;
+  return new UsageError(`${option}: ${problem}`);
 }
 
 /** Parses an integer. `option` is an option name, or an argument name in uppercase. */
@@ -51,7 +77,7 @@ export function wholeNumber(
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < min || value > max) {
     const range = max < Number.MAX_SAFE_INTEGER ? `from ${min} to ${max}` : `of at least ${min}`;
-    throw new UsageError(`${named(option)} must be an integer ${range}; received ${JSON.stringify(text)}`);
+    throw new UsageError(`${named(option)} must be an integer ${range}`);
   }
   return value;
 }
@@ -66,9 +92,7 @@ export function duration(option: string, text: string | undefined): number | und
   const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)(ms|s|m|h)?$/.exec(text) ?? [];
   const value = Math.round(Number(number) * (units[unit] ?? 1));
   if (!(value > 0 && Number.isSafeInteger(value))) {
-    throw new UsageError(
-      `${named(option)} must be a duration such as 500ms, 5s or 1m; received ${JSON.stringify(text)}`,
-    );
+    throw new UsageError(`${named(option)} must be a duration such as 500ms, 5s or 1m`);
   }
   return value;
 }
@@ -80,7 +104,7 @@ export function oneOf<T extends string>(
   choices: readonly T[],
 ): T | undefined {
   if (text !== undefined && !(choices as readonly string[]).includes(text)) {
-    throw new UsageError(`${named(option)} must be one of ${choices.join(", ")}; received ${JSON.stringify(text)}`);
+    throw new UsageError(`${named(option)} must be one of ${choices.join(", ")}`);
   }
   return text as T | undefined;
 }
@@ -89,11 +113,11 @@ function named(option: string): string {
   return /^[A-Z]/.test(option) ? option : `--${option}`;
 }
 
-/** Runs `work`, converting the library's `TypeError`s for invalid arguments into usage errors. */
+/** Runs `work`, converting the library's `TypeError`s for invalid arguments into usage errors without the value. */
 export async function checked<T>(work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    throw error instanceof TypeError ? new UsageError(inFlags(error)) : error;
+    throw error instanceof TypeError ? new UsageError(inFlags(error).replace(/[;,] received ".*"$/s, "")) : error;
   }
 }

@@ -48,7 +48,9 @@ function partOf(text: string): (message: Message<Payload>) => Payload {
     return ({ attributes }) => attributes[attribute] ?? "";
   }
   if (text.startsWith("%") && text !== "%%") {
-    throw new UsageError(`unknown --format field ${text}; use ${Object.keys(fields).join(", ")}, %{ATTRIBUTE} or %%`);
+    throw new UsageError(
+      `unknown --format field ${text.slice(0, 2)}; use ${Object.keys(fields).join(", ")}, %{ATTRIBUTE} or %%`,
+    );
   }
   const plain = text === "%%" ? "%" : unescaped(text);
   return () => plain;

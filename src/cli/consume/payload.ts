@@ -65,11 +65,11 @@ export async function decodingOf(options: Asked, topic: string, danube: Danube):
     }
     return byDefinition[kind](found, options);
   }
-  return plainly(kind) ?? wrong(given);
+  return plainly(kind) ?? unknownSchema();
 }
 
-function wrong(given: string): never {
-  throw new UsageError(`--schema must be one of ${Object.keys(schemaForms).join(", ")}, not ${JSON.stringify(given)}`);
+function unknownSchema(): never {
+  throw new UsageError(`--schema must be one of ${Object.keys(schemaForms).join(", ")}`);
 }
 
 async function ofTopic(topic: string, danube: Danube, options: Asked): Promise<Decoding> {

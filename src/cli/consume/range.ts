@@ -47,9 +47,7 @@ function positionOf(text: string): Position {
       : new Date(Date.now() - (duration("from", text) as number));
   }
   if (!/^\d{4}-\d\d-\d\d/.test(text) || Number.isNaN(Date.parse(text))) {
-    throw new UsageError(
-      `--from must be beginning, a timestamp (2026-12-01T10:00Z), an age (10m) or an offset, not ${JSON.stringify(text)}`,
-    );
+    throw new UsageError("--from must be beginning, a timestamp (2026-12-01T10:00Z), an age (10m) or an offset");
   }
   return new Date(text);
 }

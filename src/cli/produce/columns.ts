@@ -49,9 +49,7 @@ export function only(columns: number): string {
 export function columnOf(kind: string, rest: string): { column: number; separator: string | undefined } {
   const [, column, , separator] = /^([1-9]\d{0,5})(,(.*))?$/su.exec(rest) ?? [];
   if (column === undefined || separator === "") {
-    throw new UsageError(
-      `--key-from ${kind}: expected N or N,SEPARATOR with N of at least 1, received ${JSON.stringify(rest)}`,
-    );
+    throw new UsageError(`--key-from ${kind}: expected N or N,SEPARATOR with N of at least 1`);
   }
   return { column: Number(column), separator: separator?.replaceAll("\\t", "\t") };
 }

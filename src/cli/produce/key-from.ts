@@ -112,7 +112,7 @@ export function parseKeyFrom(
   const reader = Object.hasOwn(readers, kind) ? readers[kind] : undefined;
   if (!reader) {
     const known = Object.keys(readers).map((name) => `${name}:…`);
-    throw new UsageError(`--key-from must be one of ${known.join(", ")}, not ${JSON.stringify(spec)}`);
+    throw new UsageError(`--key-from must be one of ${known.join(", ")}`);
   }
   const find = reader(spec.slice(at + 1), table);
   return (line) => {
@@ -165,7 +165,8 @@ function patternOf(source: string): RegExp {
   try {
     return new RegExp(source === "" ? missing("the regular expression is empty") : source, "u");
   } catch (error) {
-    throw new UsageError(`--key-from match: ${(error as Error).message}`);
+    // V8 quotes the expression before the cause.
+    throw new UsageError(`--key-from match: ${(error as Error).message.replace(/ \/.*\/u:/s, "")}`);
   }
 }
 
@@ -174,7 +175,7 @@ function stepsOf(path: string): string[] {
   const pointer = path.startsWith("/");
   const steps = pointer ? path.slice(1).split("/").map(unescaped) : path.split(".");
   if (!pointer && steps.includes("")) {
-    throw new UsageError(`--key-from json: expected a path such as user.id, received ${JSON.stringify(path)}`);
+    throw new UsageError("--key-from json: expected a path such as user.id");
   }
   return steps;
 }

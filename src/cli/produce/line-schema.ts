@@ -5,7 +5,7 @@ import type { Values } from "../options.ts";
 import { includeOption, withOtherFiles } from "../schema/several-files.ts";
 import { lineKindNamed, protobufMessageOption } from "../schema-names.ts";
 import { similar } from "../similar.ts";
-import { oneOf, UsageError, wholeNumber } from "../usage.ts";
+import { oneOf, UsageError, unreadableFile, wholeNumber } from "../usage.ts";
 import { lineKinds } from "./line-kinds.ts";
 import { registered } from "./registered.ts";
 
@@ -131,7 +131,7 @@ function kindOf(spec: string): { kind: string; subject: string } {
   const subject = spec.slice(at + 1);
   if (!Object.hasOwn(lineKinds, kind)) {
     const known = Object.keys(lineKinds).map((name) => `${name}:SUBJECT`);
-    throw new UsageError(`--schema must be one of ${known.join(", ")}, not ${JSON.stringify(spec)}`);
+    throw new UsageError(`--schema must be one of ${known.join(", ")}`);
   }
   try {
     checkSubject(subject);
@@ -180,6 +180,6 @@ async function read(file: string): Promise<string> {
   try {
     return await readDefinitionText(file);
   } catch (error) {
-    throw new UsageError(`--schema-file: ${(error as Error).message}`);
+    throw unreadableFile("--schema-file", file, error, "schema file");
   }
 }

@@ -126,7 +126,7 @@ const escapes: Record<string, string> = { "0": "\0", n: "\n", r: "\r", t: "\t", 
 function bytesOf(option: string, text: string): Uint8Array {
   const unknown = () => {
     throw new UsageError(
-      `--${option} has an unsupported escape sequence: ${text}; use \\0, \\n, \\r, \\t, \\\\ or \\x00 to \\x7f`,
+      `--${option} has an unsupported escape sequence; use \\0, \\n, \\r, \\t, \\\\ or \\x00 to \\x7f`,
     );
   };
   const plain = text.replace(/\\(?:x([0-7][\da-f])|(.?))/gis, (_, hex: string | undefined, letter: string) =>

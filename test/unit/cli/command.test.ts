@@ -177,7 +177,7 @@ describe("usage errors", () => {
     ["a command name from other tools", ["publish"], "did you mean produce?"],
     ["an Object.prototype property as the command", ["constructor"], "unknown command constructor"],
     ["a missing topic", ["produce"], "missing argument TOPIC"],
-    ["too many arguments", ["consume", "/default/t", "b"], 'unexpected argument "b"'],
+    ["too many arguments", ["consume", "/default/t", "b"], "unexpected argument: expected at most 1, received 2"],
     ["an unknown option", ["produce", "/default/t", "--fast"], "unknown option --fast"],
     ["a misspelt option", ["produce", "/default/t", "--relaible"], "did you mean --reliable?"],
     ["a topic without its namespace", ["produce", "orders"], "did you mean /default/orders?"],
@@ -193,7 +193,7 @@ describe("usage errors", () => {
       ["produce", "/default/t", "--broker", "http://x.invalid:6650", "--token", "t"],
       "--allow-insecure",
     ],
-    ["quickstart with arguments", ["quickstart", "now"], '"now"'],
+    ["quickstart with arguments", ["quickstart", "now"], "unexpected argument: expected at most 0"],
     ["broker with an invalid port", ["broker", "--port", "many"], "--port"],
   ])("exits 2 with a short message for %s", patience, async (_, args, text) => {
     const { code, stdout, stderr } = await run(args, "x\n");
@@ -230,6 +230,6 @@ describe("broker", () => {
   test("exits 2 for an unknown name in --faults", patience, async () => {
     const { code, stderr } = await run(["broker", "--port", "0", "--faults", "lag-is-lost,nonsense"]);
     expect(code).toBe(2);
-    expect(stderr).toContain('received "nonsense"');
+    expect(stderr).toMatch(/--faults must be one of .*lag-is-lost/);
   });
 });

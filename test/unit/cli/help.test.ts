@@ -45,8 +45,8 @@ test("passes parsed options and arguments to run()", async () => {
 
 test.each<[string[], string]>([
   [[], "missing argument FROM; usage: danube schema copy FROM [TO]"],
-  [["a", "b", "c"], 'unexpected argument "c"; usage: danube schema copy FROM [TO]'],
-  [["a", "--type", "xml"], '--type must be one of avro, json; received "xml"'],
+  [["a", "b", "c"], "unexpected argument: expected at most 2, received 3; usage: danube schema copy FROM [TO]"],
+  [["a", "--type", "xml"], "--type must be one of avro, json"],
   [["a", "--tpye", "avro"], "unknown option --tpye; did you mean --type?"],
   [["a", "--type"], "--type requires a value"],
   [["a", "-t", "--quiet"], '-t requires a value; for a value that starts with "-", use --option=-value'],
