@@ -40,7 +40,8 @@ function convert(text: string, type: string): string {
   if (day === undefined) {
     throw rejected(whyNoTime(text));
   }
-  if (new Date(day).toJSON()?.startsWith(day) !== true) {
+  // JavaScript rolls 31 February over to 3 March.
+  if (new Date(`${day}T00:00Z`).getUTCDate() !== Number(day.slice(-2))) {
     throw rejected("the date does not exist");
   }
   if (type === "date") {

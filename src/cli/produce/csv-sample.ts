@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { unlessAborted } from "../../lib/single-flight.ts";
-import { timeLimit } from "../../lib/time-limit.ts";
+import { type TimeLimit, timeLimit } from "../../lib/time-limit.ts";
 import { type Convention, conventionOf, isAmbiguousNumber } from "./cell-numbers.ts";
 import type { ColumnTypes } from "./column-types.ts";
 import { quotedCells, type Table } from "./columns.ts";
@@ -23,7 +23,7 @@ export async function* withLookahead(
   const source = groups[Symbol.asyncIterator]();
   const needsMore = createSampler(table, typesOf);
   const delayed: Line[][] = [];
-  let limit: ReturnType<typeof timeLimit> | undefined;
+  let limit: TimeLimit | undefined;
   try {
     for (;;) {
       const pending = source.next();

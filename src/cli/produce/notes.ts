@@ -60,7 +60,7 @@ export function createNotes(
       const isInvalidText = isText && !line.problem && !isUtf8(line.data);
       const isInvalidJson = isJson && !hasJsonSchema && !isJsonText(line);
       return isInvalidText || isInvalidJson
-        ? { ...line, onSent: () => warnOfSent(line, isInvalidText, isInvalidJson) }
+        ? { ...line, onSent: warnOfSent.bind(undefined, line, isInvalidText, isInvalidJson) }
         : line;
     },
     end() {

@@ -43,7 +43,7 @@ export function isInexact({ attributes: { logicalType } }: NamedLogicalType, giv
   if (typeof given === "string") {
     return logicalType !== "decimal" && logicalType !== "uuid";
   }
-  return logicalType === "date" && (nanosOfDate(given) ?? 0n) % (units["date"] as bigint) !== 0n;
+  return logicalType === "date" && isDateWithTime(given);
 }
 
 const msPerDay = 86_400_000;
@@ -53,11 +53,12 @@ const msPerDay = 86_400_000;
  * because that is how JavaScript parses a date without a time.
  */
 export function isOtherLocalDay({ attributes: { logicalType } }: NamedLogicalType, given: unknown): boolean {
-  if (typeof given !== "object" || !(logicalType === "date" || logicalType.startsWith("local"))) {
-    return false;
-  }
-  const date = given as Date;
-  return classOf(date) === "Date" && date.getTime() % msPerDay !== 0 && date.getDate() !== date.getUTCDate();
+  const hasNoZone = logicalType === "date" || logicalType.startsWith("local");
+  return hasNoZone && isDateWithTime(given) && given.getDate() !== given.getUTCDate();
+}
+
+function isDateWithTime(given: unknown): given is Date {
+  return typeof given === "object" && classOf(given) === "Date" && (given as Date).getTime() % msPerDay !== 0;
 }
 
 /** Describes what is wrong with a value that a logical type has rejected, without revealing the value. */
@@ -111,7 +112,7 @@ const units: Readonly<Record<string, bigint>> = {
 };
 
 function unitOf(logicalType: string): bigint {
-  return units[logicalType.replace(/^.*-/, "")] as bigint;
+  return units[logicalType.slice(logicalType.lastIndexOf("-") + 1)] as bigint;
 }
 
 function nanosOfDate(given: unknown): bigint | undefined {

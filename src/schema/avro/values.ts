@@ -274,7 +274,7 @@ function fittedRecord(
  * over a lossy match. If the union is ambiguous, it also takes priority over a lossless match.
  */
 function fittedBranch(union: avsc.types.WrappedUnionType, given: unknown, taking: Taking): unknown {
-  const named = namedBranch(union, given);
+  const named = typeof given === "object" ? namedBranch(union, given) : undefined;
   const isContested = named !== undefined || union.types.length > (union.types.some(isNull) ? 2 : 1);
   if (isContested && typeof given === "object") {
     taking.attempts ??= new Map();
