@@ -1,5 +1,6 @@
 import { type Form, formsOf, matches, schemaIn, valuesOf } from "../../schema/json/evolution-schema.ts";
 import { allows, listOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
+import { unenforced } from "../../schema/json/standard/constraints.ts";
 
 /** Holds a copy of `format`, which `schemaIn` drops for the drafts that do not validate formats. */
 const timeFormat = "x-time-format";
@@ -8,9 +9,12 @@ const emptyFormats: readonly unknown[] = ["json-pointer", "regex", "uri-referenc
 
 /** Derives column types, as described in `ColumnTypes`, from the properties of a JSON Schema. */
 export function jsonSchemaColumns(definition: string): (name: string) => string[] {
-  const annotated: unknown = JSON.parse(definition, (_, node) =>
-    node?.format === "date" || node?.format === "date-time" ? { ...node, [timeFormat]: node.format } : node,
-  );
+  const annotated: unknown = JSON.parse(definition, (_, node) => {
+    if (node?.[unenforced]) {
+      return { ...node, ...node[unenforced] };
+    }
+    return node?.format === "date" || node?.format === "date-time" ? { ...node, [timeFormat]: node.format } : node;
+  });
   const forms = formsOf(schemaIn(JSON.stringify(annotated)));
   return (name) =>
     forms

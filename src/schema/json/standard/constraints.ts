@@ -7,15 +7,26 @@ export type SchemaNode = Record<string, unknown>;
 /** A change that the schema makes to a value before it checks further constraints. */
 export type Normalization = "trim" | "case" | "other";
 
+/** The keyword for constraints that describe a value but are not enforced. The CLI converts CSV cells by them. */
+export const unenforced = "x-unenforced";
+
 const annotation = /^(\$schema|\$defs|id|title|description|default|examples|deprecated|readOnly)$/;
 
 /** Replaces the constraints of a node, and keeps its annotations. */
-export function replaceConstraints(node: SchemaNode, constraints: SchemaNode = {}): void {
+function replaceConstraints(node: SchemaNode, constraints: SchemaNode): void {
   for (const keyword of Object.keys(node).filter((name) => !annotation.test(name))) {
     delete node[keyword];
   }
   for (const keyword of Object.keys(constraints).filter((name) => !annotation.test(name))) {
     node[keyword] = constraints[keyword];
+  }
+}
+
+/** Makes a node accept any value. */
+export function stopEnforcing(node: SchemaNode): void {
+  const constraints = Object.entries(node).filter(([name]) => !annotation.test(name));
+  if (constraints.some(([name]) => name !== unenforced)) {
+    replaceConstraints(node, { [unenforced]: Object.fromEntries(constraints) });
   }
 }
 

@@ -2,7 +2,7 @@
 // that the schema accepts. The libraries' converters do not guarantee that.
 
 import { inside, isObject } from "../definition.ts";
-import { allowAstralLength, replaceConstraints, type SchemaNode } from "./constraints.ts";
+import { allowAstralLength, type SchemaNode, stopEnforcing } from "./constraints.ts";
 import { withoutGeneratedDefaults } from "./defaults.ts";
 import { portablePattern } from "./portable-pattern.ts";
 import { accepts, type StandardSchema, toJsonSchema } from "./standard-schema.ts";
@@ -28,7 +28,7 @@ export function generateDefinition(schema: StandardSchema): object | undefined {
   const definition = correctNodes(convert(schema, corrections[vendor]), vendor) as SchemaNode | undefined;
   // No hook sees a fallback at the root.
   if (definition && vendor === "valibot" && accepts(schema, Symbol())) {
-    replaceConstraints(definition);
+    stopEnforcing(definition);
   }
   return definition;
 }

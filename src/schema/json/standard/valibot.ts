@@ -6,8 +6,8 @@ import {
   keepInputConstraints,
   makeOptional,
   type Normalization,
-  replaceConstraints,
   type SchemaNode,
+  stopEnforcing,
 } from "./constraints.ts";
 import { portablePattern } from "./portable-pattern.ts";
 import { accepts, type StandardSchema } from "./standard-schema.ts";
@@ -75,7 +75,7 @@ function overrideSchema({
   ];
   for (const [schema, part] of parts) {
     if (hasFallback(schema) && part) {
-      replaceConstraints(part as SchemaNode);
+      stopEnforcing(part as SchemaNode);
     }
   }
   makeOptional(node, (name) => hasFallback(entries[name]));

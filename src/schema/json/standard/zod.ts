@@ -6,8 +6,9 @@ import {
   keepInputConstraints,
   makeOptional,
   type Normalization,
-  replaceConstraints,
   type SchemaNode,
+  stopEnforcing,
+  unenforced,
 } from "./constraints.ts";
 import { portablePattern } from "./portable-pattern.ts";
 import { accepts, type StandardSchema, toJsonSchema } from "./standard-schema.ts";
@@ -54,7 +55,7 @@ function correct(schema: ZodSchema, node: SchemaNode): void {
   // Zod converts a bigint literal to a number, but it is sent as a string.
   const hasBigint = values?.some((value) => typeof value === "bigint");
   if (type === "catch" || type === "success" || isPreprocessed || hasBigint) {
-    replaceConstraints(node);
+    stopEnforcing(node);
     return;
   }
   correctNormalization(schema, node);
@@ -74,6 +75,7 @@ function correct(schema: ZodSchema, node: SchemaNode): void {
     const types = [...new Set([node["type"], "string", "boolean", "null", "array", ...others])];
     // Brokers would reject a changed `type` as incompatible with the definition of an earlier release.
     node["allOf"] = [{ type: types }, ...((node["allOf"] as unknown[] | undefined) ?? [])];
+    node[unenforced] = { type: node["type"] };
     delete node["type"];
   }
 }
