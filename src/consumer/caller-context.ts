@@ -1,5 +1,9 @@
 // Tracks which handlers and loops a function is called from, so that `close()` does not wait for its own caller.
 // Works on Node 20.16 or later, Deno, Bun and Workers, but not in browsers.
+//
+// Applications call `await close()` inside handlers, which would otherwise wait for its whole timeout. On Node 20 and
+// 22, `AsyncLocalStorage` slows every `await` in the process. Delete this file when a major version requires such
+// handlers to call `stop()` instead.
 
 import { runtimeVersion } from "../lib/runtime-version.ts";
 

@@ -1,4 +1,3 @@
-import { canEnterContexts } from "../consumer/caller-context.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Handler, Subscription } from "../consumer/subscription.ts";
 import { isDanubeError } from "../errors.ts";
@@ -6,6 +5,7 @@ import { type LockstepSource, lockstepStream } from "../lib/lockstep-stream.ts";
 import { onAbort } from "../lib/on-abort.ts";
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi } from "./api.ts";
+import { enterContext } from "./enter-context.ts";
 import type { OperationEnd, Running } from "./operations.ts";
 
 /** Starts the processing span for a message or batch. `around` is the application's active context at delivery. */
@@ -133,26 +133,4 @@ export function instrumentSubscription<T, Context>(
     [Symbol.asyncIterator]: () => messages(),
     [Symbol.asyncDispose]: () => close(),
   };
-}
-
-/** The part of the Node SDK's context manager that stores the active context. */
-interface ContextManager {
-  _asyncLocalStorage?: { enterWith?(context: unknown): void };
-}
-
-/**
- * Makes `context` active for the rest of the calling async function. Requires the SDK's `AsyncLocalStorage` context
- * manager.
- */
-function enterContext<Context>({ context: contexts }: OpenTelemetryApi<Context>, context: Context): void {
-  if (!canEnterContexts || contexts.active() === context) {
-    return;
-  }
-  if (contexts.attach) {
-    contexts.attach(context);
-  } else {
-    // Emulate `attach` for `@opentelemetry/api` 1.9 and earlier. Later versions do not support Node 20.
-    const { _getContextManager } = contexts as { _getContextManager?(): ContextManager };
-    _getContextManager?.call(contexts)._asyncLocalStorage?.enterWith?.(context);
-  }
 }
